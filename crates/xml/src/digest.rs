@@ -46,6 +46,7 @@ struct Sum {
 }
 
 impl Sink for Sum {
+    #[inline]
     fn push(&mut self, text: &str) {
         // The sum is made of blocks: many little pieces at a time cost little.
         const PIECE: usize = 1 << 13;

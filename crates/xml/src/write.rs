@@ -133,9 +133,9 @@ impl<'e, S: Sink> Writer<'_, 'e, S> {
             if (self.skip)(attribute.name()) {
                 continue;
             }
-            for part in [" ", attribute.name(), "=\""] {
-                self.out.push(part);
-            }
+            self.out.push(" ");
+            self.out.push(attribute.name());
+            self.out.push("=\"");
             escape(attribute.value(), self.escaping, self.out);
             self.out.push("\"");
         }

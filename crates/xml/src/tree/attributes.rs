@@ -3,7 +3,6 @@
 
 use super::name::Name;
 use super::shape::Shape;
-use std::cell::RefCell;
 use std::fmt;
 use std::iter::FusedIterator;
 use std::sync::Arc;
@@ -30,12 +29,12 @@ impl<'a> Attribute<'a> {
 /// The values of an element's attributes, one after another, and after them where each ends: two, three or five bytes
 /// of seven bits for each, and a last byte that says which. So it is text through and through, as are its parts.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(crate) struct Values(Arc<str>);
+pub(crate) struct Values(String);
 
-thread_local! {
-    /// Where [`Values::appended`] puts them together, which takes no long ones on: elements are made by one attribute after the other.
-    static SCRATCH: RefCell<String> = const { RefCell::new(String::new()) };
-}
+/// Values that are shorter than this together have ends of two bytes.
+const SHORT: usize = 0x4000;
+/// Elements are made one attribute after the other: this is room for most.
+const FIRST_ROOM: usize = 96;
 
 impl Values {
     /// One of `count` values.
@@ -54,30 +53,34 @@ impl Values {
         self.0.get(begin..end).unwrap_or_default()
     }
 
-    /// These `count` and one more; `None` if they get so long that they have to be packed anew.
-    pub fn appended(&self, count: usize, value: &str) -> Option<Values> {
-        let (text, ends) = match self.0.as_bytes().split_last() {
-            None => ("", ""),
-            Some((2, rest)) => {
-                self.0.get(..rest.len())?.split_at_checked(rest.len().checked_sub(2 * count)?)?
-            }
-            Some(_) => return None,
-        };
-        let end = text.len() + value.len();
-        if end >= 0x4000 {
-            return None;
+    /// Sets one of `count` values, or with the index `count` one more. False if they are so long that they have to be packed anew.
+    pub fn set(&mut self, count: usize, index: usize, value: &str) -> bool {
+        if self.0.len() + value.len() >= SHORT {
+            return false;
         }
-        let digits = [end & 0x7f, end >> 7, 2].map(|digit| char::from(digit as u8));
-        Some(SCRATCH.with_borrow_mut(|all| {
-            all.clear();
-            [text, value, ends].into_iter().for_each(|part| all.push_str(part));
-            all.extend(digits);
-            Values(Arc::from(all.as_str()))
-        }))
+        if self.0.pop().is_none() {
+            self.0.reserve(FIRST_ROOM);
+        }
+        let length = self.0.len() - 2 * count;
+        if index == count {
+            self.0.insert_str(length, value);
+            self.push_end(length + value.len());
+        } else {
+            let digits = self.0.split_off(length);
+            let end = |at: usize| number(digits.as_bytes().get(2 * at..2 * at + 2).unwrap_or_default());
+            let old = index.checked_sub(1).map_or(0, end)..end(index);
+            self.0.replace_range(old.clone(), value);
+            for at in 0..count {
+                self.push_end(if at < index { end(at) } else { end(at) + value.len() - old.len() });
+            }
+        }
+        self.0.push('\u{2}');
+        true
     }
 
-    pub fn is_same(&self, other: &Values) -> bool {
-        Arc::ptr_eq(&self.0, &other.0)
+    fn push_end(&mut self, end: usize) {
+        self.0.push(char::from(end as u8 & 0x7f));
+        self.0.push(char::from((end >> 7) as u8 & 0x7f));
     }
 }
 
@@ -109,8 +112,8 @@ impl Packer {
             return Values::default();
         }
         let width: u8 = match self.text.len() {
-            0..0x4000 => 2,
-            0x4000..0x20_0000 => 3,
+            0..SHORT => 2,
+            SHORT..0x20_0000 => 3,
             _ => 5,
         };
         let digit = |end: usize, place: u8| (end >> (7 * place)) as u8 & 0x7f;
@@ -127,7 +130,7 @@ impl Packer {
         self.ends.clear();
         // Seven bits each are a text.
         self.text.push_str(std::str::from_utf8(&self.digits).unwrap_or_default());
-        let values = Values(Arc::from(self.text.as_str()));
+        let values = Values(self.text.clone());
         self.text.clear();
         // One huge value must not cost its memory for ever after.
         self.text.shrink_to(1 << 16);
@@ -181,8 +184,7 @@ impl<'a> Attributes<'a> {
 
 impl PartialEq for Attributes<'_> {
     fn eq(&self, other: &Self) -> bool {
-        self.shape.has_same_attributes(other.shape)
-            && (self.values.is_same(other.values) || self.values == other.values)
+        self.shape.has_same_attributes(other.shape) && self.values == other.values
     }
 }
 
@@ -255,5 +257,23 @@ mod tests {
             let back: Vec<&str> = (0..values.len()).map(|index| packed.value(values.len(), index)).collect();
             assert!(back == values);
         }
+    }
+
+    #[test]
+    fn what_is_set_in_place_is_as_if_it_had_been_packed() {
+        let (mut values, mut meant) = (Values::default(), Vec::new());
+        let long = "é".repeat(300);
+        for (index, value) in
+            [(0, ""), (1, "a"), (2, "é"), (0, &long), (1, ""), (3, "b"), (0, "c"), (3, &long)]
+        {
+            assert!(values.set(meant.len(), index, value));
+            meant.resize(meant.len().max(index + 1), "");
+            meant[index] = value;
+            let mut packer = Packer::default();
+            meant.iter().for_each(|value| packer.push(value));
+            assert!(values == packer.finish(), "{meant:?}");
+        }
+        let before = values.clone();
+        assert!(!values.set(meant.len(), 1, &"x".repeat(SHORT)) && values == before);
     }
 }

@@ -109,6 +109,7 @@ impl Kids {
     /// Moves all nodes that are nobody else's out.
     pub fn dismantle(self, into: &mut Vec<Node>) {
         match self {
+            Kids::Few(nodes) if into.is_empty() => *into = nodes,
             Kids::Few(nodes) => into.extend(nodes),
             Kids::Many(tree) => tree.dismantle(into),
         }

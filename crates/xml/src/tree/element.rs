@@ -67,22 +67,19 @@ struct Inner {
 const MARKS_DEPTH: usize = 128;
 
 impl Drop for Inner {
-    /// One level after the other, so that no depth is too much for the stack.
+    /// Without recursion, so that no depth is too much for the stack.
     fn drop(&mut self) {
         if self.children.len() == 0 {
             return;
         }
         let mut nodes = Vec::new();
-        let mut waiting = vec![std::mem::take(&mut self.children)];
-        while let Some(children) = waiting.pop() {
-            children.dismantle(&mut nodes);
-            for node in nodes.drain(..) {
-                if let Node::Element(element) = node
-                    && let Some(mut inner) = Arc::into_inner(element.0)
-                    && inner.children.len() > 0
-                {
-                    waiting.push(std::mem::take(&mut inner.children));
-                }
+        std::mem::take(&mut self.children).dismantle(&mut nodes);
+        while let Some(node) = nodes.pop() {
+            if let Node::Element(element) = node
+                && element.0.children.len() > 0
+                && let Some(mut inner) = Arc::into_inner(element.0)
+            {
+                std::mem::take(&mut inner.children).dismantle(&mut nodes);
             }
         }
     }
@@ -125,7 +122,7 @@ impl Element {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// The element alone, without what is in it. Shares its attributes.
+    /// The element alone, without what is in it.
     #[must_use]
     pub fn without_children(&self) -> Element {
         Element::of_shape(Arc::clone(&self.0.shape), self.0.values.clone(), Vec::new())
@@ -156,29 +153,23 @@ impl Element {
 
     /// Sets an attribute: in its old place if it was there, else as the last.
     pub fn set_attr(&mut self, name: impl Into<Name>, value: impl ToString) {
-        let (name, value) = (name.into(), value.to_string());
-        let at = self.0.shape.position(&name);
-        // Most are set one after the other, as an element is made.
-        if at.is_none()
-            && let Some(values) = self.0.values.appended(self.attributes().len(), &value)
-        {
-            let inner = self.inner_mut();
-            Arc::make_mut(&mut inner.shape).push(name);
-            inner.values = values;
-            return;
-        }
-        let mut packer = Packer::default();
-        for (index, attribute) in self.attributes().iter().enumerate() {
-            packer.push(if at == Some(index) { &value } else { attribute.value() });
-        }
-        if at.is_none() {
-            packer.push(&value);
-        }
+        self.set_text(name.into(), &value.to_string());
+    }
+
+    fn set_text(&mut self, name: Name, value: &str) {
+        let (at, count) = (self.0.shape.position(&name), self.attributes().len());
+        let index = at.unwrap_or(count);
         let inner = self.inner_mut();
+        if !inner.values.set(count, index, value) {
+            let mut packer = Packer::default();
+            for other in 0..count.max(index + 1) {
+                packer.push(if other == index { value } else { inner.values.value(count, other) });
+            }
+            inner.values = packer.finish();
+        }
         if at.is_none() {
             Arc::make_mut(&mut inner.shape).push(name);
         }
-        inner.values = packer.finish();
     }
 
     /// Sets an attribute if there is a value for it.
@@ -546,8 +537,8 @@ impl<'a> Iterator for Descendants<'a> {
 impl PartialEq for Element {
     /// Without a look at what both share, and without recursion.
     fn eq(&self, other: &Element) -> bool {
-        let mut waiting = vec![(self, other)];
-        while let Some((a, b)) = waiting.pop() {
+        let (mut first, mut waiting) = (Some((self, other)), Vec::new());
+        while let Some((a, b)) = first.take().or_else(|| waiting.pop()) {
             if a.ptr_eq(b) {
                 continue;
             }

@@ -135,7 +135,10 @@ impl Table {
         }
         if self.count < KNOWN {
             let alike = self.known.entry(sum).or_default();
-            if alike.len() < ALIKE {
+            // A shape that comes and goes with each message would soon have no place left.
+            if let Some(dead) = alike.iter_mut().find(|known| known.strong_count() == 0) {
+                *dead = Arc::downgrade(&shape);
+            } else if alike.len() < ALIKE {
                 alike.push(Arc::downgrade(&shape));
                 self.count += 1;
             }
@@ -175,6 +178,15 @@ mod tests {
         let weak = Arc::downgrade(&a);
         drop((a, b));
         assert!(weak.upgrade().is_none());
+    }
+
+    #[test]
+    fn a_shape_is_shared_however_often_it_has_died() {
+        let mut table = Table { known: BTreeMap::new(), count: 0 };
+        let mut find = || table.find("a", &[], || Arc::new(Shape::new("a".into(), Vec::new())));
+        for _ in 0..2 * ALIKE {
+            assert!(Arc::ptr_eq(&find(), &find()));
+        }
     }
 
     #[test]
