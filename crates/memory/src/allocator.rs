@@ -17,6 +17,10 @@ pub struct Allocator {
     choice: AtomicU8,
 }
 
+/// All of mimalloc's blocks are whole words in pages that begin at one (`mi_bin` in its page-queue.c). Who needs no more than that is
+/// spared the longer way of `mi_malloc_aligned`.
+const WORD: usize = size_of::<usize>();
+
 const OPEN: u8 = 0;
 const SMALL: u8 = 1;
 const FAST: u8 = 2;
@@ -27,6 +31,7 @@ impl Allocator {
         Allocator { choice: AtomicU8::new(OPEN) }
     }
 
+    #[inline]
     fn is_small(&self) -> bool {
         match self.choice.load(Ordering::Relaxed) {
             OPEN => {
@@ -41,6 +46,7 @@ impl Allocator {
 }
 
 /// Whether the file that was executed is a daemon's other than the scheduler's. Must not allocate.
+#[cold]
 fn is_small_program() -> bool {
     // SAFETY: reads a vector that the kernel has laid down for this process.
     let name = unsafe { libc::getauxval(libc::AT_EXECFN) } as *const c_char;
@@ -62,12 +68,16 @@ fn is_small(path: &[u8]) -> bool {
 // SAFETY: all calls go to one of two allocators, always the same one: the choice depends on the name alone, which does not
 // change. So what one of them gave, it gets back, and what it promises holds.
 unsafe impl GlobalAlloc for Allocator {
+    #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         if self.is_small() {
             // SAFETY: the caller's promises are those that the allocator asks for.
             unsafe { System.alloc(layout) }
+        } else if layout.align() <= WORD {
+            // SAFETY: takes any size; the block is aligned, see `WORD`, and is freed and resized as all of mimalloc's are.
+            unsafe { libmimalloc_sys::mi_malloc(layout.size()).cast() }
         } else {
-            // SAFETY: as above.
+            // SAFETY: the caller's promises are those that the allocator asks for.
             unsafe { MiMalloc.alloc(layout) }
         }
     }
@@ -82,6 +92,7 @@ unsafe impl GlobalAlloc for Allocator {
         }
     }
 
+    #[inline]
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         if self.is_small() {
             // SAFETY: as in `alloc`; the pointer is from the same allocator.
