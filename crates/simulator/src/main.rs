@@ -164,7 +164,7 @@ fn write_all(folder: &Path, files: &BTreeMap<String, String>) -> std::io::Result
 }
 
 fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (Verdict, Duration) {
-    let is_watched = options.html.is_some() || options.coverage;
+    let is_watched = options.html.is_some() || options.replay.is_some() || options.coverage;
     let play = match (&options.inputs, is_watched) {
         (Some(_), _) => keep_inputs,
         (None, true) => watch,

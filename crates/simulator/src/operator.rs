@@ -189,7 +189,7 @@ impl Operator {
         for (request, answer) in answers {
             let Some(Wish { id, by, had_quorum }) = self.waiting.remove(&request) else { continue };
             if Reply::from_xml(&answer).is_ok_and(|reply| reply.rc.is_ok()) {
-                world.note("--", &format!("{id} is acknowledged"));
+                world.note("--", format_args!("{id} is acknowledged"));
                 let has_it = |disk: &Disk| disk.cib.descendants().any(|e| e.id() == Some(&id));
                 let disks = world.physics.disks.iter().filter(|(_, disk)| has_it(disk));
                 let kept_by: BTreeSet<String> = disks.map(|(node, _)| node.clone()).collect();

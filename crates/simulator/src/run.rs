@@ -38,9 +38,9 @@ pub struct Outcome {
     pub lasted: Duration,
     /// What truly happened.
     pub facts: Vec<Fact>,
-    /// All that was logged and done, a line each.
+    /// All that was logged and done, a line each, if somebody has watched.
     pub record: Vec<String>,
-    /// The same as data, if somebody has watched.
+    /// The same as data.
     pub journal: Option<Journal>,
     /// What the scheduler was given, by the name of its file, if that was to be kept.
     pub inputs: BTreeMap<String, String>,
@@ -63,7 +63,7 @@ pub fn run(scenario: &Scenario) -> Outcome {
     carry_out(scenario, None, false)
 }
 
-/// The same, with a journal of it.
+/// The same, with a record and a journal of it.
 pub fn watch(scenario: &Scenario) -> Outcome {
     carry_out(scenario, Some(Journal::default()), false)
 }
@@ -78,7 +78,7 @@ fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) 
     run.world.physics.inputs = keeps_inputs.then(BTreeMap::new);
     for moment in &scenario.faults {
         run.pass_to(moment.at);
-        run.world.note("--", &moment.fault.to_string());
+        run.world.note("--", &moment.fault);
         run.apply(&moment.fault);
     }
     let violations = run.come_to_rest();
@@ -101,6 +101,7 @@ impl Run {
         machines.allowed = workload.wanted.clone();
         machines.needs_quorum = workload.needs_quorum;
         let mut world = World::new(&names, WallTime::from_secs(1_800_000_000), machines);
+        world.keeps_record = journal.is_some();
         world.journal = journal;
         for node in names.iter().filter(|node| !scenario.absent.contains(node)) {
             boot(&mut world, node, &workload.cib);

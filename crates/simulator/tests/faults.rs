@@ -5,7 +5,7 @@
 //! Each seed is one run, the same every time. `SYSTOLE_SEED=17 cargo test -p simulator --test faults` replays one and
 //! prints its record; `SYSTOLE_SEEDS=1000` tries more than usual.
 
-use simulator::{Outcome, Scenario, generate, run};
+use simulator::{Outcome, Scenario, generate, run, watch};
 
 /// How many runs, unless more are asked for.
 const RUNS: u64 = 25;
@@ -27,7 +27,7 @@ fn whatever_fails_nothing_runs_twice_and_the_service_comes_back() {
         let scenario = generate::scenario(seed, 3, 8);
         let outcome = run(&scenario);
         if replayed.is_some() {
-            println!("{}", outcome.record.join("\n"));
+            println!("{}", watch(&scenario).record.join("\n"));
         }
         let complaint = complaint(&scenario, &outcome);
         assert_eq!(complaint, None, "seed {seed}; replay it with SYSTOLE_SEED={seed}");
@@ -45,7 +45,7 @@ fn larger_clusters_bear_more() {
 
 #[test]
 fn the_same_seed_gives_the_same_record_to_the_byte() {
-    let record = || run(&generate::scenario(5, 4, 15)).record;
+    let record = || watch(&generate::scenario(5, 4, 15)).record;
     let first = record();
     assert!(first.len() > 1000, "the record says something");
     assert_eq!(first, record());

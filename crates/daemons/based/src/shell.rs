@@ -160,6 +160,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         utc_offset_secs: jiff::Zoned::now().offset().seconds(),
         groups,
         perform: cib::perform,
+        digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
     shell::run(daemon, environment, Based::new(config), Writer { store, jobs: None, doors })

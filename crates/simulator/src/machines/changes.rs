@@ -8,7 +8,7 @@
 use cib::{Context, Outcome, Refusal, Request, perform};
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use xml::Element;
+use xml::{Element, Escaping, digest_v2};
 
 /// Nodes are not far behind each other.
 const REMEMBERED: usize = 8;
@@ -39,6 +39,8 @@ thread_local! {
     static MADE: RefCell<VecDeque<Made>> = const { RefCell::new(VecDeque::new()) };
     /// How many were given what others had found.
     static SPARED: Cell<u32> = const { Cell::new(0) };
+    /// The last digest, and of what.
+    static DIGESTED: RefCell<Option<(Element, Escaping, String)>> = const { RefCell::new(None) };
 }
 
 /// As [`perform`], but does nothing again that it has just done.
@@ -69,4 +71,12 @@ pub(super) fn perform_once(cib: &Element, request: &Request, context: &Context) 
         made.push_front(Made { cib, request, context, outcome: outcome.clone() });
     });
     Ok(outcome)
+}
+
+/// As [`digest_v2`], but not again of the CIB that it was just given.
+pub(super) fn digest_once(cib: &Element, escaping: Escaping) -> String {
+    DIGESTED.with_borrow_mut(|last| {
+        last.take_if(|(of, by, _)| *by != escaping || of != cib);
+        last.get_or_insert_with(|| (cib.clone(), escaping, digest_v2(cib, escaping))).2.clone()
+    })
 }

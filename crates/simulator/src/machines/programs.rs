@@ -131,6 +131,7 @@ impl Machines {
             utc_offset_secs: 0,
             groups: Default::default(),
             perform: super::changes::perform_once,
+            digest: super::changes::digest_once,
         }
     }
 }

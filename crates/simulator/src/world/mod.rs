@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Virtual time, and what travels in it.
 //!
-//! Here is the queue: what is on its way, and in which order it arrives. What daemons want done is carried out in `outputs`,
+//! Here is what is on its way, and what happens when it arrives. What daemons want done is carried out in `outputs`,
 //! who talks with whom is in `connections`, what happens to whole nodes in `nodes`, and what pacemakerd does to processes in
 //! `supervisor`.
 
 mod connections;
 mod nodes;
 mod outputs;
+mod queue;
 mod supervisor;
 mod walks;
 
@@ -16,7 +17,9 @@ use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
 use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
 use model::{Instant, Now, WallTime};
+use queue::Queue;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 use walks::Walks;
@@ -134,13 +137,14 @@ pub struct World<P> {
     pub physics: P,
     /// What happens, as data. Kept if there is one.
     pub journal: Option<Journal>,
+    /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
+    pub keeps_record: bool,
     network: Network,
     epoch: WallTime,
     clock: Duration,
     /// How far nodes' calendars are off, in seconds.
     calendars: BTreeMap<u32, i64>,
-    sequence: u64,
-    queue: BTreeMap<(Duration, u64), Delivery>,
+    queue: Queue<Delivery>,
     processes: BTreeMap<Place, Process>,
     /// Nodes that stand still, and what they will find when they go on.
     frozen: BTreeMap<u32, Vec<Delivery>>,
@@ -187,12 +191,12 @@ impl<P: Physics> World<P> {
         World {
             physics,
             journal: None,
+            keeps_record: true,
             network: Network::new((1..).zip(nodes).map(named).collect()),
             epoch,
             clock: Duration::ZERO,
             calendars: BTreeMap::new(),
-            sequence: 0,
-            queue: BTreeMap::new(),
+            queue: Queue::default(),
             processes: BTreeMap::new(),
             frozen: BTreeMap::new(),
             without_token: BTreeSet::new(),
@@ -282,8 +286,7 @@ impl<P: Physics> World<P> {
 
     /// Delivers what comes next, if it comes before `end`.
     fn step_until(&mut self, end: Duration) -> bool {
-        let Some(next) = self.queue.first_entry().filter(|next| next.key().0 <= end) else { return false };
-        let ((at, _), delivery) = next.remove_entry();
+        let Some((at, delivery)) = self.queue.take_until(end) else { return false };
         self.clock = at;
         if self.count_traffic() {
             return false;
@@ -376,8 +379,7 @@ impl<P: Physics> World<P> {
     }
 
     fn schedule(&mut self, delay: Duration, delivery: Delivery) {
-        self.sequence += 1;
-        self.queue.insert((self.clock + delay, self.sequence), delivery);
+        self.queue.push(self.clock + delay, delivery);
     }
 
     fn node(&self, name: &str) -> Option<ClusterNode> {
@@ -397,7 +399,10 @@ impl<P: Physics> World<P> {
     }
 
     /// Writes a line into the record.
-    pub fn note(&mut self, node: &str, text: &str) {
+    pub fn note(&mut self, node: &str, text: impl Display) {
+        if !self.keeps_record {
+            return;
+        }
         let at = self.clock;
         self.record.push(format!("{:>6}.{:06} {node} {text}", at.as_secs(), at.subsec_micros()));
     }

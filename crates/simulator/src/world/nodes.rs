@@ -36,7 +36,7 @@ impl<P: Physics> World<P> {
         self.connections.retain(|_, (_, server)| server.0 != id);
         self.clients.retain(|(_, server), _| server.0 != id);
         // What was about to begin there does not.
-        self.queue.retain(|_, delivery| delivery.node() != Some(id));
+        self.queue.retain(|delivery| delivery.node() != Some(id));
         self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });
     }
 
@@ -55,7 +55,7 @@ impl<P: Physics> World<P> {
         for (node, partition) in places {
             let Some(id) = self.node(node).map(|node| node.id) else { continue };
             if self.network.partition_of(id) != Some(*partition) {
-                self.note(node, &format!("network partition {partition}"));
+                self.note(node, format_args!("network partition {partition}"));
                 self.witness(id, || Event::Partition(*partition));
                 self.network.cut(id, *partition);
                 is_changed = true;
@@ -150,7 +150,7 @@ impl<P: Physics> World<P> {
     pub fn set_calendar(&mut self, node: &str, seconds_off: i64) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.calendars.insert(id, seconds_off).unwrap_or(0) != seconds_off {
-            self.note(node, &format!("calendar is {seconds_off} s off"));
+            self.note(node, format_args!("calendar is {seconds_off} s off"));
         }
     }
 

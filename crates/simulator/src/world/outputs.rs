@@ -72,7 +72,7 @@ impl<P: Physics> World<P> {
             Output::Send { to, message } => self.send(place, to.as_deref(), &message),
             Output::Log { level, text } => {
                 let name = self.name(place.0);
-                self.note(&name, &format!("{} {level:?}: {text}", place.1.program()));
+                self.note(&name, format_args!("{} {level:?}: {text}", place.1.program()));
                 self.witness(place.0, || Event::Log(place.1, level, text));
             }
             Output::Effect { id, effect } => match effect.downcast::<pacemakerd::core::Effect>() {
@@ -91,7 +91,7 @@ impl<P: Physics> World<P> {
             },
             Output::Exit { code } => {
                 let name = self.name(place.0);
-                self.note(&name, &format!("{} exits with {}", place.1.program(), code.value()));
+                self.note(&name, format_args!("{} exits with {}", place.1.program(), code.value()));
                 let is_called = self.processes.get(&place).is_none_or(|process| process.called_off);
                 if code == ExitCode::OK && !is_called {
                     let text = format!("{} on {name}, at {:.3?}", place.1.program(), self.clock);

@@ -46,7 +46,7 @@ impl<P: Physics> World<P> {
             }
             Effect::Panic { reason, .. } => {
                 let name = self.name(place.0);
-                self.note(&name, &format!("panics: {reason}"));
+                self.note(&name, format_args!("panics: {reason}"));
                 self.crash(&name);
             }
         }
@@ -57,7 +57,7 @@ impl<P: Physics> World<P> {
     pub fn kill(&mut self, node: &str, service: Service, comes_back_after: Duration) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.processes.contains_key(&(id, service)) {
-            self.note(node, &format!("{} is killed", service.program()));
+            self.note(node, format_args!("{} is killed", service.program()));
             self.late.insert((id, service), comes_back_after.max(SPAWN));
             self.end((id, service), Ending::Killed { signal: StopSignal::Kill.number(), dumped: false });
             self.schedule(IPC_DELAY, Delivery::Announce);
@@ -68,7 +68,7 @@ impl<P: Physics> World<P> {
     pub fn doom(&mut self, node: &str, service: Service) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if service != Service::Pacemakerd {
-            self.note(node, &format!("{} cannot run any more", service.program()));
+            self.note(node, format_args!("{} cannot run any more", service.program()));
             self.doomed.insert((id, service));
             self.kill(node, service, SPAWN);
         }

@@ -27,6 +27,11 @@ impl Based {
         Remarks { agreed, is_partial: !self.knows_status, census, is_uncounted: self.is_uncounted, left }
     }
 
+    /// The same for anybody. What was left running is part of the status: that is large, and ACLs may hide it.
+    pub(super) fn public_remarks(&self) -> Remarks {
+        Remarks { left: None, ..self.remarks() }
+    }
+
     pub(super) fn standing(&self) -> Standing {
         Standing::new(&self.cib, &self.remarks())
     }

@@ -211,7 +211,7 @@ impl Based {
 
     /// Answers the client (of this node) that a message is from, if it is still there and was not answered yet.
     pub(super) fn answer_client(&mut self, message: &Element, answer: super::execute::Answer) {
-        let (call, _) = call_of(message);
+        let (call, options) = call_of(message);
         let Some(id) = message.attr("cib_clientid") else { return };
         let Some((&client, known)) = self.clients.iter_mut().find(|(_, known)| known.id == id) else {
             return;
@@ -223,7 +223,10 @@ impl Based {
             false => !flaw::has(Flaw::AnswerBeforeDisk),
         };
         let mut reply = answer.to_reply(message);
-        self.remarks().write(&mut reply);
+        // A controller asks for the version alone when it joins.
+        let is_for_join = is_daemon && options.has(CallOptions::NO_CHILDREN);
+        let remarks = if is_for_join { self.remarks() } else { self.public_remarks() };
+        remarks.write(&mut reply);
         match answer.after {
             // The cluster goes on, whatever this node's disk does: what its daemons write, they or their like write again.
             Some(effect) if waits => self.promise(client, request, reply, effect, is_daemon),

@@ -14,7 +14,7 @@ use messages::cib::{Notification, Reply};
 use messages::core::{EffectId, Level};
 use model::{FeatureSet, LegacyRc, Now, Profile};
 use std::time::Duration;
-use xml::{Element, digest_v2};
+use xml::Element;
 
 /// How long after the last change the primary compares CIBs.
 const PING_AFTER: Duration = Duration::from_secs(5);
@@ -324,7 +324,7 @@ impl Based {
         copy.set_attr(Recent::LAST, self.recent.last());
         // Nobody has agreed on what one alone is given.
         copy.set_attr(Lineage::FOR, if to.is_none() { self.lineage.recipients() } else { String::new() });
-        copy.set_attr("digest", digest_v2(&self.cib, self.escaping()));
+        copy.set_attr("digest", self.digest());
         copy.push(Element::new("cib_calldata").with_child(self.cib.clone()));
         self.send(to, copy);
     }

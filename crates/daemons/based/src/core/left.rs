@@ -17,13 +17,22 @@ use xml::Element;
 pub(super) struct Left {
     /// By the nodes' ids.
     nodes: BTreeMap<String, Element>,
-    /// The states it was last seen in, with what each says of it: most changes leave most of them as they were.
-    seen: BTreeMap<String, (Element, Option<Element>)>,
+    /// The states it was last seen in, by the same: most changes leave most of them as they were.
+    seen: BTreeMap<String, Seen>,
     /// As it is to be noted.
     note: Option<Element>,
     /// What is left alone, and the configuration that says so.
     unmanaged: Unmanaged,
     configuration: Option<Element>,
+}
+
+#[derive(Debug)]
+struct Seen {
+    state: Element,
+    /// It says that something is left running.
+    has_left: bool,
+    /// It was found again in the CIB that is being looked at.
+    is_there: bool,
 }
 
 impl Left {
@@ -39,12 +48,10 @@ impl Left {
 
     /// The CIB is about to change; it may be a copy from somebody who knows all of the status, or only some of it.
     pub fn follow(&mut self, cib: &Element, copied: Option<&Remarks>) {
-        let mut before = std::mem::take(&mut self.seen);
-        let known = self.nodes.clone();
         let is_as_before = !self.reconfigure(cib.child("configuration"));
         if let Some(remarks) = copied {
             // What is missing in it was not removed: whoever sent it may never have known.
-            before.clear();
+            self.seen.clear();
             if !remarks.is_partial {
                 // It may have been, and a DC has not put back yet what was noted.
                 self.nodes = by_node(remarks.left.as_ref());
@@ -53,24 +60,28 @@ impl Left {
         let states = cib.child("status").into_iter().flat_map(Element::elements);
         for state in states.filter(|state| state.name() == "node_state") {
             let Some(id) = state.id() else { continue };
-            let known = before.remove(id);
-            if let Some(known) = known.as_ref().filter(|(known, _)| is_as_before && known.ptr_eq(state)) {
-                self.seen.insert(id.to_owned(), known.clone());
+            let mut known = self.seen.get_mut(id);
+            if let Some(known) = known.as_mut().filter(|known| is_as_before && known.state.ptr_eq(state)) {
+                known.is_there = true;
                 continue;
             }
             let left = left_by(state, &self.unmanaged);
-            if let Some(left) = &left {
-                self.nodes.insert(id.to_owned(), left.clone());
-            } else if state.child("lrm").is_some() || known.is_some_and(|(_, left)| left.is_some()) {
+            let seen = Seen { state: state.clone(), has_left: left.is_some(), is_there: true };
+            if let Some(left) = left {
+                self.nodes.insert(id.to_owned(), left);
+            } else if state.child("lrm").is_some() || known.is_some_and(|known| known.has_left) {
                 // Before it has been told, a status that says nothing of a node is no proof.
                 self.nodes.remove(id);
             }
-            self.seen.insert(id.to_owned(), (state.clone(), left));
+            self.seen.insert(id.to_owned(), seen);
         }
-        for (id, _) in before.into_iter().filter(|(_, (_, left))| left.is_some()) {
-            self.nodes.remove(&id);
-        }
-        if self.nodes != known {
+        self.seen.retain(|id, seen| {
+            if seen.has_left && !seen.is_there {
+                self.nodes.remove(id);
+            }
+            std::mem::take(&mut seen.is_there)
+        });
+        if !self.nodes.values().eq(self.note.iter().flat_map(Element::elements)) {
             let status = || Element::new("status").with_children(self.nodes.values().cloned());
             self.note = (!self.nodes.is_empty()).then(status);
         }
@@ -114,13 +125,18 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let lrm = state.child("lrm")?;
     let resources = lrm.child("lrm_resources")?;
     let is_gone = is_without_controller(state);
+    if !is_gone && unmanaged.is_empty() {
+        return None;
+    }
     let stays = |resource: &&Element| {
         is_gone || state.id().zip(resource.id()).is_some_and(|(node, resource)| unmanaged.has(node, resource))
     };
     let running = resources.elements().filter(stays).filter(|resource| may_run(resource));
     let running: Vec<_> = running.cloned().collect();
+    if running.is_empty() {
+        return None;
+    }
     let resources = resources.without_children().with_children(running);
-    let has_any = resources.elements().next().is_some();
     let lrm = lrm.without_children().with_child(resources);
     // By the time that somebody needs this, the machine may be off.
     let no = no(state.attr("crmd")?);
@@ -129,7 +145,7 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
         let gone = [("crmd", no.1), ("join", "down"), ("expected", "down")];
         gone.into_iter().for_each(|(name, value)| state.set_attr(name, value));
     }
-    has_any.then(|| state.with_child(lrm))
+    Some(state.with_child(lrm))
 }
 
 /// How a node that is no member is described, and one without a controller, in the words that its controller is described in: since

@@ -77,6 +77,8 @@ pub struct Config {
     /// What makes changes: [`cib::perform`], or, where many managers live in one process, something that does not do for each
     /// what it has done for another.
     pub perform: ::cib::Perform,
+    /// What makes digests: [`xml::digest_v2`], or something that is as sparing.
+    pub digest: fn(&Element, Escaping) -> String,
 }
 
 /// What only the CIB manager asks for.
@@ -241,11 +243,13 @@ impl Based {
         self.node_name().eq_ignore_ascii_case(node)
     }
 
-    const fn escaping(&self) -> Escaping {
-        match self.config.profile {
+    /// By which managers compare their CIBs.
+    fn digest(&self) -> String {
+        let escaping = match self.config.profile {
             Profile::V3_0 => Escaping::Modern,
             Profile::V2_1 => Escaping::Legacy,
-        }
+        };
+        (self.config.digest)(&self.cib, escaping)
     }
 
     /// Says something to all managers, or to one.

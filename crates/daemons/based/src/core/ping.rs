@@ -7,7 +7,7 @@ use ::cib::Version;
 use messages::cib::{Remarks, Standing};
 use messages::core::{ClusterNode, Level};
 use model::{Instant, Now};
-use xml::{Element, digest_v2};
+use xml::Element;
 
 /// A comparison.
 #[derive(Debug, Default)]
@@ -49,7 +49,7 @@ impl Based {
 
     /// The answer to a ping: the digest, and the root element so that people can see what differs.
     pub(super) fn pong(&mut self, message: &Element) -> Element {
-        let digest = digest_v2(&self.cib, self.escaping());
+        let digest = self.digest();
         let asker = message.attr("src").unwrap_or("local").to_owned();
         let version = Version::of(&self.cib);
         self.log(Level::Info, format!("Reporting our current digest to {asker}: {digest} for {version}"));
@@ -59,7 +59,7 @@ impl Based {
             .with_attr("crm_feature_set", self.config.profile.feature_set())
             .with_attr("digest", digest);
         pong.set_attr_opt("cib_ping_id", message.attr("cib_ping_id"));
-        self.remarks().write(&mut pong);
+        self.public_remarks().write(&mut pong);
         pong.with_child(Element::new("cib_calldata").with_child(root))
     }
 
@@ -84,7 +84,7 @@ impl Based {
         }
         let ours = match &self.ping.digest {
             Some(ours) => ours.clone(),
-            None => digest_v2(&self.cib, self.escaping()),
+            None => self.digest(),
         };
         self.ping.digest = Some(ours.clone());
         if ours.eq_ignore_ascii_case(theirs) {

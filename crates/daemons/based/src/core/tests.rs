@@ -60,6 +60,7 @@ fn config(cib: Element) -> Config {
         utc_offset_secs: 0,
         groups: Groups::default(),
         perform: ::cib::perform,
+        digest: digest_v2,
     }
 }
 

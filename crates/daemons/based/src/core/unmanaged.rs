@@ -43,6 +43,11 @@ impl Unmanaged {
         Unmanaged { all, nodes, resources }
     }
 
+    /// Whether the cluster looks after everything.
+    pub fn is_empty(&self) -> bool {
+        !self.all && self.nodes.is_empty() && self.resources.is_empty()
+    }
+
     /// Whether a resource goes on running on a node that is shut down, by what the history calls it.
     pub fn has(&self, node: &str, resource: &str) -> bool {
         let is_number = |instance: &str| instance.bytes().all(|byte| byte.is_ascii_digit());

@@ -290,3 +290,23 @@ fn a_copy_for_all_takes_nothing_back() {
     assert_eq!(answers.len(), 1);
     assert!(Reply::from_xml(&answers[0].2).unwrap().rc.is_ok());
 }
+
+/// It is part of the status, which ACLs may hide, and may be megabytes.
+#[test]
+fn only_a_controller_that_joins_is_told_what_was_left_running() {
+    let left = xml::parse("<status><node_state id='3' uname='hidden'/></status>").ok();
+    let is_told = |name: &str, privileged: bool, op: &str, options: u32| {
+        let notes = Notes { left: left.clone(), ..Notes::default() };
+        let mut cluster = Cluster::of(vec![Config { notes, ..config(::cib::empty(Profile::V3_0)) }]);
+        cluster.join(0);
+        let credentials = credentials(if privileged { "hacluster" } else { "guest" }, privileged);
+        cluster.feed(0, Input::ClientConnected { client: CLIENT, channel: "cib_rw", credentials });
+        cluster.say(0, register(name, 1), true);
+        assert!(cluster.call(0, Command::new(op, 2, options)).rc.is_ok());
+        cluster.nodes[0].heard.iter().any(|(.., answer)| answer.to_string().contains("hidden"))
+    };
+    assert!(is_told("crmd", true, "cib_query", option::NO_CHILDREN));
+    assert!(!is_told("crmd", true, "cib_query", option::NONE));
+    assert!(!is_told("crmd", false, "cib_query", option::NO_CHILDREN));
+    assert!(!is_told("cibadmin", false, "ping", option::NONE));
+}
