@@ -26,7 +26,7 @@ pub(super) trait Disk: fmt::Debug + Send + Sync {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
     /// Makes an empty file that only its owner may read and write; an error if something has its name.
     fn create(&self, path: &Path, owner: Option<Owner>) -> io::Result<()>;
-    /// Writes the whole of a file that is there and empty.
+    /// Writes the whole of a file that is there and no longer than that, into the blocks that it has.
     fn write(&self, path: &Path, content: &[u8]) -> io::Result<()>;
     /// What was written to a file is on the disk when this returns.
     fn sync(&self, path: &Path) -> io::Result<()>;

@@ -17,9 +17,12 @@ pub(super) fn signature_of(path: &Path) -> PathBuf {
     PathBuf::from(name)
 }
 
+pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Vec<u8>, StoreError> {
+    at("read", path, disk.read(path))
+}
+
 pub(super) fn read_text(disk: &dyn Disk, path: &Path) -> Result<String, StoreError> {
-    let bytes = at("read", path, disk.read(path))?;
-    String::from_utf8(bytes)
+    String::from_utf8(read(disk, path)?)
         .map_err(|error| StoreError::Corrupt { path: path.to_owned(), why: format!("not UTF-8: {error}") })
 }
 
@@ -33,13 +36,18 @@ pub(super) fn write_new(
 ) -> Result<(), StoreError> {
     remove(disk, path)?;
     at("create", path, disk.create(path, owner))?;
-    let written =
-        at("write", path, disk.write(path, content)).and_then(|()| at("sync", path, disk.sync(path)));
+    let written = overwrite(disk, path, content);
     if written.is_err() {
         // A full disk should not be kept full by half a CIB.
         let _ = disk.remove(path);
     }
     written
+}
+
+/// Writes over all of a file; it is on the disk when this returns.
+pub(super) fn overwrite(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), StoreError> {
+    at("write", path, disk.write(path, content))?;
+    at("sync", path, disk.sync(path))
 }
 
 pub(super) fn rename(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), StoreError> {

@@ -9,6 +9,7 @@
 mod disk;
 mod files;
 mod notes;
+mod reserve;
 
 #[cfg(test)]
 mod tests;
@@ -109,6 +110,7 @@ pub struct Store {
     folder: PathBuf,
     profile: Profile,
     keeps_status: bool,
+    keeps_reserve: bool,
     owner: Option<Owner>,
     disk: Arc<dyn Disk>,
 }
@@ -117,7 +119,7 @@ impl Store {
     /// The store in a folder.
     pub fn new(folder: impl Into<PathBuf>, profile: Profile) -> Store {
         let disk = Arc::new(RealDisk);
-        Store { folder: folder.into(), profile, keeps_status: false, owner: None, disk }
+        Store { folder: folder.into(), profile, keeps_status: false, keeps_reserve: false, owner: None, disk }
     }
 
     /// Gives what it writes to somebody (which only the superuser can).
@@ -131,6 +133,13 @@ impl Store {
     #[must_use]
     pub fn keeping_status(mut self) -> Store {
         self.keeps_status = true;
+        self
+    }
+
+    /// Keeps room, so that what [`Notes`] say of nodes gets to a disk that is full (managers in a cluster do).
+    #[must_use]
+    pub fn keeping_reserve(mut self) -> Store {
+        self.keeps_reserve = true;
         self
     }
 
@@ -152,7 +161,7 @@ impl Store {
         let mut warnings = Vec::new();
         let live = self.folder.join(LIVE);
         self.finish_interrupted(&live);
-        let ((cib, notes), source) = match self.read_verified(&live) {
+        let ((cib, mut notes), source) = match self.read_verified(&live) {
             Ok(kept) => (kept, Source::Live),
             Err(error) if error.is_io() && !error.is_absent() => return Err(error),
             Err(error) => {
@@ -163,6 +172,9 @@ impl Store {
                 self.newest_backup(&mut warnings)
             }
         };
+        if let Some(later) = self.read_reserve(&cib) {
+            notes.learn_of_nodes(later);
+        }
         Ok(Loaded { cib: self.prepared(cib, &mut warnings), source, notes, warnings })
     }
 
@@ -235,6 +247,20 @@ impl Store {
 
     /// The same, with what else is known of it.
     pub fn write_noted(&self, cib: &Element, last_written: &str, notes: &Notes) -> Result<(), StoreError> {
+        let written = self.write_live(cib, last_written, notes);
+        if !self.keeps_reserve {
+            return written;
+        }
+        if written.is_err()
+            && let Ok((old, before)) = self.read_cib(&self.folder.join(LIVE))
+        {
+            // If this fails as well, the first error says best what is wrong with the disk.
+            let _ = self.write_reserve(&old, notes, before);
+        }
+        written.and_then(|()| self.renew_reserve(notes))
+    }
+
+    fn write_live(&self, cib: &Element, last_written: &str, notes: &Notes) -> Result<(), StoreError> {
         let live = self.folder.join(LIVE);
         self.finish_interrupted(&live);
         let on_disk = on_disk(cib, last_written);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What `cib.xml` says besides the CIB: that it was changed without quorum, and since which version; which nodes may run
-//! something; and what was left running where Pacemaker was stopped.
+//! something; and what was left running where Pacemaker was stopped, or would be.
 //!
 //! These are comments behind the CIB, so that they get there together with it, or not at all; so that programs that know nothing
 //! of them read the file as ever; and so that they are gone when one of them has written the file.
@@ -21,11 +21,21 @@ pub struct Notes {
     pub agreed: Option<Version>,
     /// Who may run something.
     pub census: Option<Census>,
-    /// A status that has only the nodes that are down and have left something running, and of their history only that.
+    /// A status that has only the nodes that have left something running, or would if they were shut down now, and of their history
+    /// only that.
     pub left: Option<Element>,
 }
 
 impl Notes {
+    /// Takes from later ones what they say of nodes. What they say of their own CIB is not true of this one.
+    pub fn learn_of_nodes(&mut self, later: Notes) {
+        let changed = self.census.as_ref().map_or(0, |census| census.changed);
+        if let Some(census) = later.census {
+            self.census = Some(Census { changed, ..census });
+        }
+        self.left = later.left;
+    }
+
     pub(super) fn write(&self) -> String {
         let agreed = self.agreed.map(|version| format!("<!-- {AGREED}{version} -->\n"));
         let census = self.census.as_ref().map(|census| format!("<!-- {CENSUS}{census} -->\n"));

@@ -2,7 +2,7 @@
 //! A disk that stops after any system call, or refuses any: afterwards the old CIB or the new one is there.
 
 use super::disk::{Disk, Owner};
-use super::{Source, Store};
+use super::{Notes, Source, Store};
 use model::Profile;
 use std::collections::BTreeMap;
 use std::io;
@@ -129,14 +129,17 @@ impl Disk for FakeDisk {
     }
 
     fn write(&self, path: &Path, content: &[u8]) -> io::Result<()> {
-        self.call(&format!("write {}", path.display()), true, |state| {
+        let grows = content.len() > self.read(path)?.len();
+        self.call(&format!("write {}", path.display()), grows, |state| {
             state.inode(path)?.content = content.to_vec();
             Ok(())
         })
         .inspect_err(|_| {
             // Half of it may be there all the same.
             if let Ok(inode) = self.state.lock().unwrap().inode(path) {
-                inode.content = content.get(..content.len() / 2).unwrap_or_default().to_vec();
+                let half = content.len() / 2;
+                inode.content =
+                    content.iter().take(half).chain(inode.content.iter().skip(half)).copied().collect();
             }
         })
     }
@@ -366,4 +369,54 @@ fn backups_begin_again_after_the_last_number() {
     assert!(content("/cib/cib-1.raw").contains("epoch=\"102\""));
     assert!(content("/cib/cib-2.raw").contains("epoch=\"3\""));
     assert_eq!(content("/cib/cib.last"), "2");
+}
+
+/// With something left running whose name has so many bytes.
+fn notes(census: &str, bytes: usize) -> Notes {
+    let left = Element::new("status").with_attr("id", "x".repeat(bytes));
+    Notes { agreed: None, census: census.parse().ok(), left: Some(left) }
+}
+
+/// As [`written`], by the manager of a cluster's node.
+fn noted(before: &State, epoch: usize, notes: &Notes, fate: Fate) -> State {
+    let disk = FakeDisk::new(before.clone(), fate);
+    let done = store(&disk).keeping_reserve().write_noted(&numbered(epoch), "now", notes).is_ok();
+    assert_eq!(done, fate == Fate::Works);
+    disk.state()
+}
+
+#[track_caller]
+fn assert_kept(state: &State, epoch: usize, notes: &Notes) {
+    for after in state.after_a_crash() {
+        let disk = FakeDisk::new(after, Fate::Works);
+        assert_eq!((epoch_of(&disk), &store(&disk).read().unwrap().notes), (epoch, notes));
+    }
+}
+
+#[test]
+fn a_full_disk_takes_what_is_known_of_nodes() {
+    let well = noted(&with_cibs(1), 2, &notes("4/4 1", 1), Fate::Works);
+    let full = noted(&well, 3, &notes("8/8 1 2", 900), Fate::Full(0));
+    // The change of ring 8 is not in the CIB that is there.
+    assert_kept(&full, 2, &notes("8/4 1 2", 900));
+    let full = noted(&full, 3, &notes("12/8 1 3", 5), Fate::Full(0));
+    assert_kept(&full, 2, &notes("12/4 1 3", 5));
+    let too_much = notes("16/8 1 4", 300_000);
+    assert_kept(&noted(&full, 3, &too_much, Fate::Full(0)), 2, &notes("16/4 1 4", 5));
+    let grown = noted(&full, 3, &too_much, Fate::Works);
+    let more = notes("20/8 1", 500_000);
+    assert_kept(&noted(&grown, 3, &more, Fate::Full(0)), 3, &more);
+}
+
+#[test]
+fn a_reserve_that_is_outdated_or_torn_says_nothing() {
+    let (first, last) = (notes("4/4 1", 1), notes("12/4 1 3", 3));
+    let well = noted(&with_cibs(1), 2, &first, Fate::Works);
+    let mut full = noted(&well, 2, &notes("8/4 1 2", 900), Fate::Full(0));
+    assert_kept(&noted(&full, 2, &last, Fate::Works), 2, &last);
+    // By somebody who knows nothing of it.
+    assert_kept(&written(&full, 3, Fate::Works).0, 3, &Notes::default());
+    let reserve = full.inode(Path::new("/cib/cib.reserve")).unwrap();
+    (reserve.content[512], reserve.synced[512]) = (b' ', b' ');
+    assert_kept(&full, 2, &first);
 }

@@ -130,6 +130,8 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
     let mut store = Store::new(folder, environment.profile);
     if options.stand_alone {
         store = store.keeping_status();
+    } else {
+        store = store.keeping_reserve();
     }
     let (loaded, unreadable) = match store.read() {
         Ok(loaded) => (loaded, None),

@@ -24,19 +24,23 @@ pub struct Disk {
 impl Machines {
     pub(super) fn disk(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
         match effect {
-            Effect::Persist { .. } if self.full_disks.contains(node) => {
-                vec![(DISK, Box::new(Event::Persisted(Err("No space left on device".to_owned()))))]
-            }
             Effect::Persist { mut cib, notes, .. } => {
-                if let Some(status) = cib.child_mut("status") {
-                    *status = Element::new("status");
-                }
                 // One write after the other, as the daemon does it.
                 let begins = self.busy_until.get(node).copied().unwrap_or(now.instant).max(now.instant);
                 let ends = begins + self.slow_disks.get(node).copied().unwrap_or(DISK);
                 self.busy_until.insert(node.to_owned(), ends);
-                self.later(ends, Due::Write { node: node.to_owned(), disk: Disk { cib, notes } });
-                vec![(ends.since(now.instant), Box::new(Event::Persisted(Ok(()))))]
+                let node = node.to_owned();
+                let (due, result) = if self.full_disks.contains(&node) {
+                    // The store has kept room for these.
+                    (Due::Note { node, notes }, Err("No space left on device".to_owned()))
+                } else {
+                    if let Some(status) = cib.child_mut("status") {
+                        *status = Element::new("status");
+                    }
+                    (Due::Write { node, disk: Disk { cib, notes } }, Ok(()))
+                };
+                self.later(ends, due);
+                vec![(ends.since(now.instant), Box::new(Event::Persisted(result)))]
             }
             // Nobody is in any group here.
             Effect::LookUpGroups(names) => {

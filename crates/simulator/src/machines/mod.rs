@@ -18,6 +18,7 @@ pub(crate) use programs::is_of;
 
 use crate::checks;
 use ::agents::Finder;
+use cib::store::Notes;
 use execd::core::Orphan;
 use model::{Instant, Role};
 use std::collections::{BTreeMap, BTreeSet};
@@ -86,6 +87,7 @@ enum Due {
     Stop { node: String, resource: String },
     Demote { node: String, resource: String },
     Write { node: String, disk: Disk },
+    Note { node: String, notes: Notes },
     PowerCut { node: String, back_after: Option<Duration> },
     Confirm { node: String },
 }
@@ -98,6 +100,7 @@ impl Due {
             | Due::Return { node, .. }
             | Due::Stop { node, .. }
             | Due::Demote { node, .. }
+            | Due::Note { node, .. }
             | Due::Write { node, .. } => Some(node),
             Due::PowerCut { .. } | Due::Confirm { .. } => None,
         }
@@ -240,6 +243,11 @@ impl Machines {
                 Due::Demote { node, resource } => self.demoted(at, &node, resource),
                 Due::Write { node, disk } => {
                     self.disks.insert(node, disk);
+                }
+                Due::Note { node, notes } => {
+                    if let Some(disk) = self.disks.get_mut(&node) {
+                        disk.notes.learn_of_nodes(notes);
+                    }
                 }
                 Due::PowerCut { node, back_after } => self.switched_off.push((node, back_after)),
                 Due::Confirm { node } => self.fact(at, &node, What::Confirmed),

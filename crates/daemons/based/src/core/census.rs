@@ -35,7 +35,7 @@ impl Based {
         }
     }
 
-    /// Only what is known besides the CIB has changed.
+    /// Writes the CIB though it has not changed, with what is known besides it now.
     pub(super) fn write_notes(&mut self) {
         if self.config.writes {
             self.persist(self.cib.attr("cib-last-written").unwrap_or_default().to_owned());

@@ -44,10 +44,14 @@ use recent::Recent;
 use shutdown::Shutdown;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 use xml::{Element, Escaping};
 
 /// Requests that come before the cluster has been joined wait; no more than this.
 const MAX_WAITING: usize = 1_000;
+
+/// After so long a write that has failed is tried again: the next change may be months away.
+const REWRITE_AFTER: Duration = Duration::from_secs(60);
 
 /// What a CIB manager needs to know before it starts.
 #[derive(Clone, Debug)]
@@ -153,6 +157,8 @@ pub struct Based {
     waiting: VecDeque<Element>,
     effects_ever: u64,
     unwritten: BTreeSet<EffectId>,
+    /// When the CIB is written again, if the last try has failed.
+    rewrite_at: Option<Instant>,
     /// Answers that wait until they are certain.
     promises: Vec<Promise>,
     lineage: Lineage,
@@ -187,6 +193,7 @@ impl Based {
             waiting: VecDeque::new(),
             effects_ever: 0,
             unwritten: BTreeSet::new(),
+            rewrite_at: None,
             promises: Vec::new(),
             lineage: Lineage::default(),
             recent: Recent::default(),
@@ -258,8 +265,9 @@ impl Based {
     }
 
     /// What is waited for is on disk; or never will be.
-    fn persisted(&mut self, effect: EffectId, result: Result<(), String>) {
+    fn persisted(&mut self, now: Now, effect: EffectId, result: Result<(), String>) {
         self.unwritten.remove(&effect);
+        self.rewrite_at = result.is_err().then(|| now.instant + REWRITE_AFTER);
         self.written(effect, result.is_ok());
         if let Err(error) = result {
             self.log(Level::Error, format!("Could not write CIB to disk: {error}"));
@@ -326,13 +334,16 @@ impl Core for Based {
             Input::Membership(membership) => self.membership(now, &membership),
             Input::ClusterMessage { from, message } => self.peer_message(now, &from, message),
             Input::ClusterLost => self.cluster_lost(now),
-            Input::Done { effect, event: Event::Persisted(result) } => self.persisted(effect, result),
+            Input::Done { effect, event: Event::Persisted(result) } => self.persisted(now, effect, result),
             Input::Done { effect, event: Event::Groups(groups) } => self.groups_found(now, effect, groups),
             Input::Shutdown => self.shut_down(now),
             Input::Tick => {
                 self.ping_if_due(now);
                 self.escalate_if_due(now);
                 self.stop_waiting_for_kin(now);
+                if self.rewrite_at.take_if(|at| *at <= now.instant).is_some() {
+                    self.write_notes();
+                }
             }
             Input::ServiceUp { .. }
             | Input::ServiceResponse { .. }
@@ -348,6 +359,6 @@ impl Core for Based {
 
     fn next_timeout(&self) -> Option<Instant> {
         let shutdown = self.shutdown.as_ref().and_then(Shutdown::deadline);
-        [self.ping.due, shutdown, self.lineage.deadline].into_iter().flatten().min()
+        [self.ping.due, shutdown, self.lineage.deadline, self.rewrite_at].into_iter().flatten().min()
     }
 }

@@ -310,3 +310,20 @@ fn only_a_controller_that_joins_is_told_what_was_left_running() {
     assert!(!is_told("crmd", false, "cib_query", option::NO_CHILDREN));
     assert!(!is_told("cibadmin", false, "ping", option::NONE));
 }
+
+#[test]
+fn what_a_full_disk_has_refused_is_written_when_there_is_room() {
+    let mut cluster = Cluster::joined(1);
+    cluster.nodes[0].disk = Some(Err("No space left on device".to_owned()));
+    assert_eq!(cluster.call(0, create("p")).rc, LegacyRc::EIO);
+    let tries_in_a_minute = |cluster: &mut Cluster| {
+        cluster.nodes[0].written.clear();
+        (0..60).for_each(|_| cluster.pass(Duration::from_secs(1)));
+        cluster.nodes[0].written.len()
+    };
+    assert_eq!(tries_in_a_minute(&mut cluster), 1);
+    cluster.nodes[0].disk = Some(Ok(()));
+    assert_eq!(tries_in_a_minute(&mut cluster), 1);
+    assert!(cluster.nodes[0].written[0].descendants().any(|e| e.id() == Some("p")));
+    assert_eq!(tries_in_a_minute(&mut cluster), 0);
+}
