@@ -49,6 +49,7 @@ flaws! {
     StartsBeforeFencing, "starts-before-fencing", "what may run on a lost node is started before that is fenced";
     FencingNotAwaited, "fencing-not-awaited", "the DC goes on as soon as it has asked for a fencing";
     LostIsDown, "lost-is-down", "a node that is lost is taken for one that was shut down";
+    WriterStays, "writer-stays", "no other writer of attributes is elected when that one is lost";
     NoPauses, "no-pauses", "what fails is tried again at full speed";
 }
 

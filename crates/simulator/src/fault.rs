@@ -19,6 +19,8 @@ pub enum Fault {
     Split(Vec<String>),
     /// A node hears the others no more. It takes a while until anybody sees that.
     Deaf(String),
+    /// A node's link goes down and comes back so many times, each for so long.
+    FlappingLink(String, u8, Duration),
     /// All hear each other again.
     Heal,
     /// There are no votes for a quorum, though all hear each other.
@@ -47,6 +49,8 @@ pub enum Fault {
     NoStop(String, String),
     /// An agent's action takes so long.
     Slow(String, String, Duration),
+    /// A resource takes so long to start, and people have allowed for five minutes.
+    LongStart(String, Duration),
     /// What was to start a resource cannot be killed, and does it so long after it was given up.
     Unkillable(String, Duration),
     /// An agent says that it has started a resource, and has not.
@@ -63,6 +67,12 @@ pub enum Fault {
     FullDisk(String),
     /// A node without power gets back the disk it had at the beginning.
     OldDisk(String),
+    /// A node without power gets a disk without any CIB.
+    BlankDisk(String),
+    /// A node hears nothing for so long, and then all of it at once.
+    Burst(String, Duration),
+    /// A node's clocks gain so many thousandths, or lose them.
+    Drift(String, i8),
     /// A node hears so much later than others what is said and who is there.
     Lag(String, Duration),
     /// A node's calendar is so many seconds off.
@@ -97,6 +107,9 @@ impl fmt::Display for Fault {
             Fault::Stop(node) => write!(f, "stop {node}"),
             Fault::Split(nodes) => write!(f, "split {}", nodes.join(" ")),
             Fault::Deaf(node) => write!(f, "deaf {node}"),
+            Fault::FlappingLink(node, times, each) => {
+                write!(f, "flapping-link {node} {times} {}", Seconds(*each))
+            }
             Fault::Heal => write!(f, "heal"),
             Fault::NoQuorum => write!(f, "no-quorum"),
             Fault::Freeze(node) => write!(f, "freeze {node}"),
@@ -115,6 +128,7 @@ impl fmt::Display for Fault {
             Fault::Slow(resource, action, takes) => {
                 write!(f, "slow {resource} {action} {}", Seconds(*takes))
             }
+            Fault::LongStart(resource, takes) => write!(f, "long-start {resource} {}", Seconds(*takes)),
             Fault::Unkillable(resource, late) => write!(f, "unkillable {resource} {}", Seconds(*late)),
             Fault::NotStarted(resource) => write!(f, "not-started {resource}"),
             Fault::Stuck(node, times) => write!(f, "stuck-switch {node} {times}"),
@@ -123,6 +137,9 @@ impl fmt::Display for Fault {
             Fault::SlowDisk(node, takes) => write!(f, "slow-disk {node} {}", Seconds(*takes)),
             Fault::FullDisk(node) => write!(f, "full-disk {node}"),
             Fault::OldDisk(node) => write!(f, "old-disk {node}"),
+            Fault::BlankDisk(node) => write!(f, "blank-disk {node}"),
+            Fault::Burst(node, after) => write!(f, "burst {node} {}", Seconds(*after)),
+            Fault::Drift(node, gain) => write!(f, "drift {node} {gain}"),
             Fault::Lag(node, lag) => write!(f, "lag {node} {}", Seconds(*lag)),
             Fault::Calendar(node, seconds) => write!(f, "calendar {node} {seconds}"),
             Fault::Mend => write!(f, "mend"),
@@ -153,6 +170,9 @@ impl FromStr for Fault {
             ["stop", node] => Fault::Stop(own(node)),
             ["split", nodes @ ..] if !nodes.is_empty() => Fault::Split(nodes.iter().map(own).collect()),
             ["deaf", node] => Fault::Deaf(own(node)),
+            ["flapping-link", node, times, each] => {
+                Fault::FlappingLink(own(node), number(times)?, span(each)?)
+            }
             ["heal"] => Fault::Heal,
             ["no-quorum"] => Fault::NoQuorum,
             ["freeze", node] => Fault::Freeze(own(node)),
@@ -167,6 +187,7 @@ impl FromStr for Fault {
             ["no-start", resource, node] => Fault::NoStart(own(resource), own(node)),
             ["no-stop", resource, node] => Fault::NoStop(own(resource), own(node)),
             ["slow", resource, action, takes] => Fault::Slow(own(resource), own(action), span(takes)?),
+            ["long-start", resource, takes] => Fault::LongStart(own(resource), span(takes)?),
             ["unkillable", resource, late] => Fault::Unkillable(own(resource), span(late)?),
             ["not-started", resource] => Fault::NotStarted(own(resource)),
             ["stuck-switch", node, times] => Fault::Stuck(own(node), number(times)?),
@@ -175,6 +196,9 @@ impl FromStr for Fault {
             ["slow-disk", node, takes] => Fault::SlowDisk(own(node), span(takes)?),
             ["full-disk", node] => Fault::FullDisk(own(node)),
             ["old-disk", node] => Fault::OldDisk(own(node)),
+            ["blank-disk", node] => Fault::BlankDisk(own(node)),
+            ["burst", node, after] => Fault::Burst(own(node), span(after)?),
+            ["drift", node, gain] => Fault::Drift(own(node), number(gain)?),
             ["lag", node, lag] => Fault::Lag(own(node), span(lag)?),
             ["calendar", node, seconds] => Fault::Calendar(own(node), number(seconds)?),
             ["mend"] => Fault::Mend,

@@ -74,7 +74,7 @@ impl Planner {
     /// The next one, if there is one for this throw.
     pub(crate) fn fault(&mut self) -> Option<Fault> {
         let node = self.node();
-        Some(match self.dice.roll(65) {
+        Some(match self.dice.roll(70) {
             0..=3 if self.off.len() + 1 < self.nodes.len() => {
                 self.off.insert(node.clone());
                 Fault::Crash(node)
@@ -132,6 +132,14 @@ impl Planner {
             59 => Fault::Fence(self.node(), node),
             60 | 61 => Fault::ShortLived(node),
             62..=64 => Fault::Moody(self.resource()),
+            65 => {
+                let times = u8::try_from(self.dice.roll(3)).ok()? + 2;
+                Fault::FlappingLink(node, times, self.dice.span(Duration::from_secs(3)))
+            }
+            66 => Fault::Burst(node, self.dice.span(Duration::from_secs(5))),
+            67 => Fault::Drift(node, i8::try_from(self.dice.roll(101)).ok()? - 50),
+            68 => Fault::BlankDisk(self.off.first()?.clone()),
+            69 => Fault::LongStart(self.resource(), self.dice.span(Duration::from_secs(200))),
             _ => return None,
         })
     }

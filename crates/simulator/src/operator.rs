@@ -156,6 +156,16 @@ impl Operator {
         }
     }
 
+    /// Gives a resource five minutes to start.
+    pub fn allow_long_start(&mut self, world: &mut World<Machines>, by: &str, resource: &str) {
+        let start =
+            Element::new("op").with_attr("id", format!("{resource}-start")).with_attr("name", "start");
+        let start = start.with_attr("interval", 0).with_attr("timeout", "5min");
+        let command = Command::new("cib_modify", 1, option::SYNC | option::XPATH);
+        let command = command.section(&format!("//primitive[@id='{resource}']/operations"));
+        command_to(world, by, &command.data(Element::new("operations").with_child(start)));
+    }
+
     /// Lets resources wait for a node that is shut down under them.
     pub fn lock_on_shutdown(&mut self, world: &mut World<Machines>, by: &str) {
         let limit = pair("lock-limit", "shutdown-lock-limit", "3min");

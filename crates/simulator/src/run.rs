@@ -56,6 +56,15 @@ struct Run {
     doomed: BTreeSet<String>,
     /// When a node was last there and said nothing.
     silent_at: Option<Duration>,
+    /// When links that flap go down or come back, and whose.
+    flaps: BTreeMap<(Duration, String), Link>,
+}
+
+/// What becomes of a link that flaps.
+#[derive(Clone, Copy)]
+enum Link {
+    Down,
+    Up,
 }
 
 /// Runs a scenario to its end.
@@ -113,6 +122,7 @@ impl Run {
             operator: Operator::default(),
             doomed: BTreeSet::new(),
             silent_at: None,
+            flaps: BTreeMap::new(),
         }
     }
 
@@ -122,13 +132,26 @@ impl Run {
 
     fn pass_to(&mut self, end: Duration) {
         while self.clock() < end && self.world.storm().is_none() {
-            let left = end - self.clock();
+            self.flap();
+            let next = self.flaps.keys().next().map_or(end, |(at, _)| end.min(*at));
+            let left = next - self.clock();
             self.world.run_to_answer(left.min(Duration::from_secs(1)));
             if self.is_any_silent() {
                 self.silent_at = Some(self.clock());
             }
             let majority = self.majority();
             self.operator.listen(&mut self.world, &majority);
+        }
+    }
+
+    /// Does to links what is due.
+    fn flap(&mut self) {
+        let now = self.clock();
+        while let Some(due) = self.flaps.first_entry().filter(|next| next.key().0 <= now) {
+            match due.remove_entry() {
+                ((_, node), Link::Down) => self.world.isolate(&node),
+                ((_, node), Link::Up) => self.world.cut(&node, 0),
+            }
         }
     }
 
@@ -166,6 +189,8 @@ impl Run {
         let world = &mut self.world;
         let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
         let is_anything_left = self.names.iter().any(is_left);
+        // Where people type what is about no node.
+        let desk = self.names.iter().find(|node| world.runs(node, Service::Based)).into_iter();
         match fault.clone() {
             Fault::Crash(node) if !world.is_off(&node) => world.crash(&node),
             Fault::Crash(_) => {}
@@ -176,7 +201,15 @@ impl Run {
                 world.split(&sides.collect::<Vec<_>>());
             }
             Fault::Deaf(node) => world.deafen(&node),
+            Fault::FlappingLink(node, times, each) => {
+                let mut at = world.now().instant.elapsed();
+                for link in [Link::Down, Link::Up].repeat(times.into()) {
+                    self.flaps.insert((at, node.clone()), link);
+                    at = at.saturating_add(each);
+                }
+            }
             Fault::Heal => {
+                self.flaps.clear();
                 world.set_votes(true);
                 world.split(&self.names.iter().map(|node| (node.as_str(), 0)).collect::<Vec<_>>());
             }
@@ -201,8 +234,7 @@ impl Run {
                 self.doomed.insert(node);
             }
             Fault::Moody(resource) => {
-                let node = self.names.iter().find(|node| world.runs(node, Service::Based));
-                node.into_iter().for_each(|node| self.operator.ignore_monitor(world, node, &resource, true));
+                desk.for_each(|node| self.operator.ignore_monitor(world, node, &resource, true));
                 world.physics.moody.insert(resource);
             }
             Fault::Fail(resource) => world.physics.fail(&resource, None),
@@ -215,6 +247,10 @@ impl Run {
             }
             Fault::Slow(resource, action, takes) => {
                 world.physics.slow.insert((resource, action), takes);
+            }
+            Fault::LongStart(resource, takes) => {
+                desk.for_each(|node| self.operator.allow_long_start(world, node, &resource));
+                world.physics.slow.insert((resource, "start".to_owned()), takes);
             }
             Fault::Unkillable(resource, late) => {
                 world.physics.unkillable.insert(resource, late);
@@ -239,10 +275,18 @@ impl Run {
             }
             // Nobody who has left services running has a node start first that cannot know of them.
             Fault::OldDisk(node) if world.is_off(&node) && !is_anything_left => {
-                world.physics.disks.remove(&node);
+                world.physics.replace_disk(&node, false);
                 self.operator.discount(&node);
             }
-            Fault::OldDisk(_) => {}
+            Fault::BlankDisk(node) if world.is_off(&node) && !is_anything_left => {
+                // If most have lost the configuration, people need their backup.
+                let is_bearable = (world.physics.without_configuration() + 1) * 2 < self.names.len();
+                world.physics.replace_disk(&node, is_bearable);
+                self.operator.discount(&node);
+            }
+            Fault::OldDisk(_) | Fault::BlankDisk(_) => {}
+            Fault::Burst(node, after) => world.hold_back(&node, after),
+            Fault::Drift(node, gain) => world.set_drift(&node, gain),
             Fault::Lag(node, lag) => world.set_lag(&node, lag),
             Fault::Calendar(node, seconds) => world.set_calendar(&node, seconds),
             Fault::Mend => {
@@ -250,23 +294,21 @@ impl Run {
                 world.bless();
                 for node in &self.names {
                     world.set_lag(node, Duration::ZERO);
+                    world.set_drift(node, 0);
                     world.set_calendar(node, 0);
                 }
             }
             Fault::Change(node) => self.operator.change(world, &node, &witnesses),
             Fault::Place(resource, node, wanted) => self.operator.place(world, &resource, &node, wanted),
             Fault::Clear(resource) => {
-                let node = self.names.iter().find(|node| world.runs(node, Service::Based));
-                node.into_iter().for_each(|node| self.operator.clear(world, node, &resource));
+                desk.for_each(|node| self.operator.clear(world, node, &resource));
             }
             Fault::CleanUp(resource, node) => self.operator.clean_up(world, &resource, &node),
             Fault::Maintenance(on) => {
-                let node = self.names.iter().find(|node| world.runs(node, Service::Based));
-                node.into_iter().for_each(|node| self.operator.maintain(world, node, on));
+                desk.for_each(|node| self.operator.maintain(world, node, on));
             }
             Fault::ShutdownLock => {
-                let node = self.names.iter().find(|node| world.runs(node, Service::Based));
-                node.into_iter().for_each(|node| self.operator.lock_on_shutdown(world, node));
+                desk.for_each(|node| self.operator.lock_on_shutdown(world, node));
             }
             Fault::Standby(node) => self.operator.standby(world, &node, &node, true),
             Fault::Online(node) => self.operator.standby(world, &node, &node, false),
@@ -351,6 +393,8 @@ impl Run {
         let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
         let too_early = self.world.done_too_early().iter().cloned();
         found.extend(too_early.map(|text| Violation { kind: Kind::Safety, check: "order of a graph", text }));
+        let plans = self.world.unsafe_plans().iter().cloned();
+        found.extend(plans.map(|text| Violation { kind: Kind::Safety, check: "unsafe plan", text }));
         let uncalled = self.world.ended_uncalled().iter().cloned();
         found.extend(uncalled.map(|text| Violation {
             kind: Kind::Liveness,

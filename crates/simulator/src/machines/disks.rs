@@ -22,6 +22,19 @@ pub struct Disk {
 }
 
 impl Machines {
+    /// Gives a node a new disk: a blank one, or with the CIB that all had at the beginning.
+    pub fn replace_disk(&mut self, node: &str, is_blank: bool) {
+        self.disks.remove(node);
+        self.blank.remove(node);
+        self.blank.extend(is_blank.then(|| node.to_owned()));
+    }
+
+    /// How many of the blank disks have not been given the cluster's resources yet.
+    pub fn without_configuration(&self) -> usize {
+        let has_some = |disk: &Disk| disk.cib.descendants().any(|element| element.name() == "primitive");
+        self.blank.iter().filter(|node| !self.disks.get(*node).is_some_and(has_some)).count()
+    }
+
     pub(super) fn disk(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
         match effect {
             Effect::Persist { mut cib, notes, .. } => {

@@ -124,6 +124,8 @@ pub struct Machines {
     pub disks: BTreeMap<String, Disk>,
     /// The CIB that was laid on disks that have none.
     pub installed: Option<Element>,
+    /// Nodes on whose disk it was not.
+    blank: BTreeSet<String>,
     /// When the disk of a node has done what it was told.
     busy_until: BTreeMap<String, Instant>,
     /// How long disks take, if longer than usual.

@@ -6,7 +6,7 @@ use super::{Disk, Machines, What};
 use crate::{AnyCore, AnyEffect, AnyEvent, Physics, World, erase};
 use cib::store::Notes;
 use messages::core::Service;
-use model::{Now, Profile};
+use model::{Instant, Now, Profile};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
@@ -16,12 +16,19 @@ impl Physics for Machines {
         self.pass_to(now.instant);
     }
 
-    fn program(&mut self, now: Now, node: &str, service: Service, respawned: bool) -> Box<dyn AnyCore> {
+    fn program(
+        &mut self,
+        at: Instant,
+        now: Now,
+        node: &str,
+        service: Service,
+        respawned: bool,
+    ) -> Box<dyn AnyCore> {
         let profile = Profile::default();
         match service {
             Service::Pacemakerd => {
                 if self.dead.remove(node) {
-                    self.fact(now.instant, node, What::Booted);
+                    self.fact(at, node, What::Booted);
                 }
                 let config = pacemakerd::core::Config { profile, fail_fast: false };
                 erase(pacemakerd::core::Pacemakerd::new(config))
@@ -29,7 +36,7 @@ impl Physics for Machines {
             Service::Based => erase(based::core::Based::new(self.manager(profile, node))),
             Service::Fenced => erase(fenced::core::Fencer::new(fenced::core::Config { pid: 100 }, now)),
             Service::Execd => {
-                let orphans = self.orphans(now.instant, node);
+                let orphans = self.orphans(at, node);
                 let config = execd::core::Config { node_name: node.to_owned(), orphans };
                 erase(execd::core::Executor::new(config, now))
             }
@@ -114,7 +121,8 @@ impl Physics for Machines {
 impl Machines {
     /// What the CIB manager finds on its disk.
     fn manager(&self, profile: Profile, node: &str) -> based::core::Config {
-        let installed = || self.installed.clone().map(|cib| Disk { cib, notes: Notes::default() });
+        let installed = self.installed.clone().filter(|_| !self.blank.contains(node));
+        let installed = || installed.map(|cib| Disk { cib, notes: Notes::default() });
         let found = self.disks.get(node).cloned().or_else(installed);
         let is_on_disk = self.disks.contains_key(node);
         let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(profile), notes: Notes::default() });

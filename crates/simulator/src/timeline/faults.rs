@@ -70,6 +70,15 @@ fn words(fault: &str) -> String {
         ["false-switch", node] => format!("the power switch of {node} lies"),
         ["slow-disk", node, takes] => format!("the disk of {node} takes {takes} s for a write"),
         ["full-disk", node] => format!("the disk of {node} is full"),
+        ["blank-disk", node] => format!("{node} gets a disk without any CIB"),
+        ["long-start", resource, takes] => {
+            format!("{resource} takes {takes} s to start, and is given that time")
+        }
+        ["flapping-link", node, times, each] => {
+            format!("the link of {node} goes down {times} times, for {each} s each")
+        }
+        ["burst", node, after] => format!("{node} hears nothing for {after} s, and then all at once"),
+        ["drift", node, gain] => format!("the clocks of {node} drift by {gain} ms a second"),
         ["lag", node, lag] => format!("{node} hears everything {lag} s late"),
         ["calendar", node, seconds] => format!("the clock of {node} is {seconds} s off"),
         ["mend"] => "agents, switches and disks work again".to_owned(),

@@ -15,7 +15,7 @@ impl<P: Physics> World<P> {
             return;
         }
         let (now, name) = (self.now_on(place.0), self.name(place.0));
-        let core = self.physics.program(now, &name, place.1, respawned);
+        let core = self.physics.program(self.now().instant, now, &name, place.1, respawned);
         let incarnation = self.next_incarnation;
         self.next_incarnation += 1;
         self.witness(place.0, || Event::Began(place.1));

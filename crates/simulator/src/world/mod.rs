@@ -5,6 +5,7 @@
 //! who talks with whom is in `connections`, what happens to whole nodes in `nodes`, and what pacemakerd does to processes in
 //! `supervisor`.
 
+mod clock;
 mod connections;
 mod nodes;
 mod outputs;
@@ -15,6 +16,7 @@ mod walks;
 use crate::erased::{AnyCore, AnyEffect, AnyEvent};
 use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
+use clock::Clock;
 use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
 use model::{Instant, Now, WallTime};
 use queue::Queue;
@@ -60,8 +62,15 @@ impl Rate {
 pub trait Physics {
     /// Time has come to this moment; something is about to happen in the cluster.
     fn pass(&mut self, now: Now);
-    /// The program of a daemon, as it comes up on a node.
-    fn program(&mut self, now: Now, node: &str, service: Service, respawned: bool) -> Box<dyn AnyCore>;
+    /// The program of a daemon, as it comes up on a node: truly `at` this moment, and `now` by the clocks there.
+    fn program(
+        &mut self,
+        at: Instant,
+        now: Now,
+        node: &str,
+        service: Service,
+        respawned: bool,
+    ) -> Box<dyn AnyCore>;
     /// A daemon asks for an effect; its outcomes, and after which time each.
     fn effect(
         &mut self,
@@ -142,8 +151,8 @@ pub struct World<P> {
     network: Network,
     epoch: WallTime,
     clock: Duration,
-    /// How far nodes' calendars are off, in seconds.
-    calendars: BTreeMap<u32, i64>,
+    /// Those of nodes, if they were ever wrong.
+    clocks: BTreeMap<u32, Clock>,
     queue: Queue<Delivery>,
     processes: BTreeMap<Place, Process>,
     /// Nodes that stand still, and what they will find when they go on.
@@ -179,6 +188,7 @@ pub struct World<P> {
     plans: Rate,
     storm: Option<String>,
     ended_uncalled: Vec<String>,
+    unsafe_plans: Vec<String>,
     /// What each node's controller knows of quorum.
     quorum: BTreeMap<u32, bool>,
     walks: Walks,
@@ -195,7 +205,7 @@ impl<P: Physics> World<P> {
             network: Network::new((1..).zip(nodes).map(named).collect()),
             epoch,
             clock: Duration::ZERO,
-            calendars: BTreeMap::new(),
+            clocks: BTreeMap::new(),
             queue: Queue::default(),
             processes: BTreeMap::new(),
             frozen: BTreeMap::new(),
@@ -220,6 +230,7 @@ impl<P: Physics> World<P> {
             plans: Rate::default(),
             storm: None,
             ended_uncalled: Vec::new(),
+            unsafe_plans: Vec::new(),
             quorum: BTreeMap::new(),
             walks: Walks::default(),
         }
@@ -227,13 +238,15 @@ impl<P: Physics> World<P> {
 
     /// The present moment, as a node with a good clock would read it.
     pub fn now(&self) -> Now {
-        self.now_on(0)
+        Clock::default().read(self.epoch, self.clock)
     }
 
     fn now_on(&self, node: u32) -> Now {
-        let mut wall = self.epoch + self.clock;
-        wall.secs += self.calendars.get(&node).copied().unwrap_or(0);
-        Now { instant: Instant::since_origin(self.clock), wall, cpu: self.clock / 100 }
+        self.clock_of(node).read(self.epoch, self.clock)
+    }
+
+    fn clock_of(&self, node: u32) -> Clock {
+        self.clocks.get(&node).copied().unwrap_or_default()
     }
 
     /// All that was logged and done, a line each, with its virtual time.
@@ -249,6 +262,11 @@ impl<P: Physics> World<P> {
     /// Daemons that have ended as if somebody had told them to.
     pub fn ended_uncalled(&self) -> &[String] {
         &self.ended_uncalled
+    }
+
+    /// What schedulers have found when they looked for unsafe starts in their own graphs.
+    pub fn unsafe_plans(&self) -> &[String] {
+        &self.unsafe_plans
     }
 
     /// What was done before something that had to be done first had ended.
@@ -314,8 +332,9 @@ impl<P: Physics> World<P> {
         match delivery {
             Delivery::Input { to, incarnation, input } => self.feed(to, incarnation, input),
             Delivery::Wake { to, incarnation } => {
+                let shown = self.clock_of(to.0).shows(self.clock);
                 let Some(process) = self.processes.get_mut(&to) else { return };
-                if process.core.next_timeout().is_some_and(|due| due.elapsed() <= self.clock) {
+                if process.core.next_timeout().is_some_and(|due| due.elapsed() <= shown) {
                     // One that wants the same again at once would never let its processor rest.
                     process.wake = None;
                     self.feed(to, incarnation, Input::Tick);

@@ -7,6 +7,11 @@ use messages::core::{Input, Service};
 use std::time::Duration;
 use xml::Element;
 
+/// The partition of one node. No other has this number: people give them small ones.
+const fn alone(node: u32) -> u32 {
+    u32::MAX - node
+}
+
 impl<P: Physics> World<P> {
     /// A node gets power, if it has none, and starts its cluster software.
     pub fn power_on(&mut self, node: &str) {
@@ -66,17 +71,21 @@ impl<P: Physics> World<P> {
         }
     }
 
+    /// Puts a node into a partition of its own.
+    pub fn isolate(&mut self, node: &str) {
+        let Some(id) = self.node(node).map(|node| node.id) else { return };
+        self.cut(node, alone(id));
+    }
+
     /// A node hears the others no more, and does not pass the token on. Until that is given up all are members, and nobody can speak:
     /// whoever does not have the token has to wait for it (corosync_overview(8), "totem").
     pub fn deafen(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if !self.is_off(node) {
             self.note(node, "hears nobody");
-            // No other partition has this number: people give them small ones.
-            let alone = u32::MAX - id;
             self.without_token.extend(self.network.partition_of(id));
-            self.without_token.insert(alone);
-            self.network.cut(id, alone);
+            self.without_token.insert(alone(id));
+            self.network.cut(id, alone(id));
             self.schedule(DETECTION_DELAY, Delivery::Announce);
         }
     }
@@ -146,10 +155,31 @@ impl<P: Physics> World<P> {
         self.lag.insert(id, lag);
     }
 
+    /// What the cluster layer has for a node is held back so long, and comes all at once.
+    pub fn hold_back(&mut self, node: &str, span: Duration) {
+        let Some(id) = self.node(node).map(|node| node.id) else { return };
+        let last = self.line.entry(id).or_default();
+        *last = (self.clock + span).max(*last);
+    }
+
+    /// A node's clocks gain so many thousandths from now on.
+    pub fn set_drift(&mut self, node: &str, gain: i8) {
+        let Some(id) = self.node(node).map(|node| node.id) else { return };
+        if !self.clocks.entry(id).or_default().drift(self.clock, gain) {
+            return;
+        }
+        self.note(node, format_args!("clocks gain {gain} ms a second"));
+        // Its timers run out at other moments now.
+        for place in Service::ALL.map(|service| (id, service)) {
+            self.processes.entry(place).and_modify(|process| process.wake = None);
+            self.drain(place);
+        }
+    }
+
     /// A node's calendar jumps.
     pub fn set_calendar(&mut self, node: &str, seconds_off: i64) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
-        if self.calendars.insert(id, seconds_off).unwrap_or(0) != seconds_off {
+        if self.clocks.entry(id).or_default().set_calendar(self.clock, seconds_off) {
             self.note(node, format_args!("calendar is {seconds_off} s off"));
         }
     }

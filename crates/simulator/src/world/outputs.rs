@@ -32,7 +32,7 @@ impl<P: Physics> World<P> {
         {
             process.wake = Some(due);
             let incarnation = process.incarnation;
-            let delay = due.elapsed().saturating_sub(self.clock);
+            let delay = self.clock_of(place.0).reaches(due).saturating_sub(self.clock);
             self.schedule(delay, Delivery::Wake { to: place, incarnation });
         }
     }
@@ -73,12 +73,15 @@ impl<P: Physics> World<P> {
             Output::Log { level, text } => {
                 let name = self.name(place.0);
                 self.note(&name, format_args!("{} {level:?}: {text}", place.1.program()));
+                if place.1 == Service::Schedulerd && text.contains(schedulerd::core::NOT_SAFE) {
+                    self.unsafe_plans.push(format!("{text}, after {:.3?}", self.clock));
+                }
                 self.witness(place.0, || Event::Log(place.1, level, text));
             }
             Output::Effect { id, effect } => match effect.downcast::<pacemakerd::core::Effect>() {
                 Ok(effect) => self.supervise(place, id, *effect),
                 Err(effect) => {
-                    let (now, node) = (self.now_on(place.0), self.name(place.0));
+                    let (now, node) = (self.now(), self.name(place.0));
                     let order = self.journal.as_ref().and_then(|_| Order::read(&*effect));
                     let outcomes = self.physics.effect(now, &node, place.1, effect);
                     if let Some(event) = order.and_then(|order| order.fulfilled(&outcomes)) {

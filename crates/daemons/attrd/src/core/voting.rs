@@ -6,7 +6,7 @@ use super::write::Scope;
 use election::Standing;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Level, Output};
-use model::Now;
+use model::{Flaw, Now, flaw};
 use std::sync::Arc;
 use xml::Element;
 
@@ -122,7 +122,7 @@ impl Attrd {
             election.set_members(&members);
         }
         let writer = self.writer.clone().filter(|writer| lost.iter().any(|n| n.eq_ignore_ascii_case(writer)));
-        if let Some(writer) = writer {
+        if let Some(writer) = writer.filter(|_| !flaw::has(Flaw::WriterStays)) {
             self.writer = None;
             self.log(Level::Notice, format!("Lost attribute writer {writer}"));
             if let Some(election) = &mut self.election {

@@ -18,6 +18,9 @@ use scheduler::{About, ConfigIssue, Severity, Summary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xml::{Element, Escaping, digest_v1};
 
+/// What is logged of a transition that starts something which may still run elsewhere.
+pub const NOT_SAFE: &str = "is not safe, please report this";
+
 /// So much is remembered as told; then it begins anew.
 const TOLD_MAX: usize = 1_000;
 
@@ -207,8 +210,7 @@ impl Schedulerd {
         issues.iter().for_each(|issue| self.log_issue(issue));
         self.log_summary(&Summary::new(&cluster, &schedule));
         for start in schedule.unsafe_actions(&cluster) {
-            let text =
-                format!("Transition {transition} is not safe, please report this: {}", start.text(&cluster));
+            let text = format!("Transition {transition} {NOT_SAFE}: {}", start.text(&cluster));
             self.log(Level::Error, text);
         }
         let is_config_error =
