@@ -154,7 +154,7 @@ impl Executor {
         let is_equal = |other: &&OpNumber| {
             let other = self.ops.get(other).map(|other| &other.exec);
             other.zip(op).is_some_and(|(other, op)| {
-                other.action == op.exec.action && other.parameters == op.exec.parameters
+                other.action == op.exec.action && own_parameters(other).eq(own_parameters(&op.exec))
             })
         };
         let equal: Vec<OpNumber> = queue.into_iter().flatten().take_while(is_equal).copied().collect();
@@ -274,6 +274,11 @@ impl Resource {
     fn owns(&self, number: OpNumber) -> bool {
         self.active == Some(number) || self.queue.contains(&number) || self.recurring.contains(&number)
     }
+}
+
+/// Without what the cluster adds: another plan may give the same instance of a clone another number.
+fn own_parameters(exec: &Exec) -> impl Iterator<Item = (&String, &String)> {
+    exec.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"))
 }
 
 /// Takes the operation whose turn it is out of the queue, and makes it the active one.
