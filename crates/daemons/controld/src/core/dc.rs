@@ -6,7 +6,7 @@
 
 use super::cib_calls::{CibReply, Purpose};
 use super::context::Context;
-use super::leftovers::remind_of_leftovers;
+use super::leftovers::{remind_of_leftovers, remind_of_unfinished};
 use super::node_id::NodeId;
 use super::options::Options;
 use super::pace::Pace;
@@ -269,6 +269,7 @@ impl Dc {
         // Other property sets may hold by now than when they were configured.
         cx.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.now.wall);
         remind_of_leftovers(&mut cib, cx.now.wall);
+        remind_of_unfinished(&mut cib);
         cx.doubt_the_unwatched(&mut cib);
         cx.drop_outlived_attributes(&mut cib);
         cib.set_attr("dc-uuid", cx.local_id());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Starts, stops and probes that have failed and were never followed by one that succeeded.
+//! Starts, stops and probes that have failed and were never followed by one that succeeded, or have never ended.
 //!
 //! What they have left behind may run. The scheduler forgets the failure, as Pacemaker does, when `failure-timeout` is over, and
 //! has the node asked anew before it starts the resource anywhere. A node that is out of reach cannot be asked. So the DC shows it
@@ -101,6 +101,28 @@ pub(super) fn remind_of_leftovers(cib: &mut Element, now: WallTime) {
     }
 }
 
+/// A stop or a demotion that is under way is recorded in the place of what it is to end, and tells the scheduler nothing. If the
+/// node's controller goes after it has asked for leave, the node would pass for clean. So it is shown as beginning what it has not
+/// been seen to end.
+pub(super) fn remind_of_unfinished(cib: &mut Element) {
+    let undoes = |operation: &Element| match (operation.attr("op-status")?, operation.attr("operation")?) {
+        ("-1", "stop") => Some("start"),
+        ("-1", "demote") => Some("promote"),
+        _ => None,
+    };
+    for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {
+        let is_gone = state.attr("crmd").is_some_and(|crmd| online_since(crmd) == 0);
+        if !is_gone || state.descendants().all(|element| undoes(element).is_none()) {
+            continue;
+        }
+        let resources = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
+        for operation in resources.into_iter().flat_map(Element::elements_mut).flat_map(Element::elements_mut)
+        {
+            operation.set_attr_opt("operation", undoes(operation));
+        }
+    }
+}
+
 /// Fail counts that are over would be cleared, and the failure's record with them.
 fn renew_last_failures(state: &mut Element, resource: &str, now: WallTime) {
     let prefix = format!("last-failure-{resource}");
@@ -179,5 +201,26 @@ mod tests {
         // It runs, or there is nothing that could.
         assert_eq!(dates(&operation("start", 5, 0)), ["100"]);
         assert_eq!(dates(&operation("start", 5, 5)), ["100"]);
+    }
+
+    #[test]
+    fn what_a_node_was_ending_when_its_controller_went_is_still_there() {
+        for (crmd, action, status, shown) in [
+            ("0", "stop", -1, "start"),
+            ("offline", "demote", -1, "promote"),
+            ("0", "stop", 0, "stop"),
+            ("online", "stop", -1, "stop"),
+        ] {
+            let cib = |action: &str| {
+                let text = format!(
+                    "<cib><status><node_state crmd='{crmd}'><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
+                     operation='{action}' op-status='{status}'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+                );
+                xml::parse(&text).unwrap()
+            };
+            let mut given = cib(action);
+            remind_of_unfinished(&mut given);
+            assert_eq!(given, cib(shown));
+        }
     }
 }
