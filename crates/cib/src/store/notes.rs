@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What `cib.xml` says besides the CIB: that it was changed without quorum, and since which version; which nodes may run
-//! something; and what was left running where Pacemaker was stopped, or would be.
+//! What `cib.xml` says besides the CIB: that it was begun from nothing; that it was changed without quorum, and since which
+//! version; which nodes may run something; and what was left running where Pacemaker was stopped, or would be.
 //!
 //! These are comments behind the CIB, so that they get there together with it, or not at all; so that programs that know nothing
 //! of them read the file as ever; and so that they are gone when one of them has written the file.
@@ -12,6 +12,7 @@ use xml::Element;
 const AGREED: &str = "Changed without quorum since ";
 const CENSUS: &str =
     "Last ring with quorum and that of the last change, and nodes that were not known to be down: ";
+const BLANK: &str = "Begun from nothing, and has never had a resource";
 const LEFT: &str = "Left running by nodes that are down: ";
 
 /// What goes behind a CIB.
@@ -24,6 +25,8 @@ pub struct Notes {
     /// A status that has only the nodes that have left something running, or would if they were shut down now, and of their history
     /// only that.
     pub left: Option<Element>,
+    /// It was begun from nothing, and has never had a resource.
+    pub is_blank: bool,
 }
 
 impl Notes {
@@ -42,7 +45,8 @@ impl Notes {
         // A comment has no "--" in it.
         let left = self.left.as_ref().map(|left| xml::write_compact(left).replace("--", "-&#45;"));
         let left = left.map(|left| format!("<!-- {LEFT}{left} -->\n"));
-        agreed.into_iter().chain(census).chain(left).collect()
+        let blank = self.is_blank.then(|| format!("<!-- {BLANK} -->\n"));
+        blank.into_iter().chain(agreed).chain(census).chain(left).collect()
     }
 
     /// What is said there.
@@ -56,6 +60,7 @@ impl Notes {
             notes.agreed = notes.agreed.or_else(|| comment.strip_prefix(AGREED)?.parse().ok());
             notes.census = notes.census.or_else(|| comment.strip_prefix(CENSUS)?.parse().ok());
             notes.left = notes.left.or_else(|| xml::parse(comment.strip_prefix(LEFT)?).ok());
+            notes.is_blank |= comment == BLANK;
             rest = before.trim_end();
         }
         notes
@@ -77,7 +82,7 @@ mod tests {
             Notes { agreed, ..Notes::default() },
             Notes { census: census.clone(), ..Notes::default() },
             Notes { left: left.clone(), ..Notes::default() },
-            Notes { agreed, census, left },
+            Notes { agreed, census, left, is_blank: true },
         ] {
             let written = notes.write();
             assert_eq!(Notes::read(&format!("<cib>\n</cib>\n{written}")), notes);

@@ -4,7 +4,7 @@
 //! Every change raises a CIB's version, on a node that is alone as well as on the others. The number alone would let a node that
 //! booted first and was written to a lot undo what the majority has told its users is in. So what counts is how far a CIB was
 //! changed by nodes with quorum, and when they did so last; what a node has changed without is kept if the others have changed nothing. Of equals, the one
-//! whose status is whole counts more.
+//! whose status is whole counts more. Before all that, what a machine with a blank disk has made of nothing gives way to any other.
 
 use model::Census;
 use std::cmp::Ordering;
@@ -25,29 +25,40 @@ pub struct Remarks {
     /// What was left running by nodes that are down, as a status of it alone: the CIB that all go on with may be from somebody who
     /// has just started, and does not know it.
     pub left: Option<Element>,
+    /// Whether it was begun from nothing and has never had a resource, if the manager says so.
+    pub is_blank: Option<bool>,
 }
 
 impl Remarks {
     /// The attributes that they are written in.
-    pub const NAMES: [&str; 5] = ["cib_agreed", "cib_partial", "cib_census", "cib_uncounted", "cib_left"];
+    pub const NAMES: [&str; 6] =
+        ["cib_agreed", "cib_partial", "cib_census", "cib_uncounted", "cib_left", "cib_blank"];
 
     /// Those in a message.
     pub fn of(message: &Element) -> Remarks {
-        let [agreed, partial, census, uncounted, left] = Remarks::NAMES.map(|name| message.attr(name));
+        let [agreed, partial, census, uncounted, left, blank] = Remarks::NAMES.map(|name| message.attr(name));
         let census = census.and_then(|text| text.parse().ok());
         let left = left.and_then(|text| xml::parse(text).ok());
         let agreed = agreed.map(str::to_owned);
-        Remarks { agreed, is_partial: partial.is_some(), census, is_uncounted: uncounted.is_some(), left }
+        Remarks {
+            agreed,
+            is_partial: partial.is_some(),
+            census,
+            is_uncounted: uncounted.is_some(),
+            left,
+            is_blank: blank.and_then(model::parse_bool),
+        }
     }
 
     /// Puts them into a message.
     pub fn write(&self, message: &mut Element) {
-        let [agreed, partial, census, uncounted, left] = Remarks::NAMES;
+        let [agreed, partial, census, uncounted, left, blank] = Remarks::NAMES;
         message.set_attr_opt(agreed, self.agreed.as_ref());
         message.set_attr_opt(partial, self.is_partial.then_some("true"));
         message.set_attr_opt(census, self.census.as_ref());
         message.set_attr_opt(uncounted, self.is_uncounted.then_some("true"));
         message.set_attr_opt(left, self.left.as_ref().map(xml::write_compact));
+        message.set_attr_opt(blank, self.is_blank);
     }
 }
 
@@ -60,7 +71,11 @@ impl fmt::Display for Remarks {
         if let Some(census) = &self.census {
             write!(f, ", changed in ring {} and used in {}", census.changed, census.ring)?;
         }
-        let known = [(self.is_uncounted, "changed since"), (self.is_partial, "without a status")];
+        let known = [
+            (self.is_uncounted, "changed since"),
+            (self.is_partial, "without a status"),
+            (self.is_blank == Some(true), "blank"),
+        ];
         known.iter().filter(|(is_so, _)| *is_so).try_for_each(|(_, what)| write!(f, ", {what}"))
     }
 }
@@ -70,6 +85,8 @@ impl fmt::Display for Remarks {
 pub struct Standing {
     /// Only people raise it, who want this very CIB.
     admin_epoch: i64,
+    /// As in [`Remarks::is_blank`].
+    is_blank: Option<bool>,
     /// The ring in which nodes with quorum last changed it, if the manager keeps count of that.
     changed: Option<u64>,
     rest: Rest,
@@ -103,14 +120,16 @@ impl Standing {
         let agreed = (agreed_admin_epoch, agreed_epoch);
         let is_whole = !remarks.is_partial;
         let changed = remarks.census.as_ref().map(|census| census.changed);
-        Standing { admin_epoch, changed, rest: Rest { agreed, epoch, is_whole, agreed_updates, num_updates } }
+        let rest = Rest { agreed, epoch, is_whole, agreed_updates, num_updates };
+        Standing { admin_epoch, is_blank: remarks.is_blank, changed, rest }
     }
 }
 
 impl Ord for Standing {
     fn cmp(&self, other: &Standing) -> Ordering {
         let changed = self.changed.zip(other.changed).map_or(Ordering::Equal, |(this, that)| this.cmp(&that));
-        self.admin_epoch.cmp(&other.admin_epoch).then(changed).then(self.rest.cmp(&other.rest))
+        let blank = self.is_blank.zip(other.is_blank).map_or(Ordering::Equal, |(this, that)| that.cmp(&this));
+        self.admin_epoch.cmp(&other.admin_epoch).then(blank).then(changed).then(self.rest.cmp(&other.rest))
     }
 }
 
@@ -156,12 +175,8 @@ mod tests {
     #[test]
     fn what_was_changed_last_with_quorum_counts_more_than_what_was_changed_often() {
         let counted = |version, census: &str| {
-            let Standing { admin_epoch, rest, .. } = standing(version, None);
-            Standing {
-                admin_epoch,
-                changed: census.parse::<Census>().ok().map(|census| census.changed),
-                rest,
-            }
+            let changed = census.parse::<Census>().ok().map(|census| census.changed);
+            Standing { changed, ..standing(version, None) }
         };
         assert!(counted([0, 9, 0], "20/16 1 2") > counted([0, 12, 0], "12/12 1 2"));
         assert!(
@@ -187,6 +202,7 @@ mod tests {
             census: "12/8 1 3".parse().ok(),
             is_uncounted: true,
             left: Some(left),
+            is_blank: Some(false),
         };
         assert!(Standing::new(&cib(2), &Remarks::default()) > Standing::new(&cib(9), &partial));
         assert!(Standing::new(&cib(9), &partial) > Standing::new(&cib(2), &partial));
@@ -201,5 +217,15 @@ mod tests {
         for said in ["0.200.0", "x", "", "1", "0.x"] {
             assert_eq!(standing([0, 100, 7], Some(said)), plain, "{said}");
         }
+    }
+
+    #[test]
+    fn what_was_made_of_nothing_gives_way() {
+        let of = |version, changed, is_blank| Standing { is_blank, changed, ..standing(version, None) };
+        let blank = of([0, 50, 0], Some(20), Some(true));
+        assert!(blank < of([0, 3, 0], Some(4), Some(false)));
+        assert!(blank > of([0, 3, 0], Some(4), Some(true)));
+        assert!(blank > of([0, 3, 0], None, None), "Pacemaker does not say it");
+        assert!(of([1, 0, 0], None, Some(true)) > of([0, 3, 0], Some(4), Some(false)));
     }
 }

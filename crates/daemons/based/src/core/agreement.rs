@@ -16,6 +16,10 @@ pub(super) const ORIGINAL_OP: &str = "original_cib_op";
 /// What it says if it was sent against another one.
 const OBJECTION: &str = "cib_objection";
 
+pub(super) fn has_resources(cib: &Element) -> bool {
+    cib.descend(&["configuration", "resources"]).and_then(Element::first_element).is_some()
+}
+
 impl Based {
     /// What other nodes are told of it beside the CIB's version.
     pub(super) fn remarks(&self) -> Remarks {
@@ -24,7 +28,14 @@ impl Based {
         }
         let agreed = self.agreed.map(|version| version.to_string());
         let (census, left) = (self.census(), self.left.note());
-        Remarks { agreed, is_partial: !self.knows_status, census, is_uncounted: self.is_uncounted, left }
+        Remarks {
+            agreed,
+            is_partial: !self.knows_status,
+            census,
+            is_uncounted: self.is_uncounted,
+            left,
+            is_blank: Some(self.is_blank),
+        }
     }
 
     /// The same for anybody. What was left running is part of the status: that is large, and ACLs may hide it.
@@ -87,6 +98,8 @@ impl Based {
                 self.proposed = Some(Standing::new(cib, remarks));
             }
         }
+        let was_blank = copied.as_ref().and_then(|remarks| remarks.is_blank).unwrap_or(self.is_blank);
+        self.is_blank = was_blank && !has_resources(cib);
         self.recount(cib, copied.as_ref());
         self.left.follow(cib, copied.as_ref());
         // Machines on which Pacemaker is stopped give quorum, and may know better.

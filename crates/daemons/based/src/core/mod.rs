@@ -31,6 +31,7 @@ mod tests;
 use ::cib::acl::Groups;
 use ::cib::store::Notes;
 use ::cib::{Version, schema};
+use agreement::has_resources;
 use clients::Client;
 use groups::GroupMembership;
 use left::Left;
@@ -124,6 +125,8 @@ pub struct Based {
     cib: Element,
     /// As in [`Notes::agreed`].
     agreed: Option<Version>,
+    /// As in [`Notes::is_blank`].
+    is_blank: bool,
     /// Who may run something, as it was last known with quorum.
     census: Census,
     /// As in [`Remarks::is_uncounted`].
@@ -176,6 +179,8 @@ impl Based {
             cib: config.cib.clone(),
             agreed: config.notes.agreed,
             census: config.notes.census.clone().unwrap_or_default(),
+            is_blank: (config.notes.is_blank || Version::of(&config.cib).epoch == 0)
+                && !has_resources(&config.cib),
             is_uncounted: false,
             proposed: None,
             active: BTreeSet::new(),
@@ -280,7 +285,12 @@ impl Based {
         self.effects_ever += 1;
         let id = EffectId(self.effects_ever);
         self.unwritten.insert(id);
-        let notes = Notes { agreed: self.agreed, census: self.census(), left: self.left.note() };
+        let notes = Notes {
+            agreed: self.agreed,
+            census: self.census(),
+            left: self.left.note(),
+            is_blank: self.is_blank,
+        };
         let effect = Effect::Persist { cib: self.cib.clone(), last_written, notes };
         self.outputs.push_back(Output::Effect { id, effect });
         id

@@ -327,3 +327,18 @@ fn what_a_full_disk_has_refused_is_written_when_there_is_room() {
     assert!(cluster.nodes[0].written[0].descendants().any(|e| e.id() == Some("p")));
     assert_eq!(tries_in_a_minute(&mut cluster), 0);
 }
+
+/// Who removes the last resource means it.
+#[test]
+fn a_cib_is_blank_until_it_has_had_a_resource() {
+    let mut cluster = Cluster::joined(1);
+    let is_blank_after_restart = |cluster: &Cluster| {
+        let (notes, cib) = (cluster.nodes[0].notes_on_disk.clone(), cluster.nodes[0].core.cib().clone());
+        Based::new(Config { notes, ..config(cib) }).remarks().is_blank
+    };
+    assert!(cluster.call(0, Command::new("cib_bump", 2, option::NONE)).rc.is_ok());
+    assert_eq!(is_blank_after_restart(&cluster), Some(true));
+    cluster.call(0, create("p"));
+    assert!(cluster.call(0, Command::new("cib_erase", 2, option::NONE)).rc.is_ok());
+    assert_eq!(is_blank_after_restart(&cluster), Some(false));
+}
