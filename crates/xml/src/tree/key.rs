@@ -5,6 +5,7 @@
 //! time and nothing else.
 
 use super::element::{Element, Node};
+use super::name::is_same;
 
 /// Of a child that may have been changed since its key was known.
 pub(super) const UNKNOWN: u64 = 0;
@@ -48,7 +49,7 @@ impl<'a> Wanted<'a> {
 
     pub fn is(&self, node: &Node) -> bool {
         node.element().is_some_and(|element| {
-            element.name() == self.name
+            is_same(element.name(), self.name)
                 && match self.ids {
                     Ids::Any => true,
                     Ids::Is(id) => element.id() == Some(id),

@@ -61,10 +61,26 @@ impl Borrow<str> for Name {
     }
 }
 
+/// As `==`. Names are compared more often than anything else is done, and are too short to be worth a call of the C library.
+#[inline]
+pub(super) fn is_same(one: &str, other: &str) -> bool {
+    fn at_both_ends<const N: usize>(one: &[u8], other: &[u8]) -> bool {
+        one.first_chunk::<N>() == other.first_chunk() && one.last_chunk::<N>() == other.last_chunk()
+    }
+    let (one, other) = (one.as_bytes(), other.as_bytes());
+    one.len() == other.len()
+        && match one.len() {
+            2..4 => at_both_ends::<2>(one, other),
+            4..8 => at_both_ends::<4>(one, other),
+            8..=16 => at_both_ends::<8>(one, other),
+            _ => one == other,
+        }
+}
+
 impl PartialEq for Name {
     fn eq(&self, other: &Name) -> bool {
         let (a, b) = (self.as_str(), other.as_str());
-        std::ptr::eq(a, b) || a == b
+        std::ptr::eq(a, b) || is_same(a, b)
     }
 }
 
@@ -103,5 +119,23 @@ impl fmt::Display for Name {
 impl fmt::Debug for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(self.as_str(), f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_byte_of_a_name_counts() {
+        for length in 0..20 {
+            let name = "a".repeat(length);
+            assert!(is_same(&name, &name.clone()) && !is_same(&name, &"a".repeat(length + 1)));
+            for at in 0..length {
+                let mut other = name.clone();
+                other.replace_range(at..=at, "b");
+                assert!(!is_same(&name, &other), "{other}");
+            }
+        }
     }
 }

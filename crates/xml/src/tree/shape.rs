@@ -5,7 +5,7 @@
 //! one shape, wherever their text came from, so that an element itself costs little more than its values.
 
 use super::key;
-use super::name::Name;
+use super::name::{Name, is_same};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
@@ -69,7 +69,7 @@ impl Shape {
     pub fn position_by(&self, place: usize, name: &str) -> Option<usize> {
         let from = usize::from(*self.places.get(place)?).checked_sub(1)?;
         let later = self.attributes.get(from..)?.iter();
-        later.map(Name::as_str).position(|own| own == name).map(|at| from + at)
+        later.map(Name::as_str).position(|own| is_same(own, name)).map(|at| from + at)
     }
 
     pub fn push(&mut self, name: Name) {
@@ -85,7 +85,7 @@ impl Shape {
     fn is(&self, name: &str, attributes: &[&str]) -> bool {
         self.name.as_str() == name
             && self.attributes.len() == attributes.len()
-            && self.attributes.iter().zip(attributes).all(|(own, other)| own.as_str() == *other)
+            && self.attributes.iter().zip(attributes).all(|(own, other)| is_same(own, other))
     }
 
     /// The shape of a name and attributes, shared with all others that have the same, if they are not too many. The
