@@ -17,6 +17,11 @@ pub fn is_called_down(join: Option<&str>, expected: Option<&str>) -> bool {
     [join, expected] == [Some("down"); 2]
 }
 
+/// Whether an action makes a resource active somewhere, or promoted.
+pub fn brings_up(action: &str) -> bool {
+    matches!(action, "start" | "promote" | "migrate_to" | "migrate_from")
+}
+
 /// Whether a resource may run on a node where this came of the last that was done to it, or seen of it.
 pub fn may_run_after(action: &str, interval: Interval, rc: OcfCode) -> bool {
     let has_ended = rc == OcfCode::OK && matches!(action, "stop" | "migrate_to");

@@ -126,7 +126,7 @@ pub(super) fn to_lrm(
     }
     for (agent, pending) in under_way {
         let id = &pending.resource;
-        let begins = matches!(&*pending.action, "start" | "promote" | "migrate_to" | "migrate_from");
+        let begins = model::status::brings_up(&pending.action);
         let known = resources.child_with_id("lrm_resource", id);
         if !begins && known.is_some_and(|known| known.elements().next().is_some()) {
             continue;

@@ -216,6 +216,7 @@ impl Controld {
             self.cx.log(level, format!("Quorum {text}"));
         }
         if had && !quorate {
+            self.cx.withdraw_beginnings();
             self.cx.heed_loss_of_quorum();
         }
         if let Some(dc) = self.state.dc() {

@@ -211,7 +211,7 @@ impl Executor {
 
     fn gone(&mut self, client: ClientId, now: Now) {
         if self.clients.remove(&client).is_some() {
-            self.stop_watching(Some(client), now);
+            self.end_work_for(Some(client), now);
         }
     }
 
@@ -219,13 +219,13 @@ impl Executor {
     /// is there (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
     fn gone_from_afar(&mut self, client: ClientId, is_last: bool, now: Now) {
         if self.clients.remove(&client).is_some() && is_last {
-            self.stop_watching(None, now);
+            self.end_work_for(None, now);
         }
         self.run_queues(now);
     }
 
-    /// Ends what recurs for a client, or for any, unless it is to outlive them.
-    fn stop_watching(&mut self, client: Option<ClientId>, now: Now) {
+    /// Ends what recurs or waits for a client, or for any, unless it is to outlive them.
+    fn end_work_for(&mut self, client: Option<ClientId>, now: Now) {
         let resources: Vec<String> = self
             .resources
             .iter()
@@ -234,6 +234,7 @@ impl Executor {
             .collect();
         for resource in resources {
             self.cancel_recurring(&resource, client, now);
+            self.cancel_beginnings(&resource, client, now);
         }
     }
 

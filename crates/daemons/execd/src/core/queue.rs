@@ -7,6 +7,7 @@ use super::{Effect, Executor, Resource, Run};
 use agents::readable_span;
 use messages::core::{ClientId, Level, Output};
 use messages::execd::{Exec, Notify};
+use model::status::brings_up;
 use model::{ExecStatus, Interval, LegacyRc, Now};
 use std::time::Duration;
 
@@ -254,6 +255,17 @@ impl Executor {
         };
         let numbers: Vec<OpNumber> = known.recurring.iter().copied().filter(wanted).collect();
         for number in numbers {
+            self.cancel_op(number, now);
+        }
+    }
+
+    /// Cancels what waits to bring a resource up (for one client). The next controller knows nothing of that: it would hear the end
+    /// of a stop that came before, and have the resource started elsewhere.
+    pub(super) fn cancel_beginnings(&mut self, resource: &str, client: Option<ClientId>, now: Now) {
+        let Some(known) = self.resources.get(resource) else { return };
+        let wanted = |op: &Op| brings_up(&op.exec.action) && client.is_none_or(|client| op.client == client);
+        let waiting = known.queue.iter().copied().filter(|number| self.ops.get(number).is_some_and(wanted));
+        for number in waiting.collect::<Vec<_>>() {
             self.cancel_op(number, now);
         }
     }

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ending operations that recur.
+//! Ending operations that recur, or have not begun.
 
 use super::{ActiveOp, Asked, Asker, Call, quotable};
 use crate::core::cib_calls::Purpose;
 use crate::core::context::Context;
 use messages::core::Level;
 use messages::execd::{Command, Request};
+use model::status::brings_up;
 use model::{ExecStatus, Interval, OcfCode, OpKey};
+use std::collections::BTreeSet;
 use xml::Element;
+
+impl ActiveOp {
+    fn cancellation(&self) -> Command {
+        let (resource, action) = (self.result.resource.clone(), self.result.action.clone());
+        Command::new(Request::Cancel { resource, action, interval: self.result.interval })
+    }
+}
 
 impl Context {
     pub(super) fn cancel_recurring(&mut self, which: impl Fn(&ActiveOp) -> bool) {
@@ -28,16 +37,23 @@ impl Context {
         self.cancel_recurring(|_| true);
     }
 
+    /// Quorum is lost: what waits behind something else to bring a resource up might begin minutes from now. The next plan asks for it
+    /// again if it is still wanted.
+    pub fn withdraw_beginnings(&mut self) {
+        let mut busy = BTreeSet::new();
+        let waiting = self.executor.ops.iter().filter(|op| !op.recurs() && !busy.insert(&op.result.resource));
+        let beginnings = waiting.filter(|op| brings_up(&op.result.action));
+        for cancel in beginnings.map(ActiveOp::cancellation).collect::<Vec<_>>() {
+            self.executor_call(cancel, Call::Withdraw);
+        }
+    }
+
     fn cancel(&mut self, call: i32, remove: bool, request: Option<Asked>) {
         let Some(op) = self.executor.ops.iter_mut().find(|op| op.call == call) else { return };
         op.remove |= remove;
         op.cancelled = true;
-        let cancel = Request::Cancel {
-            resource: op.result.resource.clone(),
-            action: op.result.action.clone(),
-            interval: op.result.interval,
-        };
-        self.executor_call(Command::new(cancel), Call::Cancel { op: call, request });
+        let cancel = op.cancellation();
+        self.executor_call(cancel, Call::Cancel { op: call, request });
     }
 
     pub(super) fn cancel_request(&mut self, id: &str, asker: Asker, action: &Element) {

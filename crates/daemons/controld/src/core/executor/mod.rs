@@ -79,11 +79,20 @@ struct Deletion {
 #[derive(Clone, Debug)]
 enum Call {
     Register,
-    Resource { resource: String },
+    Resource {
+        resource: String,
+    },
     Exec,
-    Cancel { op: i32, request: Option<Asked> },
+    Cancel {
+        op: i32,
+        request: Option<Asked>,
+    },
+    /// If it comes too late, the operation ends as any other.
+    Withdraw,
     Unregister(Deletion),
-    Alert { id: String },
+    Alert {
+        id: String,
+    },
 }
 
 /// The node whose resources an executor runs.

@@ -56,7 +56,7 @@ impl Context {
             Call::Alert { id } if !rc.is_ok() => {
                 self.log(Level::Error, format!("Could not execute alert {id}: {}", rc.text()));
             }
-            Call::Resource { .. } | Call::Alert { .. } => {}
+            Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw => {}
             Call::Exec => self.exec_accepted(call, rc),
             Call::Cancel { op, request } => self.cancel_answered(op, rc, request),
             Call::Unregister(deletion) => {
