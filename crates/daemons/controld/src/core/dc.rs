@@ -32,7 +32,7 @@ const NEWCOMERS_PATIENCE: Duration = Duration::from_secs(5);
 const RETURN_PATIENCE: Duration = Duration::from_secs(3);
 
 /// One that ends again so soon ends whenever it is started: its node can do nothing, and what it serves is needed elsewhere.
-const RETURNED_FOR_GOOD: Duration = Duration::from_secs(10);
+const SHORT_LIFE: Duration = Duration::from_secs(10);
 
 /// What a DC is doing.
 #[derive(Clone, Debug)]
@@ -227,7 +227,7 @@ impl Dc {
     pub fn expect_back(&mut self, cx: &mut Context, id: NodeId) {
         let now = cx.now.instant;
         let last = cx.peers.by_id_mut(&id).and_then(|peer| peer.headless_since.replace(now));
-        if last.is_none_or(|last| now.since(last) >= RETURNED_FOR_GOOD) {
+        if last.is_none_or(|last| now.since(last) >= SHORT_LIFE) {
             self.returning.push((id, now + RETURN_PATIENCE));
         }
     }

@@ -175,9 +175,7 @@ impl Dc {
     /// Remembers the best CIB; this node's, if it is as good as any.
     fn consider(&mut self, cx: &mut Context, from: &str, version: &Element) {
         let remarks = Remarks::of(version);
-        let number = |name: &str| version.attr(name).unwrap_or("?");
-        let [admin_epoch, epoch, updates] = ["admin_epoch", "epoch", "num_updates"].map(number);
-        let text = format!("CIB of {from} in join-{}: {admin_epoch}.{epoch}.{updates}{remarks}", cx.join_id);
+        let text = format!("CIB of {from} in join-{}: {}{remarks}", cx.join_id, numbers(version));
         cx.log(Level::Debug, text);
         self.join.remarks.insert(from.to_owned(), remarks);
         let better = match &self.join.best {
@@ -268,15 +266,13 @@ impl Dc {
             }
             return;
         }
-        let version = |name: &str, default: &str| version.attr(name).unwrap_or(default).to_owned();
+        let said = |name: &str| version.attr(name).unwrap_or("(none)");
         let text = format!(
-            "Finalizing join-{id} for {count} node{} (sync'ing CIB {}.{}.{} with schema {} and feature set {} from {from})",
+            "Finalizing join-{id} for {count} node{} (sync'ing CIB {} with schema {} and feature set {} from {from})",
             if count == 1 { "" } else { "s" },
-            version("admin_epoch", "0"),
-            version("epoch", "0"),
-            version("num_updates", "0"),
-            version("validate-with", "(none)"),
-            version("crm_feature_set", "(none)")
+            numbers(&version),
+            said("validate-with"),
+            said("crm_feature_set")
         );
         cx.log(Level::Notice, text);
         cx.cib_sync_from(&from);
@@ -452,6 +448,11 @@ fn log_outstanding(cx: &mut Context) {
         if count == 1 { "" } else { "s" }
     );
     cx.log(Level::Info, text);
+}
+
+/// The version that a node has sent, for the log.
+fn numbers(version: &Element) -> String {
+    ["admin_epoch", "epoch", "num_updates"].map(|name| version.attr(name).unwrap_or("0")).join(".")
 }
 
 /// How much the CIB counts whose version a node has sent.

@@ -182,8 +182,8 @@ impl Dc {
             return;
         };
         self.join.have_expectations = true;
-        self.recall_left(cx, status);
         let (noted, last_noted) = (self.noted_from(0), self.last_noted());
+        self.recall_left(cx, status, &last_noted);
         let noted_since = self.noted_from(1);
         let (mut out_of_reach, mut forgotten) = (Vec::new(), Vec::new());
         // What another node says of who was fenced may be newer: that one may have come back where this node could not see it.
@@ -275,13 +275,13 @@ impl Dc {
 
     /// What nodes leave running when they are shut down, as they do in maintenance, has been noted. Where the status does not
     /// say it any more, it is put back: else it would be started elsewhere as well.
-    fn recall_left(&self, cx: &mut Context, status: &Element) {
+    fn recall_left(&self, cx: &mut Context, status: &Element, last_noted: &BTreeSet<NodeId>) {
         let Some(best) = self.best_remarks() else { return };
         // Where nobody knows the status, all are heard. Whoever was shut down among nodes that were cut off is known to those alone,
         // which counts as long as the others have not seen that node go.
         let mut heard = if best.is_partial { self.join.remarks.values().collect() } else { vec![best] };
         heard.sort_by_key(|remarks| Reverse(last_ring(remarks)));
-        let (last, last_noted) = (self.last_ring(), self.last_noted());
+        let last = self.last_ring();
         let is_over = |remarks: &Remarks, state: &Element| {
             let id = state.id().map(NodeId::from);
             last_ring(remarks) < last && id.is_none_or(|id| !last_noted.contains(&id))
