@@ -227,11 +227,15 @@ fn number<N: FromStr>(text: &str) -> Result<N, String> {
     text.parse().map_err(|_| format!("'{text}' is no number that fits here"))
 }
 
+/// Sums of longer times could be more than can be counted.
+const LONGEST: Duration = Duration::from_secs(366 * 86_400);
+
 /// Seconds with a fraction, as people write them.
 pub(crate) fn span(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("'{text}' are no seconds (like 12 or 0.250)");
+    let wrong = || format!("'{text}' are no seconds (like 12 or 0.250, and at most a year)");
     let seconds: f64 = text.parse().map_err(|_| wrong())?;
-    let rounded = Duration::try_from_secs_f64(seconds).map_err(|_| wrong())?;
+    let rounded =
+        Duration::try_from_secs_f64(seconds).ok().filter(|span| *span <= LONGEST).ok_or_else(wrong)?;
     Ok(Duration::from_millis(u64::try_from((rounded.as_micros() + 500) / 1000).map_err(|_| wrong())?))
 }
 

@@ -26,7 +26,7 @@ pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
 /// Looks for them one after the other, and prints a table. Fails if one was not found.
 pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     let (mut missed, seeds) = (0, options.seeds.clone().unwrap_or(SEEDS));
-    say("| mistake | seeds | found by |\n|---|---|---|\n");
+    say("| name | mistake | seeds | found by |\n|---|---|---|---|\n");
     for &flaw in wanted {
         let found = seeds.clone().find_map(|seed| {
             let violated = |flaw| {
@@ -41,7 +41,7 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
         });
         put_back(Some(flaw));
         let (count, by) = found.map_or(("none".to_owned(), "-"), |(count, by)| (count.to_string(), by));
-        say(format_args!("| {} | {count} | {by} |\n", flaw.about()));
+        say(format_args!("| `{}` | {} | {count} | {by} |\n", flaw.name(), flaw.about()));
         missed += usize::from(found.is_none());
         if let Some((count, _)) = found.filter(|_| options.html.is_some()) {
             report(&options.scenario_of(seeds.start + count - 1), options, &mut Coverage::default());

@@ -40,8 +40,8 @@ struct Options {
     #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds", "hours", "scenario", "replay"])]
     new: Option<u64>,
     /// Run new seeds for so long
-    #[arg(long, value_name = "H", conflicts_with_all = ["scenario", "replay"])]
-    hours: Option<f64>,
+    #[arg(long, value_name = "H", value_parser = hours, conflicts_with_all = ["scenario", "replay"])]
+    hours: Option<Duration>,
     /// Run the plan in a file
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     scenario: Option<PathBuf>,
@@ -92,6 +92,11 @@ fn range(text: &str) -> Result<Range<u64>, String> {
     let (from, to) = text.split_once("..").ok_or("should be like 0..1000")?;
     let number = |text: &str| text.parse::<u64>().map_err(|_| format!("'{text}' is no number"));
     Ok(number(from)?..number(to)?)
+}
+
+fn hours(text: &str) -> Result<Duration, &'static str> {
+    let span = text.parse::<f64>().ok().and_then(|hours| Duration::try_from_secs_f64(hours * 3600.0).ok());
+    span.ok_or("should be a number of hours, like 8 or 0.5")
 }
 
 /// Plans that have once broken something.

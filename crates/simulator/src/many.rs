@@ -45,7 +45,6 @@ pub(crate) fn new_seeds() -> Range<u64> {
 /// Runs them all, or as many as there is time for.
 pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
     let now = Instant::now();
-    let limit = options.hours.map(|hours| Duration::from_secs_f64(hours * 3600.0));
     let (worst, coverage, lasted) = (Verdict::Well, Coverage::default(), Duration::ZERO);
     let tally = Tally { began: now, told: now, seeds, runs: 0, wrong: 0, worst, lasted, coverage };
     let (tally, jobs) = (Mutex::new(tally), options.jobs.max(1));
@@ -53,7 +52,8 @@ pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
     let lock = || tally.lock().unwrap_or_else(PoisonError::into_inner);
     let work = || {
         loop {
-            let next = lock().seeds.next().filter(|_| limit.is_none_or(|limit| now.elapsed() < limit));
+            let next =
+                lock().seeds.next().filter(|_| options.hours.is_none_or(|limit| now.elapsed() < limit));
             let Some(seed) = next else { return };
             let mut coverage = Coverage::default();
             let (verdict, span) = report(&options.scenario_of(seed), options, &mut coverage);

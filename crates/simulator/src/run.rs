@@ -205,7 +205,7 @@ impl Run {
                 let mut at = world.now().instant.elapsed();
                 for link in [Link::Down, Link::Up].repeat(times.into()) {
                     self.flaps.insert((at, node.clone()), link);
-                    at = at.saturating_add(each);
+                    at += each;
                 }
             }
             Fault::Heal => {

@@ -131,6 +131,14 @@ absent n3 n4
         assert!(said("# x\nnodes 99").starts_with("line 2: a cluster has 2 to 32 nodes"));
         assert!(said("# x\n1.0 crash").starts_with("line 2: 'crash' is no fault"));
         assert!(said("# x\nsoon crash n1").contains("'soon' are no seconds"));
+        assert!(said("# x\n1 lag n1 1e15").contains("at most a year"));
         assert!(said("# x\n1 kill crond n1 1").contains("no daemon is called 'crond'"));
+    }
+
+    #[test]
+    fn whatever_seeds_make_can_be_read_again() {
+        for scenario in (0..20).map(|seed| crate::generate::scenario(seed, 5, 200)) {
+            assert_eq!(scenario.to_string().parse(), Ok(scenario));
+        }
     }
 }
