@@ -34,6 +34,18 @@ impl Context {
         is_back
     }
 
+    /// Whether a target that is gone has been back since its fencing was asked for. It may have been given work then, and be lost
+    /// for another reason: a node that has stood still hears of all that before its fencer tells it the old news.
+    pub fn has_come_and_gone(&mut self, notice: &FenceNotice) -> bool {
+        let target = &notice.target;
+        let peer = self.peers.by_name(target).filter(|peer| peer.process.is_none());
+        let was_back = peer.is_some_and(|peer| peer.came_at > self.began(notice));
+        if was_back {
+            self.log(Level::Notice, format!("Node {target} was fenced, but may have been back since"));
+        }
+        was_back
+    }
+
     /// Writes down what a fenced node is now: nothing, and nothing runs on it.
     pub fn write_fenced(&mut self, target: &str, target_id: &str) {
         if self.remotes.nodes.is_known(target) {

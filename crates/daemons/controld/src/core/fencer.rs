@@ -285,7 +285,9 @@ impl Context {
             notice.remote_op
         );
         self.log(Level::Notice, text);
-        if succeeded {
+        // A DC starts nothing on a node while it waits for its fencing.
+        let is_awaited = is_dc && self.fencer.is_own(notice);
+        if succeeded && (is_awaited || !self.has_come_and_gone(notice)) {
             self.peer_was_fenced(notice, dc);
         }
     }
