@@ -113,7 +113,10 @@ pub fn run(options: &Options) -> Result<()> {
         println!("{:>9} {panicked:>4}", "panicked");
     }
     if let Some((name, why)) = unaccounted.first() {
-        bail!("the account of scores is wrong in {} cases, in {name} for one: {why}", unaccounted.len());
+        bail!(
+            "the plan or its account of scores is wrong in {} cases, in {name} for one: {why}",
+            unaccounted.len()
+        );
     }
     if options.only.is_none() {
         check_floor(full)?;

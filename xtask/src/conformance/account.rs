@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Whether the account of scores holds: in every case the terms add up to the very scores that are shown, every term has
-//! its cause, and keeping the account changes nothing.
+//! its cause, and keeping the account changes nothing. And the plan that it is for starts nothing that may still run elsewhere.
 
 use super::case::Case;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use model::WallTime;
 use scheduler::{Cause, Options, ScoreLine};
 use std::collections::BTreeMap;
@@ -37,6 +37,9 @@ fn check(case: &Case) -> Result<()> {
     let schedule = scheduler::schedule(&cluster, &options);
     ensure!(plain.scores == schedule.scores, "keeping an account changes the scores");
     ensure!(plain.graph.to_xml() == schedule.graph.to_xml(), "keeping an account changes the graph");
+    if let Some(action) = schedule.unsafe_actions(&cluster).first() {
+        bail!("the plan is not safe: {}", action.text(&cluster));
+    }
     let reasons = schedule.reasons.as_ref().context("no account was kept")?;
     let allocations = schedule.scores.iter().filter_map(|line| match line {
         ScoreLine::Allocation { score, .. } => Some((line, score.value())),
