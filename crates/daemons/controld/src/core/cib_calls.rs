@@ -14,6 +14,11 @@ use xml::Element;
 /// How long an answer may take, at least.
 const PATIENCE: Duration = Duration::from_secs(30);
 
+/// After so many syncs of which each was outdated before its answer, the next waits a moment for more news. A DC that has stood still
+/// hears of hundreds of memberships at once, and would have a whole CIB sent to all for each.
+const HASTY_SYNCS_MAX: usize = 8;
+const SYNC_PAUSE: Duration = Duration::from_millis(100);
+
 /// What a call was for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -79,6 +84,10 @@ pub(super) struct CibCalls {
     /// Whether the options have been read once.
     pub configured: bool,
     open: BTreeMap<i32, (Purpose, Instant)>,
+    /// How many syncs were asked for since the last one that was answered in time to matter.
+    hasty_syncs: usize,
+    /// From whom one is to be asked for, and when.
+    paused_sync: Option<(String, Instant)>,
 }
 
 impl CibCalls {
@@ -88,7 +97,8 @@ impl CibCalls {
     }
 
     pub fn next_deadline(&self) -> Option<Instant> {
-        self.open.values().map(|&(_, deadline)| deadline).min()
+        let paused = self.paused_sync.as_ref().map(|&(_, until)| until);
+        self.open.values().map(|&(_, deadline)| deadline).chain(paused).min()
     }
 
     /// The calls nobody has answered in time, as if they had failed.
@@ -110,6 +120,9 @@ impl CibCalls {
     pub fn take_reply(&mut self, message: &Element) -> Option<CibReply> {
         let reply = Reply::from_xml(message).ok()?;
         let (purpose, _) = self.open.remove(&reply.call_id)?;
+        if matches!(purpose, Purpose::Sync { .. }) {
+            self.hasty_syncs = 0;
+        }
         let remarks = Remarks::of(message);
         Some(CibReply { call: reply.call_id, purpose, rc: reply.rc, data: reply.data, remarks })
     }
@@ -121,6 +134,7 @@ impl CibCalls {
 
     /// Whatever comes of syncs that were begun before no longer matters.
     pub fn forget_syncs(&mut self) {
+        self.paused_sync = None;
         self.open.retain(|_, (purpose, _)| !matches!(purpose, Purpose::Sync { .. }));
     }
 
@@ -232,8 +246,24 @@ impl Context {
     /// Makes a node send its CIB to all.
     pub fn cib_sync_from(&mut self, host: &str) {
         self.cib.forget_syncs();
+        if self.cib.hasty_syncs == HASTY_SYNCS_MAX {
+            self.cib.paused_sync = Some((host.to_owned(), self.now.instant + SYNC_PAUSE));
+            return;
+        }
+        self.cib.hasty_syncs += 1;
         let command = Command::new("cib_sync", self.next_call(), option::NONE).host(host);
         self.cib_send(&command, Purpose::Sync { from: host.to_owned() });
+    }
+
+    /// Asks for the sync whose pause is over, if this node is still the one to do so.
+    pub fn cib_resume_sync(&mut self, is_dc: bool) {
+        let Some((host, _)) = self.cib.paused_sync.take_if(|(_, until)| *until <= self.now.instant) else {
+            return;
+        };
+        self.cib.hasty_syncs = 0;
+        if is_dc {
+            self.cib_sync_from(&host);
+        }
     }
 
     /// Makes the local CIB manager the one that answers for all, or an ordinary one.

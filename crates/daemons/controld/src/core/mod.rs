@@ -455,6 +455,7 @@ impl Controld {
             election.tick(now);
         }
         self.drain_election();
+        self.cx.cib_resume_sync(self.state.is_dc());
         for reply in self.cx.cib.expired(now.instant) {
             let text = format!("CIB call {} was not answered in time", reply.call);
             self.cx.log(Level::Error, text);
