@@ -119,9 +119,10 @@ impl Fencer {
         self.cleanup.retain(|target| !target.eq_ignore_ascii_case(node));
     }
 
-    /// Another leads, who will have written it.
-    pub fn purge_cleanup(&mut self) {
+    /// Another leads, who will have written it; and nodes join that one without this one hearing of it.
+    pub fn follow_another(&mut self) {
         self.cleanup.clear();
+        self.unseen.retain(|unseen| !unseen.unless_joined);
     }
 
     fn count_failure(&mut self, target: &str) {

@@ -277,7 +277,7 @@ impl Controld {
     fn follow_dc(&mut self) {
         self.enter(State::NotDc, "I_NOT_DC");
         self.cx.waited_in_vain = 0;
-        self.cx.fencer.purge_cleanup();
+        self.cx.fencer.follow_another();
         self.ask_again_for_leave("we have a new DC");
     }
 
