@@ -29,7 +29,8 @@ impl<'a> What<'a> {
             "Quorum lost" => return Some(What::Quorum(false)),
             _ => {}
         }
-        let (name, state) = text.strip_prefix("Node ")?.split_once(" state is now ")?;
+        let (name, state) = text.strip_prefix("Node ")?.split_once(' ')?;
+        let state = state.strip_prefix("state is now ")?;
         Some(if state.starts_with("lost") { What::Lost(name) } else { What::Member(name) })
     }
 }
@@ -71,5 +72,17 @@ impl Sighting<'_> {
             ),
         };
         Item::moment(self.at, kind, label, text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_expected_of_a_node_is_no_sighting() {
+        assert_eq!(What::read("Node n2 state is now lost | nodeid=2"), Some(What::Lost("n2")));
+        assert_eq!(What::read("Node n2 state is now member | nodeid=2"), Some(What::Member("n2")));
+        assert_eq!(What::read("Node n2 expected state is now down (was member)"), None);
     }
 }

@@ -60,6 +60,9 @@ fn meaning(check: &str) -> &'static str {
         "recovered before fencing" => {
             "Something was started while another node might still have it: nobody had made sure that node was off."
         }
+        "unsafe plan" => {
+            "The scheduler planned a start that does not wait until the resource has ended elsewhere."
+        }
         "started without quorum" => {
             "Something was started where there was no quorum: those who had it may have started it, too."
         }
