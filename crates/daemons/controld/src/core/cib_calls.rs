@@ -86,8 +86,10 @@ pub(super) struct CibCalls {
     open: BTreeMap<i32, (Purpose, Instant)>,
     /// How many syncs were asked for since the last one that was answered in time to matter.
     hasty_syncs: usize,
-    /// From whom one is to be asked for, and when.
-    paused_sync: Option<(String, Instant)>,
+    /// Until when the next has to wait. More news do not put that off.
+    sync_pause: Option<Instant>,
+    /// From whom one is to be asked for then.
+    paused_sync: Option<String>,
 }
 
 impl CibCalls {
@@ -97,8 +99,7 @@ impl CibCalls {
     }
 
     pub fn next_deadline(&self) -> Option<Instant> {
-        let paused = self.paused_sync.as_ref().map(|&(_, until)| until);
-        self.open.values().map(|&(_, deadline)| deadline).chain(paused).min()
+        self.open.values().map(|&(_, deadline)| deadline).chain(self.sync_pause).min()
     }
 
     /// The calls nobody has answered in time, as if they had failed.
@@ -247,7 +248,8 @@ impl Context {
     pub fn cib_sync_from(&mut self, host: &str) {
         self.cib.forget_syncs();
         if self.cib.hasty_syncs == HASTY_SYNCS_MAX {
-            self.cib.paused_sync = Some((host.to_owned(), self.now.instant + SYNC_PAUSE));
+            self.cib.paused_sync = Some(host.to_owned());
+            self.cib.sync_pause.get_or_insert(self.now.instant + SYNC_PAUSE);
             return;
         }
         self.cib.hasty_syncs += 1;
@@ -257,11 +259,11 @@ impl Context {
 
     /// Asks for the sync whose pause is over, if this node is still the one to do so.
     pub fn cib_resume_sync(&mut self, is_dc: bool) {
-        let Some((host, _)) = self.cib.paused_sync.take_if(|(_, until)| *until <= self.now.instant) else {
+        if self.cib.sync_pause.take_if(|until| *until <= self.now.instant).is_none() {
             return;
-        };
+        }
         self.cib.hasty_syncs = 0;
-        if is_dc {
+        if let Some(host) = self.cib.paused_sync.take().filter(|_| is_dc) {
             self.cib_sync_from(&host);
         }
     }
