@@ -34,7 +34,7 @@ pub struct Call<'a> {
 /// Parameters that the fencer reads and no agent sees.
 fn is_for_the_fencer(name: &str) -> bool {
     name.starts_with("pcmk_")
-        || name.starts_with("CRM_meta_")
+        || model::is_meta(name)
         || matches!(name, "provides" | "stonith-timeout" | "crm_feature_set")
         || name.eq_ignore_ascii_case("action")
 }

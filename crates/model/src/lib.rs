@@ -27,7 +27,7 @@ pub use feature::{FeatureSet, ParseFeatureSetError, Profile};
 pub use flaw::Flaw;
 pub use interval::{Interval, ParseIntervalError};
 pub use level::Level;
-pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic};
+pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
 pub use role::{ParseRoleError, Role};
 pub use score::{ParseScoreError, Score};
 pub use table_order::table_order;

@@ -13,6 +13,11 @@ pub struct ParseKeyError {
     expected: &'static str,
 }
 
+/// Whether a parameter of an operation is one that the cluster adds, and none of the resource's own.
+pub fn is_meta(parameter: &str) -> bool {
+    parameter.starts_with("CRM_meta_")
+}
+
 /// Resource, operation and interval: `web_monitor_10000`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpKey {

@@ -66,5 +66,5 @@ fn told(now: &Digests, recorded: &str, operation: &Element) -> Option<String> {
 
 fn names(parameters: &Element) -> Vec<String> {
     let names = parameters.attributes().iter().map(|attribute| attribute.name().as_str().to_owned());
-    names.filter(|name| !name.starts_with("CRM_meta_")).collect()
+    names.filter(|name| !model::is_meta(name)).collect()
 }

@@ -71,7 +71,7 @@ fn crm_meta_name(name: &str) -> String {
 
 /// True for what tells nothing about an operation's definition.
 fn is_provenance(name: &str) -> bool {
-    name.starts_with("CRM_meta_")
+    model::is_meta(name)
         || matches!(
             name,
             "id" | "crm_feature_set" | "op-digest" | "on_node" | "on_node_uuid" | "pcmk_external_ip"

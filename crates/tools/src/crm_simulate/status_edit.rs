@@ -416,7 +416,7 @@ fn parameter_digest(result: &OperationResult<'_>) -> String {
     let mut parameters = Element::new("parameters");
     for (name, value) in result.attributes {
         let timeout = **name == *"CRM_meta_timeout" && !result.interval.is_zero();
-        if timeout || !(name.starts_with("CRM_meta_") || NOT_PARAMETERS.contains(&&**name)) {
+        if timeout || !(model::is_meta(name) || NOT_PARAMETERS.contains(&&**name)) {
             parameters.set_attr(xml::Name::Shared(Arc::clone(name)), value);
         }
     }

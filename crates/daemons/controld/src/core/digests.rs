@@ -4,7 +4,6 @@
 //! By them the scheduler knows whether a resource still runs as it is configured, or has to be restarted or reloaded, or differs in
 //! what is secret only.
 
-use super::history::is_meta;
 use messages::execd::{OpResult, Parameters};
 use model::FeatureSet;
 use xml::{Element, Escaping};
@@ -37,7 +36,7 @@ fn digest(parameters: &Parameters, version: FeatureSet, is_wanted: impl Fn(&str)
     let recurs = interval.is_some_and(|ms| ms != 0);
     let mut element = Element::new("parameters");
     for (name, value) in parameters {
-        let counts = if is_meta(name) {
+        let counts = if model::is_meta(name) {
             recurs && name == "CRM_meta_timeout"
         } else {
             !OTHERS.contains(&name.as_str())

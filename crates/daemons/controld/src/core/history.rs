@@ -69,7 +69,7 @@ impl ResourceHistory {
             self.failed = Some(result.clone());
         } else if !recurs {
             if matches!(result.action.as_str(), "start" | "reload" | "reload-agent" | "monitor") {
-                let own = result.parameters.iter().filter(|(name, _)| !is_meta(name));
+                let own = result.parameters.iter().filter(|(name, _)| !model::is_meta(name));
                 self.stop_parameters = Some(own.map(|(name, value)| (name.clone(), value.clone())).collect());
             }
             self.last = Some(result.clone());
@@ -314,10 +314,6 @@ pub(super) fn has_failed(result: &OpResult, target: OcfCode) -> bool {
         | ExecStatus::Invalid => true,
         _ => result.rc != target,
     }
-}
-
-pub(super) fn is_meta(name: &str) -> bool {
-    name.starts_with("CRM_meta_")
 }
 
 #[cfg(test)]

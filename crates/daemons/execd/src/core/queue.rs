@@ -290,7 +290,7 @@ impl Resource {
 
 /// Without what the cluster adds: another plan may give the same instance of a clone another number.
 fn own_parameters(exec: &Exec) -> impl Iterator<Item = (&String, &String)> {
-    exec.parameters.iter().filter(|(name, _)| !name.starts_with("CRM_meta_"))
+    exec.parameters.iter().filter(|(name, _)| !model::is_meta(name))
 }
 
 /// Takes the operation whose turn it is out of the queue, and makes it the active one.

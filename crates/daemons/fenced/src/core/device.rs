@@ -94,7 +94,7 @@ impl Device {
     /// The same agent, told the same.
     pub fn is_equal(&self, other: &fencer::Device) -> bool {
         let relevant = |parameters: &Parameters| -> Vec<(String, String)> {
-            let own = |name: &str| !name.starts_with("CRM_meta_") && name != "crm_feature_set";
+            let own = |name: &str| !model::is_meta(name) && name != "crm_feature_set";
             let all = parameters.iter().filter(|(name, _)| own(name));
             all.map(|(name, value)| (name.clone(), value.clone())).collect()
         };

@@ -108,7 +108,7 @@ impl Context {
         let start_delay_ms = number("CRM_meta_start_delay");
         let started_with = self.executor.history.get(id).and_then(|known| known.stop_parameters.as_ref());
         if let Some(old) = started_with.filter(|_| operation == "stop") {
-            parameters.retain(|name, _| name.starts_with("CRM_meta_"));
+            parameters.retain(|name, _| model::is_meta(name));
             parameters.extend(old.iter().map(|(name, value)| (name.clone(), value.clone())));
         }
         // As long as the agent has not said anything else.
