@@ -122,10 +122,11 @@ impl Attrd {
     }
 
     /// The CIB manager is gone; it comes back. What was under way is done again then.
-    pub(super) fn cib_lost(&mut self) {
+    pub(super) fn cib_lost(&mut self, now: Now) {
         if !std::mem::replace(&mut self.cib.is_up, false) {
             return;
         }
+        self.miss_cib(now);
         if !self.is_shutting_down {
             self.log(
                 Level::Warning,

@@ -12,6 +12,7 @@
 mod alerts;
 mod cib;
 mod clients;
+mod handover;
 mod ids;
 mod notifications;
 mod peers;
@@ -98,6 +99,7 @@ pub struct Attrd {
     /// Nodes whose attributes were dropped here and must be erased from the CIB by whoever becomes the writer.
     removed: BTreeMap<String, String>,
     cib: CibLink,
+    missed: Option<handover::Missed>,
     alerts: AlertLink,
     clients: BTreeMap<ClientId, Credentials>,
     held: VecDeque<Held>,
@@ -121,6 +123,7 @@ impl Attrd {
             writer: None,
             removed: BTreeMap::new(),
             cib: CibLink::default(),
+            missed: None,
             alerts: AlertLink::default(),
             clients: BTreeMap::new(),
             held: VecDeque::new(),
@@ -150,6 +153,7 @@ impl Attrd {
         election.set_timeout(PATIENCE_WITH_VOTERS);
         self.election = Some(election);
         self.local = Some(local);
+        self.miss_cib(now);
         self.start_if_ready(now);
     }
 
@@ -187,6 +191,7 @@ impl Attrd {
             election.tick(now);
         }
         self.drain_election(now);
+        self.yield_if_due(now);
         self.cib_timeouts(now);
         let due = |attribute: &Attribute| attribute.write_at.is_some_and(|at| at <= now.instant);
         let names: Vec<String> =
@@ -246,7 +251,7 @@ impl Core for Attrd {
             Input::ServiceUp { service: Service::Based } => self.cib_connected(now),
             Input::ServiceResponse { service: Service::Based, message, .. }
             | Input::ServiceEvent { service: Service::Based, message } => self.cib_message(now, &message),
-            Input::ServiceDown { service: Service::Based } => self.cib_lost(),
+            Input::ServiceDown { service: Service::Based } => self.cib_lost(now),
             Input::ServiceUp { service: Service::Execd } => self.executor_up(),
             Input::ServiceResponse { service: Service::Execd, message, .. } => {
                 self.executor_answered(&message);
@@ -274,6 +279,10 @@ impl Core for Attrd {
     fn next_timeout(&self) -> Option<Instant> {
         let writes = self.attributes.values().filter_map(|attribute| attribute.write_at).min();
         let election = self.election.as_ref().and_then(Election::next_timeout);
-        [writes, election, self.cib.next_timeout(), self.waiting.next_timeout()].into_iter().flatten().min()
+        let missed = self.missed.map(|missed| missed.by);
+        [writes, election, missed, self.cib.next_timeout(), self.waiting.next_timeout()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 }

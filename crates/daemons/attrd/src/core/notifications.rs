@@ -17,6 +17,7 @@ impl Attrd {
         let Ok(reply) = Reply::from_xml(message) else { return };
         if let Some(purpose) = self.cib.take(reply.call_id) {
             self.cib_result(now, reply.call_id, purpose, reply.rc, reply.data.as_ref());
+            self.cib_has_answered(now);
         }
     }
 
