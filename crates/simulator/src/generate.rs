@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Makes a plan of faults from a seed: at moments nobody would choose, in the middle of elections, joins, transitions and
 //! fencing.
+//!
+//! Faults hide each other: where nothing can start, nothing is stopped too late. So most seeds leave many kinds of them out, each
+//! seed others, and have the rest all the more often (Groce and others, "Swarm Testing", ISSTA 2012).
 
 use crate::chance::Dice;
 use crate::fault::Fault;
@@ -10,9 +13,72 @@ use messages::core::Service;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+/// Thinks of one kind of fault, given a node; of none if it makes no sense now.
+type Kind = fn(&mut Planner, String) -> Option<Fault>;
+
+/// What goes wrong, or is done by people, and how often in comparison.
+const TROUBLES: &[(usize, Kind)] = &[
+    (4, |plan, node| plan.turn_off(node).map(Fault::Crash)),
+    (1, |plan, node| plan.turn_off(node).map(Fault::Stop)),
+    (1, |plan, node| Some(Fault::Freeze(plan.halt(node)))),
+    (1, |plan, node| Some(Fault::Starve(plan.halt(node)))),
+    (2, |plan, _| Some(plan.split())),
+    (1, |_, node| Some(Fault::Deaf(node))),
+    (1, |plan, node| Some(Fault::FlappingLink(node, plan.below::<u8>(3)? + 2, plan.seconds(3)))),
+    (1, |_, _| Some(Fault::NoQuorum)),
+    (1, |plan, node| Some(Fault::Lag(node, plan.seconds(3)))),
+    (1, |plan, node| Some(Fault::Burst(node, plan.seconds(5)))),
+    (3, |plan, node| Some(plan.kill(node))),
+    (1, |plan, node| Some(Fault::Doom(plan.service(), node))),
+    (2, |_, node| Some(Fault::ShortLived(node))),
+    (1, |plan, node| Some(Fault::SlowDisk(node, plan.seconds(60)))),
+    (1, |_, node| Some(Fault::FullDisk(node))),
+    (1, |plan, _| plan.off.first().cloned().map(Fault::OldDisk)),
+    (1, |plan, _| plan.off.first().cloned().map(Fault::BlankDisk)),
+    (1, |plan, node| Some(Fault::Calendar(node, plan.below::<i64>(7_200)? - 3_600))),
+    (1, |plan, node| Some(Fault::Drift(node, plan.below::<i8>(101)? - 50))),
+    (1, |plan, _| Some(Fault::Fail(plan.resource()))),
+    (1, |plan, _| Some(Fault::Flap(plan.resource(), plan.seconds(30)))),
+    (3, |plan, _| Some(Fault::Moody(plan.resource()))),
+    (1, |plan, node| Some(Fault::NoStart(plan.resource(), node))),
+    (1, |plan, node| Some(Fault::NoStop(plan.resource(), node))),
+    (1, |plan, _| Some(Fault::NotStarted(plan.resource()))),
+    (2, |plan, _| Some(plan.slow())),
+    (1, |plan, _| Some(Fault::LongStart(plan.resource(), plan.seconds(200)))),
+    (1, |plan, _| Some(Fault::Unkillable(plan.resource(), plan.seconds(90)))),
+    (1, Planner::stuck),
+    (1, |plan, node| Some(Fault::SlowSwitch(node, plan.seconds(90)))),
+    // People change what they like, most of all when something is wrong.
+    (7, |_, node| Some(Fault::Change(node))),
+    (2, |plan, node| Some(Fault::Place(plan.resource(), node, plan.dice.one_in(2)))),
+    (3, |plan, node| Some(Fault::CleanUp(plan.resource(), node))),
+    (1, |_, node| Some(Fault::Standby(node))),
+    (1, |_, _| Some(Fault::Maintenance(true))),
+    (1, |_, _| Some(Fault::ShutdownLock)),
+    (1, |plan, node| Some(Fault::Fence(plan.node(), node))),
+];
+
+/// What ends them. No seed goes without any of these.
+const REPAIRS: &[(usize, Kind)] = &[
+    (5, |plan, _| plan.off.pop_first().map(Fault::Start)),
+    (1, |plan, _| plan.frozen.pop_first().map(Fault::Thaw)),
+    (3, |_, _| Some(Fault::Heal)),
+    (1, |_, _| Some(Fault::Mend)),
+    (1, |_, node| Some(Fault::Online(node))),
+    (1, |plan, _| Some(Fault::Clear(plan.resource()))),
+    (2, |_, _| Some(Fault::Maintenance(false))),
+];
+
+/// These and the repairs, each as many times as it weighs.
+fn lots(troubles: impl Iterator<Item = &'static (usize, Kind)>) -> Vec<Kind> {
+    troubles.chain(REPAIRS).flat_map(|&(weight, kind)| std::iter::repeat_n(kind, weight)).collect()
+}
+
 /// Thinks of faults for a cluster.
 pub(crate) struct Planner {
     dice: Dice,
+    /// What faults are drawn from.
+    lots: Vec<Kind>,
     nodes: Vec<String>,
     resources: Vec<String>,
     /// Nodes that should be off by now. Fencing may have taken others.
@@ -23,8 +89,14 @@ pub(crate) struct Planner {
 /// The plan of a seed, for so many nodes and with so many faults.
 pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
     let guards = format!("Seed {seed}: {faults} faults on {nodes} nodes.");
-    let mut scenario = Scenario { guards, nodes, seed, absent: Vec::new(), faults: Vec::new() };
+    let mut scenario =
+        Scenario { guards, nodes, seed, absent: Vec::new(), agents_take: None, faults: Vec::new() };
     let mut planner = Planner::new(&scenario, Dice::new(seed));
+    // All kinds, half of them, or a third.
+    let share = 1 + planner.dice.roll(3);
+    planner.lots = lots(TROUBLES.iter().filter(|_| planner.dice.one_in(share)));
+    // Addresses are up at once; databases are not, and much can happen meanwhile.
+    scenario.agents_take = (!planner.dice.one_in(3)).then(|| planner.seconds(15));
     // Now and then one comes late, or never.
     if planner.dice.one_in(4) {
         scenario.absent = vec![planner.node()];
@@ -54,7 +126,7 @@ impl Planner {
                 _ => {}
             }
         }
-        Planner { dice, nodes, resources, off, frozen }
+        Planner { dice, lots: lots(TROUBLES.iter()), nodes, resources, off, frozen }
     }
 
     /// Now and then almost nothing, now and then long.
@@ -74,74 +146,35 @@ impl Planner {
     /// The next one, if there is one for this throw.
     pub(crate) fn fault(&mut self) -> Option<Fault> {
         let node = self.node();
-        Some(match self.dice.roll(70) {
-            0..=3 if self.off.len() + 1 < self.nodes.len() => {
-                self.off.insert(node.clone());
-                Fault::Crash(node)
-            }
-            4..=8 => Fault::Start(self.off.pop_first()?),
-            9 | 10 => self.split(),
-            11..=13 => Fault::Heal,
-            14 => Fault::Fail(self.resource()),
-            15 => Fault::Flap(self.resource(), self.dice.span(Duration::from_secs(30))),
-            // Some switches are in order at the next try, some when somebody has been there.
-            16 => {
-                let most = if self.dice.one_in(3) { 60 } else { 4 };
-                Fault::Stuck(node, u32::try_from(self.dice.roll(most)).ok()? + 1)
-            }
-            17 => Fault::NoStart(self.resource(), node),
-            18 => Fault::NoStop(self.resource(), node),
-            19 if self.off.len() + 1 < self.nodes.len() => {
-                self.off.insert(node.clone());
-                Fault::Stop(node)
-            }
-            20..=22 => self.kill(node),
-            23 | 24 => self.slow(),
-            25 => {
-                self.frozen.insert(node.clone());
-                Fault::Freeze(node)
-            }
-            26 => Fault::Thaw(self.frozen.pop_first()?),
-            27 => Fault::Mend,
-            28 | 29 => Fault::Change(node),
-            30 => Fault::Standby(node),
-            31 => Fault::Online(node),
-            32 => Fault::Lag(node, self.dice.span(Duration::from_secs(3))),
-            33 => Fault::NoQuorum,
-            34 => {
-                self.frozen.insert(node.clone());
-                Fault::Starve(node)
-            }
-            35 => Fault::Doom(self.service(), node),
-            36 => Fault::Unkillable(self.resource(), self.dice.span(Duration::from_secs(90))),
-            37 => Fault::NotStarted(self.resource()),
-            38 => Fault::SlowSwitch(node, self.dice.span(Duration::from_secs(90))),
-            39 => Fault::SlowDisk(node, self.dice.span(Duration::from_secs(60))),
-            40 => Fault::FullDisk(node),
-            41 => Fault::OldDisk(self.off.first()?.clone()),
-            42 => Fault::Calendar(node, i64::try_from(self.dice.roll(7_200)).ok()? - 3_600),
-            43 | 44 => Fault::Place(self.resource(), node, self.dice.one_in(2)),
-            45 => Fault::Clear(self.resource()),
-            46 => Fault::Maintenance(true),
-            47 | 48 => Fault::Maintenance(false),
-            49 => Fault::Deaf(node),
-            50..=52 => Fault::CleanUp(self.resource(), node),
-            53 => Fault::ShutdownLock,
-            // People change what they like, most of all when something is wrong.
-            54..=58 => Fault::Change(node),
-            59 => Fault::Fence(self.node(), node),
-            60 | 61 => Fault::ShortLived(node),
-            62..=64 => Fault::Moody(self.resource()),
-            65 => {
-                let times = u8::try_from(self.dice.roll(3)).ok()? + 2;
-                Fault::FlappingLink(node, times, self.dice.span(Duration::from_secs(3)))
-            }
-            66 => Fault::Burst(node, self.dice.span(Duration::from_secs(5))),
-            67 => Fault::Drift(node, i8::try_from(self.dice.roll(101)).ok()? - 50),
-            68 => Fault::BlankDisk(self.off.first()?.clone()),
-            69 => Fault::LongStart(self.resource(), self.dice.span(Duration::from_secs(200))),
-            _ => return None,
+        let kind = *self.dice.pick(&self.lots)?;
+        kind(self, node)
+    }
+
+    fn seconds(&mut self, most: u64) -> Duration {
+        self.dice.span(Duration::from_secs(most))
+    }
+
+    fn below<N: TryFrom<u64>>(&mut self, limit: u64) -> Option<N> {
+        self.dice.roll(limit).try_into().ok()
+    }
+
+    /// Not the last one.
+    fn turn_off(&mut self, node: String) -> Option<String> {
+        (self.off.len() + 1 < self.nodes.len()).then(|| {
+            self.off.insert(node.clone());
+            node
         })
+    }
+
+    fn halt(&mut self, node: String) -> String {
+        self.frozen.insert(node.clone());
+        node
+    }
+
+    /// Some switches are in order at the next try, some when somebody has been there.
+    fn stuck(&mut self, node: String) -> Option<Fault> {
+        let most = if self.dice.one_in(3) { 60 } else { 4 };
+        Some(Fault::Stuck(node, self.below::<u32>(most)? + 1))
     }
 
     fn split(&mut self) -> Fault {
@@ -168,7 +201,26 @@ impl Planner {
         let resource = self.resource();
         let action =
             self.dice.pick(&["start", "stop", "monitor", "promote", "demote"]).copied().unwrap_or("start");
-        let takes = self.dice.span(Duration::from_secs(25));
+        let takes = self.seconds(25);
         Fault::Slow(resource, action.to_owned(), takes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::HashSet;
+    use std::mem::discriminant;
+
+    #[test]
+    fn some_seeds_have_most_kinds_of_faults_and_others_few() {
+        let kinds = |seed| {
+            let faults = scenario(seed, 5, 200).faults;
+            assert_eq!(faults.len(), 200);
+            faults.iter().map(|moment| discriminant(&moment.fault)).collect::<HashSet<_>>().len()
+        };
+        let counts: Vec<usize> = (0..30).map(kinds).collect();
+        assert!(counts.iter().any(|count| *count > TROUBLES.len()), "{counts:?}");
+        assert!(counts.iter().any(|count| *count < TROUBLES.len() / 2), "{counts:?}");
     }
 }

@@ -4,7 +4,7 @@
 use crate::World;
 use crate::checks::{Change, Testimony};
 use crate::machines::{Disk, Machines};
-use messages::attrd::{self, Body, ClearFailure};
+use messages::attrd::{self, Body, ClearFailure, Update};
 use messages::cib::{Command, Reply, option, register};
 use messages::controller::Envelope;
 use messages::core::Service;
@@ -135,6 +135,15 @@ impl Operator {
         let reference = format!("clean-up-{}", self.asked);
         let forget = Envelope::request("lrm_delete", reference, "crmd", "operator").to_host(node);
         world.tell(node, Service::Controld, forget.with_payload(request).to_xml("operator", feature_set));
+    }
+
+    /// Sets an attribute of a node, as `attrd_updater` does; says whether that node's CIB has it a moment later.
+    pub fn set_attribute(&mut self, world: &mut World<Machines>, node: &str, name: &str) -> bool {
+        let body = Body::Update(vec![Update::set(name, "1")]);
+        world.tell(node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
+        world.run_for(ANSWER);
+        let cib = self.question(world, &[node.to_owned()]).pop().and_then(|testimony| testimony.cib);
+        cib.is_some_and(|cib| cib.descendants().any(|element| element.attr("name") == Some(name)))
     }
 
     /// Tells the cluster to start and stop nothing, or that it may again.

@@ -107,6 +107,7 @@ impl Run {
         let workload = Workload::new(&names, scenario.seed);
         let mut machines = Machines::default();
         machines.reboot_takes = Some(REBOOT);
+        machines.agents_take = scenario.agents_take;
         machines.allowed = workload.wanted.clone();
         machines.needs_quorum = workload.needs_quorum;
         let mut world = World::new(&names, WallTime::from_secs(1_800_000_000), machines);
@@ -321,7 +322,7 @@ impl Run {
     fn come_to_rest(&mut self) -> Vec<Violation> {
         self.apply(&Fault::Mend);
         self.apply(&Fault::Heal);
-        if let Some(violation) = self.go_on_without_some() {
+        if let Some(violation) = self.write_an_attribute().or_else(|| self.go_on_without_some()) {
             // That may only be what came of it.
             let broken = self.broken();
             return if broken.is_empty() { vec![violation] } else { broken };
@@ -355,13 +356,29 @@ impl Run {
         open
     }
 
+    /// Whether a node has all its daemons, and they do something.
+    fn is_whole(&self, node: &str) -> bool {
+        Service::ALL.iter().all(|service| self.world.runs(node, *service)) && !self.world.is_frozen(node)
+    }
+
+    /// Failures are counted, and shutdowns asked for, in attributes: somebody has to write them, whoever is gone.
+    fn write_an_attribute(&mut self) -> Option<Violation> {
+        for _ in 0..LOOKS_AT_THE_OTHERS {
+            // A writer that stands still is not gone.
+            let is_any_starved = self.names.iter().any(|node| self.world.is_starved(node));
+            let node = self.names.iter().find(|node| !is_any_starved && self.is_whole(node))?;
+            if self.operator.set_attribute(&mut self.world, node, "after-the-faults") {
+                return None;
+            }
+            self.pass_to(self.clock() + LOOK_EVERY);
+        }
+        let text = "one that is set on a node which is well does not get into its CIB".to_owned();
+        Some(Violation { kind: Kind::Liveness, check: "attributes are written", text })
+    }
+
     /// Nodes that stand still, or have a daemon no more, must not keep the others from their work for ever.
     fn go_on_without_some(&mut self) -> Option<Violation> {
-        let is_whole = |node: &&String| {
-            let all = Service::ALL.iter().all(|service| self.world.runs(node, *service));
-            self.world.is_off(node) || all && !self.world.is_frozen(node)
-        };
-        let whole = self.names.iter().filter(is_whole).count();
+        let whole = self.names.iter().filter(|node| self.world.is_off(node) || self.is_whole(node)).count();
         if whole == self.names.len() || whole * 2 <= self.names.len() {
             return None;
         }
@@ -391,16 +408,14 @@ impl Run {
     fn broken(&self) -> Vec<Violation> {
         let machines = &self.world.physics;
         let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
-        let too_early = self.world.done_too_early().iter().cloned();
-        found.extend(too_early.map(|text| Violation { kind: Kind::Safety, check: "order of a graph", text }));
-        let plans = self.world.unsafe_plans().iter().cloned();
-        found.extend(plans.map(|text| Violation { kind: Kind::Safety, check: "unsafe plan", text }));
-        let uncalled = self.world.ended_uncalled().iter().cloned();
-        found.extend(uncalled.map(|text| Violation {
-            kind: Kind::Liveness,
-            check: "ends only when told",
-            text,
-        }));
+        for (kind, check, texts) in [
+            (Kind::Safety, "order of a graph", self.world.done_too_early()),
+            (Kind::Safety, "one key, one action", self.world.ambiguous_keys()),
+            (Kind::Safety, "unsafe plan", self.world.unsafe_plans()),
+            (Kind::Liveness, "ends only when told", self.world.ended_uncalled()),
+        ] {
+            found.extend(texts.iter().map(|text| Violation { kind, check, text: text.clone() }));
+        }
         if let Some(text) = self.world.storm() {
             found.push(Violation { kind: Kind::Liveness, check: "no storm", text: text.to_owned() });
         }

@@ -41,6 +41,8 @@ pub struct Scenario {
     pub seed: u64,
     /// Nodes that do not start by themselves.
     pub absent: Vec<String>,
+    /// How long starts, stops, promotions and demotions take when nothing is wrong, if not just a moment.
+    pub agents_take: Option<Duration>,
     /// What is done to them, in order.
     pub faults: Vec<Moment>,
 }
@@ -58,6 +60,9 @@ impl fmt::Display for Scenario {
         if !self.absent.is_empty() {
             writeln!(f, "absent {}", self.absent.join(" "))?;
         }
+        if let Some(takes) = self.agents_take {
+            writeln!(f, "agents-take {}", Seconds(takes))?;
+        }
         for Moment { at, fault } in &self.faults {
             writeln!(f, "{:>10} {fault}", Seconds(*at))?;
         }
@@ -72,7 +77,8 @@ impl FromStr for Scenario {
         let first = text.lines().next().and_then(|line| line.strip_prefix('#')).map(str::trim);
         let guards = first.filter(|line| !line.is_empty());
         let guards = guards.ok_or("line 1: should be '# ' and what the scenario guards")?.to_owned();
-        let mut scenario = Scenario { guards, nodes: 3, seed: 0, absent: Vec::new(), faults: Vec::new() };
+        let mut scenario =
+            Scenario { guards, nodes: 3, seed: 0, absent: Vec::new(), agents_take: None, faults: Vec::new() };
         for (number, line) in (1..).zip(text.lines()) {
             let said = line.split('#').next().unwrap_or_default().trim();
             if !said.is_empty() {
@@ -96,6 +102,7 @@ impl Scenario {
                 self.seed = rest.trim().parse().map_err(|_| format!("'{rest}' is no seed (a number)"))?;
             }
             "absent" => self.absent = rest.split_whitespace().map(str::to_owned).collect(),
+            "agents-take" => self.agents_take = Some(span(rest.trim())?),
             at => self.faults.push(Moment { at: span(at)?, fault: rest.parse()? }),
         }
         Ok(())
@@ -111,6 +118,7 @@ mod tests {
 nodes 5
 seed 17
 absent n3 n4
+agents-take 2.500
      0.250 kill pacemaker-controld n1 1.000
     12.000 split n1 n2
     12.345 slow db stop 61.500

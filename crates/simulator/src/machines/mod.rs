@@ -14,7 +14,6 @@ mod words;
 
 pub use disks::Disk;
 pub use programs::boot;
-pub(crate) use programs::is_of;
 
 use crate::checks;
 use ::agents::Finder;
@@ -154,6 +153,8 @@ pub struct Machines {
     pub lying_switch: BTreeSet<String>,
     /// After which time a machine that was to reboot is back; if ever.
     pub reboot_takes: Option<Duration>,
+    /// How long it takes to change the role of a resource that is not slow, if not just a moment.
+    pub agents_take: Option<Duration>,
     /// Resources whose start fails on a node.
     pub start_fails: BTreeSet<(String, String)>,
     /// Resources whose stop fails on a node: they run on.

@@ -152,15 +152,6 @@ pub fn boot(world: &mut World<Machines>, node: &str, cib: &Element) {
 
 fn uuid_of(node: &str, now: Now) -> String {
     let life = now.instant.elapsed().as_millis();
-    format!("{life:08x}-0000-4000-8000-{}", last_part(node))
-}
-
-fn last_part(node: &str) -> String {
     let name: String = node.bytes().map(|byte| format!("{byte:02x}")).collect();
-    format!("{name:0>12.12}")
-}
-
-/// Whether a controller with this UUID is one of this node's.
-pub(crate) fn is_of(uuid: &str, node: &str) -> bool {
-    uuid.ends_with(&last_part(node))
+    format!("{life:08x}-0000-4000-8000-{name:0>12.12}")
 }

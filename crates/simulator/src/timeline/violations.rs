@@ -67,10 +67,14 @@ fn meaning(check: &str) -> &'static str {
             "Something was started where there was no quorum: those who had it may have started it, too."
         }
         "order of a graph" => "The DC did not keep to the order of its own plan.",
+        "one key, one action" => {
+            "Two actions had the same name: the result of one could pass for that of the other."
+        }
         "everything runs" => "When all faults were over, the cluster did not get everything to run again.",
         "goes on without some" => {
             "Most nodes were well, and did nothing, because of others that stood still or had lost a daemon."
         }
+        "attributes are written" => "Nobody wrote node attributes into the CIB: failures were not counted.",
         "one DC" => {
             "When all faults were over, the nodes did not agree on one DC, or it did not come to rest."
         }

@@ -274,6 +274,11 @@ impl<P: Physics> World<P> {
         &self.walks.wrong
     }
 
+    /// Actions that were given the transition key of another.
+    pub fn ambiguous_keys(&self) -> &[String] {
+        &self.walks.ambiguous
+    }
+
     /// Lets time pass.
     pub fn run_for(&mut self, span: Duration) {
         let end = self.clock + span;

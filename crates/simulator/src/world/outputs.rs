@@ -3,7 +3,6 @@
 
 use super::{Caller, Delivery, IPC_DELAY, PLANS_MAX, Physics, Place, World};
 use crate::erased::AnyEffect;
-use crate::machines::is_of;
 use crate::timeline::{Event, Order};
 use messages::core::{ClientId, Input, Output, Service};
 use model::ExitCode;
@@ -41,7 +40,7 @@ impl<P: Physics> World<P> {
         match output {
             Output::Respond { client, request, message } => {
                 if place.1 == Service::Schedulerd {
-                    self.walks.planned(place.0, &message);
+                    self.walks.planned(&message);
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
                         self.storm =
@@ -114,18 +113,13 @@ impl<P: Physics> World<P> {
         let told = message.child("lrmd_calldata").and_then(|data| data.child("lrmd_rsc"));
         let (part, begins) = told.map_or((message, false), |told| (told, true));
         let Some(key) = part.attr("lrmd_rsc_userdata_str") else { return };
-        let Some(dc) = self.network.nodes().iter().find(|node| is_of(key, &node.name)).map(|node| node.id)
-        else {
-            return;
-        };
         let text = |name: &str| part.attr(name).unwrap_or_default();
         let interval = part.attr("lrmd_rsc_interval").unwrap_or("0");
         let action = format!("{}_{}_{interval}", text("lrmd_rsc_id"), text("lrmd_rsc_action"));
         if begins {
-            let when = format!("{:.3?}", self.clock);
-            self.walks.begins(dc, key, &action, &when);
+            self.walks.begins(key, &action, self.clock);
         } else {
-            self.walks.ended(dc, key, &action);
+            self.walks.ended(key, &action);
         }
     }
 

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether transitions are carried out in the order that their graphs say.
+//! Whether transitions are carried out in the order that their graphs say, and results can be told apart.
 //!
 //! Decides: what had to be done before an action begins. Given: the graphs that schedulers hand out, and what executors are told
 //! to do and say that they have done, as it goes over the wire. The code that walks graphs has no part in it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use xml::Element;
-
-/// So many graphs of a controller are remembered: what was asked for in an old one may be late.
-const GRAPHS: usize = 16;
 
 /// What changes a resource, and has to be waited for. Everything else in a graph only passes the order on.
 const WORK: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from"];
@@ -16,8 +14,13 @@ const WORK: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrat
 /// All graphs that are walked.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
-    /// By the node whose controller walks them, and their number.
-    graphs: BTreeMap<(u32, i32), Graph>,
+    /// By their number, the oldest first. Every scheduler counts from one, and again when it is started anew; and what an old
+    /// graph has asked for may begin at any time, on a node that has stood still.
+    graphs: BTreeMap<i32, Vec<Graph>>,
+    /// The action that each transition key was first given to.
+    keys: BTreeMap<String, String>,
+    /// Keys that were given to another as well: a late result of the one would pass for the other's.
+    pub ambiguous: Vec<String>,
     /// What was done too early.
     pub wrong: Vec<String>,
 }
@@ -25,6 +28,8 @@ pub(super) struct Walks {
 #[derive(Debug, Default)]
 struct Graph {
     actions: BTreeMap<i32, Action>,
+    /// Work is begun once: the same again is another graph's.
+    begun: BTreeSet<i32>,
     ended: BTreeSet<i32>,
 }
 
@@ -36,9 +41,23 @@ struct Action {
     after: Vec<i32>,
 }
 
-impl Action {
-    fn is(&self, key: &str) -> bool {
-        self.key.as_deref() == Some(key)
+impl Graph {
+    fn has(&self, id: i32, key: &str) -> bool {
+        self.actions.get(&id).is_some_and(|action| action.key.as_deref() == Some(key))
+    }
+
+    /// Work that an action has to wait for, and that has not ended.
+    fn in_the_way_of(&self, id: i32) -> Option<&str> {
+        let (mut open, mut seen) = (self.actions.get(&id)?.after.clone(), BTreeSet::new());
+        while let Some(earlier) = open.pop() {
+            let Some(known) = self.actions.get(&earlier).filter(|_| seen.insert(earlier)) else { continue };
+            if !known.is_work {
+                open.extend(&known.after);
+            } else if !self.ended.contains(&earlier) {
+                return known.key.as_deref();
+            }
+        }
+        None
     }
 }
 
@@ -54,7 +73,7 @@ fn number(element: &Element, name: &str) -> Option<i32> {
 
 impl Walks {
     /// A scheduler answers the controller of its node.
-    pub fn planned(&mut self, node: u32, answer: &Element) {
+    pub fn planned(&mut self, answer: &Element) {
         let Some(graph) = answer.descend(&["crm_xml", "transition_graph"]) else { return };
         let Some(id) = number(graph, "transition_id") else { return };
         let actions = graph.elements_named("synapse").flat_map(|synapse| {
@@ -70,38 +89,37 @@ impl Walks {
                 Some((number(action, "id")?, known))
             })
         });
-        let graph = Graph { actions: actions.collect(), ended: BTreeSet::new() };
-        self.graphs.insert((node, id), graph);
-        let own: Vec<(u32, i32)> =
-            self.graphs.range((node, i32::MIN)..=(node, i32::MAX)).map(|(key, _)| *key).collect();
-        for old in own.iter().rev().skip(GRAPHS) {
-            self.graphs.remove(old);
-        }
+        self.graphs.entry(id).or_default().push(Graph { actions: actions.collect(), ..Graph::default() });
     }
 
-    /// An executor is told to do something, for the DC on a node.
-    pub fn begins(&mut self, dc: u32, key: &str, action_key: &str, when: &str) {
+    /// An executor is told to do something. That is too early if it is so in every graph that it may be from.
+    pub fn begins(&mut self, key: &str, action_key: &str, when: Duration) {
         let Some((id, transition)) = place(key) else { return };
-        let Some(graph) = self.graphs.get(&(dc, transition)) else { return };
-        // Schedulers that are started anew count from one again: then it is another graph's action.
-        let Some(action) = graph.actions.get(&id).filter(|action| action.is(action_key)) else { return };
-        let (mut open, mut seen) = (action.after.clone(), BTreeSet::new());
-        while let Some(earlier) = open.pop() {
-            let Some(known) = graph.actions.get(&earlier).filter(|_| seen.insert(earlier)) else { continue };
-            if !known.is_work {
-                open.extend(&known.after);
-            } else if !graph.ended.contains(&earlier) {
-                let key = known.key.as_deref().unwrap_or_default();
-                self.wrong.push(format!("{action_key} begins before {key} has ended, after {when}"));
-            }
+        let first = self.keys.entry(key.to_owned()).or_insert_with(|| action_key.to_owned());
+        if first != action_key {
+            self.ambiguous.push(format!("{action_key} has the key {key} of {first}, after {when:.3?}"));
         }
+        let graphs = self.graphs.get_mut(&transition).into_iter().flatten().rev();
+        let mut complaint = None;
+        for graph in graphs.filter(|graph| graph.has(id, action_key) && !graph.begun.contains(&id)) {
+            let Some(earlier) = graph.in_the_way_of(id) else {
+                if graph.actions.get(&id).is_some_and(|action| action.is_work) {
+                    graph.begun.insert(id);
+                }
+                return;
+            };
+            complaint.get_or_insert_with(|| {
+                format!("{action_key} begins before {earlier} has ended, after {when:.3?}")
+            });
+        }
+        self.wrong.extend(complaint);
     }
 
     /// An executor says that something is done. Monitors have their keys for long: it may have been another graph's action.
-    pub fn ended(&mut self, dc: u32, key: &str, action_key: &str) {
+    pub fn ended(&mut self, key: &str, action_key: &str) {
         let Some((id, transition)) = place(key) else { return };
-        let Some(graph) = self.graphs.get_mut(&(dc, transition)) else { return };
-        if graph.actions.get(&id).is_some_and(|action| action.is(action_key)) {
+        let graphs = self.graphs.get_mut(&transition).into_iter().flatten();
+        for graph in graphs.filter(|graph| graph.has(id, action_key)) {
             graph.ended.insert(id);
         }
     }
@@ -121,16 +139,39 @@ mod tests {
     #[test]
     fn what_begins_too_early_is_seen_through_what_is_between() {
         let mut walks = Walks::default();
-        walks.planned(1, &xml::parse(ANSWER).unwrap());
-        walks.begins(1, "1:7:0:x", "a_stop_0", "1s");
+        walks.planned(&xml::parse(ANSWER).unwrap());
+        walks.begins("1:7:0:x", "a_stop_0", Duration::from_secs(1));
         assert!(walks.wrong.is_empty());
-        walks.begins(1, "3:7:0:x", "a_start_0", "2s");
-        assert_eq!(walks.wrong, ["a_start_0 begins before a_stop_0 has ended, after 2s"]);
-        walks.ended(1, "1:7:0:x", "b_monitor_10000");
-        walks.begins(1, "3:7:0:x", "a_start_0", "3s");
+        walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(2));
+        assert_eq!(walks.wrong, ["a_start_0 begins before a_stop_0 has ended, after 2.000s"]);
+        walks.ended("1:7:0:x", "b_monitor_10000");
+        walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(3));
         assert_eq!(walks.wrong.len(), 2);
-        walks.ended(1, "1:7:0:x", "a_stop_0");
-        walks.begins(1, "3:7:0:x", "a_start_0", "4s");
+        walks.ended("1:7:0:x", "a_stop_0");
+        walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(4));
         assert_eq!(walks.wrong.len(), 2);
+    }
+
+    #[test]
+    fn a_scheduler_that_counts_anew_is_watched_like_the_first() {
+        let mut walks = Walks::default();
+        for number in 7..100 {
+            walks.planned(&xml::parse(&ANSWER.replace("'7'", &format!("'{number}'"))).unwrap());
+        }
+        walks.ended("1:7:0:x", "a_stop_0");
+        walks.planned(&xml::parse(ANSWER).unwrap());
+        walks.begins("3:7:0:x", "a_start_0", Duration::ZERO);
+        assert!(walks.wrong.is_empty(), "that of the old graph is only late");
+        walks.begins("3:7:0:y", "a_start_0", Duration::ZERO);
+        assert_eq!(walks.wrong.len(), 1);
+    }
+
+    #[test]
+    fn a_key_is_for_one_action() {
+        let mut walks = Walks::default();
+        walks.begins("1:7:0:x", "b_monitor_10000", Duration::ZERO);
+        walks.begins("1:7:0:y", "a_stop_0", Duration::ZERO);
+        walks.begins("1:7:0:x", "a_stop_0", Duration::from_secs(1));
+        assert_eq!(walks.ambiguous, ["a_stop_0 has the key 1:7:0:x of b_monitor_10000, after 1.000s"]);
     }
 }
