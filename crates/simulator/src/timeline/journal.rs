@@ -11,6 +11,7 @@ use messages::core::{Level, Service};
 use model::{ExecStatus, OcfCode};
 use std::any::Any;
 use std::time::Duration;
+use xml::Element;
 
 /// All that happened, in order.
 #[derive(Clone, Debug, Default)]
@@ -51,6 +52,26 @@ pub enum Event {
     Agent(Work),
     /// A fence agent begins, to cut a node's power.
     Switch(Work),
+    /// A daemon says something to its like.
+    Sent(Message),
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    /// Which daemon it is from, and for.
+    pub service: Service,
+    /// As it is called on the wire.
+    pub task: String,
+    /// The nodes that it is for, and that the network lets it reach.
+    pub reaches: Vec<u32>,
+}
+
+impl Message {
+    pub(crate) fn read(service: Service, message: &Element, reaches: Vec<u32>) -> Message {
+        let task = ["crm_task", "cib_op", "st_op", "task"].into_iter().find_map(|name| message.attr(name));
+        Message { service, task: task.unwrap_or(message.name()).to_owned(), reaches }
+    }
 }
 
 /// What an agent does, and what will come of it.

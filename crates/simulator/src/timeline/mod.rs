@@ -15,10 +15,11 @@ mod machines;
 mod plans;
 mod resources;
 mod sightings;
+mod talk;
 mod violations;
 
 pub(crate) use journal::Order;
-pub use journal::{Entry, Event, Journal, Work};
+pub use journal::{Entry, Event, Journal, Message, Work};
 
 use crate::workload::Workload;
 use crate::{Outcome, Scenario};
@@ -87,6 +88,7 @@ fn lanes(run: &Run<'_>, scenario: &Scenario) -> Vec<Lane> {
     let mut lanes = vec![Lane { name: "Cluster".to_owned(), rows: cluster }];
     for ((node, name), machine) in run.nodes().zip(run.names).zip(machines::rows(run)) {
         let mut rows = vec![row("machine", 1, machine), row("DC", 1, controllers::leads(run, &stays, node))];
+        rows.push(row("messages", 1, talk::items(run, node)));
         rows.extend(resources::rows(run, node));
         lanes.push(Lane { name: name.clone(), rows });
     }

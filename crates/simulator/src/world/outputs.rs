@@ -3,7 +3,7 @@
 
 use super::{Caller, Delivery, IPC_DELAY, PLANS_MAX, Physics, Place, World};
 use crate::erased::AnyEffect;
-use crate::timeline::{Event, Order};
+use crate::timeline::{Event, Message, Order};
 use messages::core::{ClientId, Input, Output, Service};
 use model::ExitCode;
 use pacemakerd::core::Ending;
@@ -150,6 +150,7 @@ impl<P: Physics> World<P> {
             .filter(|node| self.network.can_hear(from.0, node.id))
             .map(|node| node.id)
             .collect();
+        self.witness(from.0, || Event::Sent(Message::read(from.1, message, receivers.clone())));
         for id in receivers {
             let input = Input::ClusterMessage { from: source.clone(), message: message.clone() };
             self.deliver_in_order((id, from.1), input);

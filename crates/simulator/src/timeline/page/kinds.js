@@ -31,6 +31,7 @@ const KINDS = {
   fenced: { tone: "green", sign: "✓", means: "a node was fenced: it is off, for sure" },
   unfenced: { tone: "red", sign: "✕", means: "a node could not be fenced" },
   lie: { tone: "red", thick: true, sign: "!", means: "the power switch did not do what it said" },
+  sent: { tone: "grey", layer: 1, means: "its daemons send messages to other nodes" },
   plan: { tone: "grey", sign: "→", means: "what the DC set out to do" },
 };
 

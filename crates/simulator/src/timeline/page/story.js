@@ -2,10 +2,10 @@
 // What happened in the span that is shown, in words and in order: the picture for who reads rather than looks.
 
 const TOLD_MAX = 150;
-// What agents did well is in the picture only: it would drown the rest.
+// Messages, and what agents did well, are in the picture only: they would drown the rest.
 const events = run.lanes
   .flatMap((lane) => lane.rows.flatMap((row) => row.items))
-  .filter((item) => item.kind !== "action")
+  .filter((item) => item.kind !== "action" && item.kind !== "sent")
   .sort((one, other) => one.from - other.from);
 
 function eventElement(item) {
