@@ -829,3 +829,21 @@ fn whoever_wants_to_hear_of_attributes_is_told_by_the_writer() {
         .collect();
     assert_eq!(told, [(0, "node2", "2", "5")]);
 }
+
+#[test]
+fn whoever_has_a_cib_manager_writes() {
+    let mut world = World::new(3);
+    let writers = |world: &mut World, name: &str| {
+        world.pass(Duration::from_secs(11));
+        world.update(1, Update::set(name, "1"));
+        world.cib_about(name).iter().map(|(index, _)| *index).collect::<Vec<_>>()
+    };
+    world.feed(0, Input::ServiceDown { service: Service::Based });
+    assert_eq!(writers(&mut world, "one-gone"), [1]);
+    world.feed(1, Input::ServiceDown { service: Service::Based });
+    world.feed(2, Input::ServiceDown { service: Service::Based });
+    assert!(writers(&mut world, "all-gone").is_empty());
+    world.feed(2, Input::ServiceUp { service: Service::Based });
+    assert_eq!(writers(&mut world, "one-back"), [2]);
+    assert!(world.written("node2").iter().any(|(name, _)| name == "all-gone"));
+}
