@@ -159,6 +159,11 @@ pub fn answer_to_shutdown(may: bool) -> Vec<u8> {
     Request::new(4, REQUEST_HEADER).number(u32::from(may)).done()
 }
 
+/// Shut down, and ask nobody: `req_lib_cfg_tryshutdown` with `CFG_SHUTDOWN_FLAG_IMMEDIATE` in Corosync's `ipc_cfg.h`.
+pub fn shut_down_now() -> Vec<u8> {
+    Request::new(3, REQUEST_HEADER).number(2).done()
+}
+
 /// Bytes that came.
 #[derive(Clone, Copy, Debug)]
 pub struct Packet<'a>(&'a [u8]);

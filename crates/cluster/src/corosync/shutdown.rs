@@ -22,6 +22,18 @@ impl Shutdown {
         }
     }
 
+    /// Has Corosync end, whoever would object.
+    pub async fn order() -> Result<(), JoinError> {
+        let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
+        let answer = link.call(&packet::shut_down_now()).await.map_err(error_of)?;
+        match Packet::new(&answer).error() {
+            Some(packet::OK) => Ok(()),
+            error => Err(JoinError::Corosync {
+                reason: format!("it refuses (error {})", error.unwrap_or_default()),
+            }),
+        }
+    }
+
     /// Waits until Corosync asks. An error means that it is gone. Nothing is lost if the future is dropped.
     pub async fn asked(&mut self) -> Result<(), JoinError> {
         loop {

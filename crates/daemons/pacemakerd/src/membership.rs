@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(200);
 /// How often it is said that it is not there.
 const REMINDER: Duration = Duration::from_secs(60);
+/// How long it may take to agree to its end.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Tells of the cluster layer for as long as this daemon lives. `group` is that of the daemons who are not root: Corosync
 /// is told to let them in.
@@ -29,6 +31,15 @@ pub async fn watch(address: Address, group: Option<u32>, tell: impl Fn(Event)) {
         }
         tokio::time::sleep(PAUSE).await;
     }
+}
+
+/// Takes this node out of the membership. Without Corosync it is out when its daemons are.
+pub async fn leave(address: Address) -> Result<(), String> {
+    if address != Address::Corosync {
+        return Ok(());
+    }
+    let ordered = tokio::time::timeout(PATIENCE, Shutdown::order()).await;
+    ordered.map_err(|_| "Corosync does not answer".to_owned())?.map_err(|error| error.to_string())
 }
 
 async fn follow(

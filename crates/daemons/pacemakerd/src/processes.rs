@@ -103,6 +103,12 @@ impl Effects<Pacemakerd> for Processes {
                     outcomes.send(id, event)
                 }));
             }
+            Effect::LeaveCluster => {
+                let (address, outcomes) = (self.address.clone(), outcomes.clone());
+                tokio::task::spawn_local(async move {
+                    outcomes.send(id, Event::Signalled(membership::leave(address).await));
+                });
+            }
             Effect::Look { service, pid } => {
                 let (options, program) = (self.options.clone(), self.program(service));
                 let outcomes = outcomes.clone();

@@ -17,6 +17,10 @@ impl<P: Physics> World<P> {
     pub(super) fn supervise(&mut self, place: Place, id: EffectId, effect: Effect) {
         match effect {
             Effect::WatchCluster => self.tell_supervisor(place.0, id, Event::ClusterUp),
+            Effect::LeaveCluster => {
+                self.tell_supervisor(place.0, id, Event::Signalled(Ok(())));
+                self.schedule(SPAWN, Delivery::Detected { node: place.0 });
+            }
             Effect::Look { service, pid } => {
                 let serving =
                     self.processes.get(&(place.0, service)).map(|process| pid_of(process.incarnation));

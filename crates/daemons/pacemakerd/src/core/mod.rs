@@ -57,6 +57,8 @@ pub enum Effect {
     /// Tell when the cluster layer comes and goes. Outcomes, as long as we live: [`Event::ClusterUp`],
     /// [`Event::ClusterDown`], [`Event::ClusterWantsToStop`].
     WatchCluster,
+    /// Have the cluster layer end on this node. Outcome: [`Event::Signalled`].
+    LeaveCluster,
     /// Look who serves a daemon's name, and whether its process (if we think it has one) is there. Outcome:
     /// [`Event::Looked`].
     Look {
@@ -205,6 +207,7 @@ enum Purpose {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asked {
     Watch,
+    Leave,
     Look { child: usize, purpose: Purpose },
     Start { child: usize },
     Signal { child: usize, signal: StopSignal, pid: u32 },
@@ -335,6 +338,7 @@ impl Pacemakerd {
             self.asked.remove(&id);
         }
         match (asked, event) {
+            (Asked::Leave, Event::Signalled(result)) => self.has_left(result),
             (Asked::Watch, event) => self.cluster_changed(event),
             (Asked::Look { child, purpose }, Event::Looked(look)) => self.looked(now, child, purpose, look),
             (Asked::Start { child }, Event::Started { pid, uid, gid }) => {

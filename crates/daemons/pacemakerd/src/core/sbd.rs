@@ -6,8 +6,8 @@
 
 use super::child::Process;
 use super::{CHECK_INTERVAL, Pacemakerd, Phase, STOP_REMINDER};
-use messages::core::{ClientId, Level, Output};
-use model::{ExitCode, Now};
+use messages::core::{ClientId, Level};
+use model::Now;
 
 impl Pacemakerd {
     /// The same, but it waits for SBD, which runs on this node.
@@ -64,16 +64,6 @@ impl Pacemakerd {
             return;
         }
         self.end();
-    }
-
-    fn end(&mut self) {
-        self.phase = Phase::Stopped;
-        let mut code = ExitCode::OK;
-        if self.is_fatal {
-            self.log(Level::Notice, "Shutting down and staying down after fatal error".to_owned());
-            code = ExitCode::FATAL;
-        }
-        self.outputs.push_back(Output::Exit { code });
     }
 
     /// Who has been told everything hangs up: it has understood.

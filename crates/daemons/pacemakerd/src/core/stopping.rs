@@ -2,9 +2,11 @@
 //! Stopping the daemons one after the other; and what the clock has to do with them.
 
 use super::child::Process;
-use super::{CHECK_INTERVAL, Pacemakerd, Phase, Purpose, STOP_PATIENCE, STOP_REMINDER, StopSignal};
-use messages::core::{Level, Service};
-use model::Now;
+use super::{
+    Asked, CHECK_INTERVAL, Effect, Pacemakerd, Phase, Purpose, STOP_PATIENCE, STOP_REMINDER, StopSignal,
+};
+use messages::core::{Level, Output, Service};
+use model::{ExitCode, Now};
 
 impl Pacemakerd {
     pub(super) fn stop(&mut self, now: Now) {
@@ -43,6 +45,32 @@ impl Pacemakerd {
         let force_at = is_forced_in_the_end.then(|| now.instant + STOP_PATIENCE);
         self.phase = Phase::Stopping { force_at, remind_at: now.instant + STOP_REMINDER };
         self.signal(index, pid, StopSignal::Term);
+    }
+
+    /// A node that stays down does not stay a member, as with Pacemaker: others could take it for one that is still starting, and
+    /// wait for it.
+    pub(super) fn end(&mut self) {
+        self.phase = Phase::Stopped;
+        if self.is_fatal {
+            self.log(Level::Notice, "Shutting down and staying down after fatal error".to_owned());
+        }
+        if !self.is_cluster_up || !self.is_fatal {
+            return self.exit();
+        }
+        self.log(Level::Info, "Asking the cluster layer to shut down".to_owned());
+        self.ask(Some(Asked::Leave), Effect::LeaveCluster);
+    }
+
+    pub(super) fn has_left(&mut self, result: Result<(), String>) {
+        if let Err(problem) = result {
+            self.log(Level::Error, format!("Could not stop the cluster layer: {problem}"));
+        }
+        self.exit();
+    }
+
+    fn exit(&mut self) {
+        let code = if self.is_fatal { ExitCode::FATAL } else { ExitCode::OK };
+        self.outputs.push_back(Output::Exit { code });
     }
 
     pub(super) fn on_time(&mut self, now: Now) {

@@ -101,6 +101,10 @@ impl Machine {
                     self.end(service, ending);
                 }
             }
+            Effect::LeaveCluster => {
+                self.story.push("leave the cluster".to_owned());
+                self.feed(id, Event::Signalled(Ok(())));
+            }
             Effect::Panic { .. } => self.panicked = true,
         }
     }
@@ -259,6 +263,14 @@ fn fatal_takes_the_node_down_and_keeps_it_down() {
     assert_eq!(machine.did("signal").len(), 5);
     assert_eq!(machine.exit, Some(ExitCode::FATAL));
     assert!(!machine.panicked && machine.running.is_empty());
+    assert!(machine.has_said("leave the cluster"));
+}
+
+#[test]
+fn a_node_that_is_shut_down_stays_a_member() {
+    let mut machine = Machine::booted();
+    machine.shut_down();
+    assert_eq!((machine.has_said("leave the cluster"), machine.exit), (false, Some(ExitCode::OK)));
 }
 
 #[test]
@@ -282,6 +294,7 @@ fn one_that_cannot_be_started_is_fatal() {
                         Event::Looked(Look { endpoint: Endpoint::Nobody, is_alive: false })
                     }
                     Effect::Start { .. } => Event::NotStarted { reason: "no such file".into() },
+                    Effect::LeaveCluster => Event::Signalled(Err("it refuses".into())),
                     other => panic!("{other:?}"),
                 };
                 core.handle(Now::default(), Input::Done { effect: id, event });
