@@ -3,7 +3,7 @@
 //! fencing.
 //!
 //! Faults hide each other: where nothing can start, nothing is stopped too late. So most seeds leave many kinds of them out, each
-//! seed others, and have the rest all the more often (Groce and others, "Swarm Testing", ISSTA 2012).
+//! seed others, and have the rest all the more often ("swarm testing").
 
 use crate::chance::Dice;
 use crate::fault::Fault;

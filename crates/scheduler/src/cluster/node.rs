@@ -64,6 +64,8 @@ pub struct NodeState {
     pub online: bool,
     /// It is on its way in: nothing can be run there yet.
     pub pending: bool,
+    /// ... and no DC has said that it was down before: anything may run there.
+    pub unaccounted: bool,
     /// It may not run resources.
     pub standby: bool,
     /// ... because of a failed operation with `on-fail=standby`.

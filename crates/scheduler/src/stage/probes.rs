@@ -198,20 +198,33 @@ impl Cluster {
 
     /// What is found running may be promoted already: no other instance is promoted before that is known. One that has to be
     /// started first waits for the probes anyway. Pacemaker promotes it at once.
+    ///
+    /// A probe that cannot be made yet holds nothing back if the node is known to have been down: a fail-over must not wait for the
+    /// machine that was fenced.
     fn order_promotions_after_probes(&mut self, clone: ResourceId) {
         let instances = self.resource(clone).children.clone();
         let leaves: Vec<ResourceId> = instances.into_iter().flat_map(|id| self.primitives_in(id)).collect();
         let required = |id: ResourceId, task: &str| self.required_actions(id, &[task]);
-        let runs = |id: &ResourceId| required(*id, "start").is_empty();
-        let promotions: Vec<_> =
-            leaves.iter().copied().filter(runs).flat_map(|id| required(id, "promote")).collect();
+        let promotions_of = |&id: &ResourceId| {
+            let runs = required(id, "start").is_empty();
+            required(id, "promote").into_iter().map(move |promotion| (promotion, runs))
+        };
+        let promotions: Vec<_> = leaves.iter().flat_map(promotions_of).collect();
         if promotions.is_empty() {
             return;
         }
         let probes: Vec<_> = leaves.iter().flat_map(|&id| required(id, "monitor")).collect();
-        for promotion in promotions {
+        for (promotion, runs) in promotions {
             for &probe in &probes {
-                self.order_actions(probe, promotion, relation::ORDERED);
+                if self.action(probe).node.is_some_and(|node| self.node(node).state.unaccounted) {
+                    self.order_actions(
+                        probe,
+                        promotion,
+                        relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS,
+                    );
+                } else if runs {
+                    self.order_actions(probe, promotion, relation::ORDERED);
+                }
             }
         }
     }

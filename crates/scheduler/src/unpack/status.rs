@@ -156,6 +156,7 @@ impl Cluster {
                 let state = &mut self.node_mut(node).state;
                 state.standby = true;
                 state.pending = true;
+                state.unaccounted = seen.expected.is_none();
             }
         } else if member <= 0 {
             self.fence_node(node, FenceReason::Lost, true);
