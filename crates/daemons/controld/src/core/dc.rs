@@ -12,6 +12,7 @@ use super::options::Options;
 use super::pace::Pace;
 use super::peers::Peer;
 use super::state::Signal;
+use super::uncounted::remind_of_uncounted;
 use graph::walk::{Next, Walk};
 use messages::cib::Remarks;
 use messages::core::{Level, Service};
@@ -270,6 +271,7 @@ impl Dc {
         cx.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.now.wall);
         remind_of_leftovers(&mut cib, cx.now.wall);
         remind_of_unfinished(&mut cib);
+        remind_of_uncounted(&mut cib, cx.now.wall);
         cx.doubt_the_unwatched(&mut cib);
         cx.drop_outlived_attributes(&mut cib);
         cib.set_attr("dc-uuid", cx.local_id());

@@ -11,7 +11,7 @@ use model::status::online_since;
 use model::{OcfCode, WallTime};
 use xml::Element;
 
-fn number(operation: &Element, name: &str) -> i64 {
+pub(super) fn number(operation: &Element, name: &str) -> i64 {
     operation.attr(name).and_then(|text| text.parse().ok()).unwrap_or(-1)
 }
 
@@ -61,11 +61,11 @@ fn has_leftovers(resource: &Element) -> bool {
     failed > settled
 }
 
-fn can_be_asked(state: &Element) -> bool {
+pub(super) fn can_be_asked(state: &Element) -> bool {
     state.attr("join") == Some("member") && state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0)
 }
 
-fn forgets_failures(cib: &Element) -> bool {
+pub(super) fn forgets_failures(cib: &Element) -> bool {
     let configuration = cib.child("configuration");
     let mut pairs = configuration.into_iter().flat_map(Element::descendants);
     pairs.any(|pair| pair.attr("name") == Some("failure-timeout"))

@@ -44,6 +44,7 @@ mod state;
 mod throttle;
 mod transition;
 mod transition_names;
+mod uncounted;
 mod unknown;
 mod vigil;
 mod watchdog;
