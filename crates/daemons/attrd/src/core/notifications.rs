@@ -44,6 +44,10 @@ impl Attrd {
     }
 
     fn is_trusted(&self, notification: &Notification) -> bool {
+        // The CIB that all are given in a join may be from a node that has missed some writes.
+        if &*notification.op == "cib_replace" && changes_attributes(&notification.patch) {
+            return false;
+        }
         match (&notification.client_name, self.config.profile) {
             (Some(client), _) => SAFE_CLIENTS.contains(&client.as_str()),
             (None, Profile::V3_0) => false,
@@ -51,6 +55,18 @@ impl Attrd {
             (None, Profile::V2_1) => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
         }
     }
+}
+
+/// Whether a patchset changes transient attributes, or takes away what may have had some.
+fn changes_attributes(patchset: &Element) -> bool {
+    patchset.elements_named("change").any(|change| {
+        let Some(below) = change.attr("path").and_then(|path| path.strip_prefix("/cib/status")) else {
+            return false;
+        };
+        below.contains("/transient_attributes")
+            || change.attr("operation") == Some("delete") && !below.contains("/lrm")
+            || change.descendants().any(|element| element.name() == "transient_attributes")
+    })
 }
 
 /// Whether a patchset (format 2) changes an element, something in it, or creates it.

@@ -719,6 +719,9 @@ fn foreign_changes_of_the_status_are_put_right() {
     let status = "/cib/status/node_state[@id=&quot;1&quot;]";
     world.cib.clear();
     world.feed(0, notify("crmd", status));
+    assert_eq!(world.cib_about(r#"name="a""#).len(), 1, "a join has brought a CIB without it");
+    world.cib.clear();
+    world.feed(0, notify("crmd", &format!("{status}/lrm")));
     world.feed(1, notify("cibadmin", status));
     world.feed(0, notify("cibadmin", "/cib/configuration/resources"));
     assert_eq!(world.cib_about("").len(), 0);
