@@ -76,6 +76,16 @@ impl Lineage {
         newcomers.map(|(_, name)| Arc::clone(name)).collect()
     }
 
+    /// A new DC first writes to the top of the CIB, and then holds its join: that is worth waiting for, however long its election took.
+    pub(super) fn watch_for_dc(&mut self, now: Now, change: &Element) {
+        if let Some(deadline) = &mut self.deadline
+            && change.attr("cib_clientname") == Some("crmd")
+            && change.attr("cib_section") == Some("cib")
+        {
+            *deadline = now.instant + PATIENCE;
+        }
+    }
+
     /// Those who share a CIB may act for the whole cluster.
     pub(super) const fn has_quorum(&self) -> bool {
         self.are_enough

@@ -76,6 +76,7 @@ impl Based {
         }
         if request.operation.modifies() && !request.keeps_version && request.host.is_none() {
             self.recent.note(now.instant, message);
+            self.lineage.watch_for_dc(now, message);
         }
         let asks_us = request.host.is_some() || request.operation == Operation::Ping;
         let Some(answer) = self.process(now, request, message) else { return };
