@@ -196,5 +196,11 @@ life systole/process 'start=6 validate-all=6'
 
 check 'what a parameter says was done' no "$([ -e "$folder/done" ] && echo yes || echo no)"
 check 'files left behind' '' "$(ls "$folder/run")"
+# A command that cannot run fails its start, also where the way to it is slow.
+mkdir "$folder/slow"
+printf '#!/bin/sh\n%s "$@" && sleep 0.3\n' "$(command -v mv)" >"$folder/slow/mv"
+chmod +x "$folder/slow/mv"
+life systole/process 'start=1 monitor=7' PATH="$folder/slow:$PATH" OCF_RESKEY_pidfile="$folder/pid" OCF_RESKEY_command=/bin/false
+
 echo "agents: $passed passed, $failed failed"
 [ "$failed" = 0 ]
