@@ -90,12 +90,27 @@ pub(super) struct CibCalls {
     sync_pause: Option<Instant>,
     /// From whom one is to be asked for then.
     paused_sync: Option<String>,
+    /// The last change that has to be made before this node asks for leave.
+    before_leave: Option<i32>,
 }
 
 impl CibCalls {
     /// How many changes are not confirmed yet.
     pub fn open_updates(&self) -> usize {
         self.open.values().filter(|(purpose, _)| purpose.is_update()).count()
+    }
+
+    pub fn hold_leave_for(&mut self, call: i32) {
+        self.before_leave = Some(call);
+    }
+
+    pub fn holds_leave(&self) -> bool {
+        self.before_leave.is_some()
+    }
+
+    /// Whether leave was waiting for this answer.
+    pub fn releases_leave(&mut self, reply: &CibReply) -> bool {
+        self.before_leave.take_if(|call| *call == reply.call).is_some()
     }
 
     pub fn next_deadline(&self) -> Option<Instant> {

@@ -71,6 +71,14 @@ pub(super) fn forgets_failures(cib: &Element) -> bool {
     pairs.any(|pair| pair.attr("name") == Some("failure-timeout"))
 }
 
+pub(super) fn state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Element> {
+    cib.child_mut("status")?.child_with_id_mut("node_state", node)
+}
+
+pub(super) fn history_mut<'a>(state: &'a mut Element, resource: &str) -> Option<&'a mut Element> {
+    state.child_mut("lrm")?.child_mut("lrm_resources")?.child_with_id_mut("lrm_resource", resource)
+}
+
 /// Gives them the date of now.
 pub(super) fn remind_of_leftovers(cib: &mut Element, now: WallTime) {
     let states = cib.child("status").map(|status| status.elements_named("node_state")).into_iter().flatten();
@@ -87,14 +95,9 @@ pub(super) fn remind_of_leftovers(cib: &mut Element, now: WallTime) {
         return;
     }
     for (node, resource) in found {
-        let state = cib.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", &node));
-        let Some(state) = state else { continue };
+        let Some(state) = state_mut(cib, &node) else { continue };
         renew_last_failures(state, &resource, now);
-        let resources = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
-        let Some(resource) = resources.and_then(|all| all.child_with_id_mut("lrm_resource", &resource))
-        else {
-            continue;
-        };
+        let Some(resource) = history_mut(state, &resource) else { continue };
         for operation in resource.elements_mut().filter(|operation| is_doubtful(operation)) {
             operation.set_attr("last-rc-change", now.secs);
         }

@@ -304,8 +304,12 @@ impl Controld {
         }
     }
 
-    /// Asks the cluster for leave.
+    /// Asks the cluster for leave, as soon as the CIB has all that may run here.
     fn request_shutdown(&mut self) {
+        self.cx.recall_unseen();
+        if self.cx.cib.holds_leave() {
+            return;
+        }
         let leader = self.cx.leader.as_ref().map_or("not set".to_owned(), |leader| leader.name.to_string());
         let text = format!("Sending shutdown request to all peers (DC is {leader})");
         self.cx.log(Level::Info, text);

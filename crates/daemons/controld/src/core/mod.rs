@@ -405,20 +405,27 @@ impl Controld {
                 self.cx.raise(Signal::Error(text));
             }
             Purpose::Fenced { target } => self.fencing_written(&target, &reply),
-            Purpose::History { operation } if !rc.is_ok() => {
-                let text =
-                    format!("Resource history update {} of {operation} failed: {}", reply.call, rc.text());
-                self.cx.log(Level::Warning, text);
-            }
+            Purpose::History { operation } => self.history_recorded(&operation, &reply),
             Purpose::Erase { what } if !rc.is_ok() && rc != LegacyRc::ENXIO => {
                 let text = format!("Deletion of {what} (via CIB call {}) failed: {}", reply.call, rc.text());
                 self.cx.log(Level::Warning, text);
             }
-            Purpose::NodeUpdate
-            | Purpose::Quorum
-            | Purpose::Takeover
-            | Purpose::History { .. }
-            | Purpose::Erase { .. } => {}
+            Purpose::NodeUpdate | Purpose::Quorum | Purpose::Takeover | Purpose::Erase { .. } => {}
+        }
+    }
+
+    fn history_recorded(&mut self, operation: &str, reply: &CibReply) {
+        if !reply.rc.is_ok() {
+            let text =
+                format!("Resource history update {} of {operation} failed: {}", reply.call, reply.rc.text());
+            self.cx.log(Level::Warning, text);
+        }
+        if self.cx.cib.releases_leave(reply) {
+            // Without an entry of its own the node has a join ahead, which writes its history.
+            self.cx.raise(match reply.rc {
+                LegacyRc::OK | LegacyRc::ENXIO => Signal::Shutdown,
+                _ => Signal::Error("Cannot leave in good order: what may run here is not on record".into()),
+            });
         }
     }
 

@@ -5,7 +5,7 @@
 //! count it only overlooks the failure, as Pacemaker's does; and a monitor tells nothing but changes. The service would stay dead.
 //! So such a failure is shown to the scheduler as new for as long as it is the last that is known.
 
-use super::leftovers::{can_be_asked, forgets_failures, number};
+use super::leftovers::{can_be_asked, forgets_failures, history_mut, number, state_mut};
 use model::WallTime;
 use xml::Element;
 
@@ -51,9 +51,7 @@ pub(super) fn remind_of_uncounted(cib: &mut Element, now: WallTime) {
 }
 
 fn record<'a>(cib: &'a mut Element, [node, resource, id]: &[String; 3]) -> Option<&'a mut Element> {
-    let state = cib.child_mut("status")?.child_with_id_mut("node_state", node)?;
-    let resources = state.child_mut("lrm")?.child_mut("lrm_resources")?;
-    resources.child_with_id_mut("lrm_resource", resource)?.child_with_id_mut("lrm_rsc_op", id)
+    history_mut(state_mut(cib, node)?, resource)?.child_with_id_mut("lrm_rsc_op", id)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 use super::cib_calls::{CibReply, Purpose};
 use super::context::Context;
 use super::dc::Dc;
+use super::leftovers::state_mut;
 use super::node_id::NodeId;
 use super::node_state::Facets;
 use super::peers::{Expected, JoinPhase, Peer};
@@ -113,9 +114,7 @@ impl Context {
     /// request to shut down would make them pass for clean, whatever runs there.
     pub fn drop_outlived_attributes(&self, cib: &mut Element) {
         for peer in self.peers.iter().filter(|peer| !peer.is_active()) {
-            let status = cib.child_mut("status");
-            let state =
-                status.and_then(|status| status.child_with_id_mut("node_state", &peer.id.to_string()));
+            let state = state_mut(cib, &peer.id.to_string());
             let is_unknown = |state: &&mut Element| {
                 let is_gone = state.attr("crmd").is_none_or(|crmd| online_since(crmd) == 0);
                 let is_expected = state.attr("in_ccm").is_none() || state.attr("expected") == Some("member");
@@ -132,8 +131,7 @@ impl Context {
         let unwatched = self.peers.iter().filter(|peer| self.quorate && peer.unwatched && !peer.fenced);
         let unwatched: Vec<_> = unwatched.map(|peer| (peer.id.to_string(), Arc::clone(&peer.name))).collect();
         for (id, name) in unwatched {
-            let status = cib.child_mut("status");
-            let state = status.and_then(|status| status.child_with_id_mut("node_state", &id));
+            let state = state_mut(cib, &id);
             let Some(state) = state.filter(|state| is_called_down(state)) else { continue };
             state.set_attr("expected", Expected::Member.as_str());
             let text = format!(

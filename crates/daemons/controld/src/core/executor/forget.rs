@@ -31,10 +31,7 @@ impl Context {
             self.executor.registered.remove(id);
             self.executor.ops.retain(|op| op.result.resource != id);
             self.erase_resource_history(id, &self.executor.site.name.clone(), user);
-            if self.shutting_down {
-                // The DC has nothing looked at any more where somebody is about to leave, and would not have it stopped.
-                self.recall_unseen();
-            }
+            self.recall_unseen();
         }
         self.tell_of_deletion(id, rc, request);
     }
@@ -112,13 +109,15 @@ impl Context {
         self.log(Level::Notice, "Forcing the status of all resources to be redetected");
         let ids: Vec<String> = self.executor.registered.keys().cloned().collect();
         for id in ids {
-            self.set_aside(&id);
             let unregister = Request::UnregisterResource { resource: id.clone() };
             let purpose = Call::Unregister(Deletion { resource: id, request: None, user: None });
             self.executor_call(Command::new(unregister), purpose);
         }
-        self.executor.history.clear();
+        for id in self.executor.history.keys().cloned().collect::<Vec<_>>() {
+            self.set_aside(&id);
+        }
         self.erase_node_history(&self.executor.site.name.clone());
+        self.recall_unseen();
         if !matches!(request.sys_from.as_str(), "tengine" | "pengine") {
             let reply = request.reply(None);
             self.relay(reply);

@@ -143,8 +143,8 @@ impl Context {
         self.record(agent, &OpResult { call_id: -1, ..op.clone() }, None);
     }
 
-    /// `lock`: since when the resource had been locked to this node before that.
-    pub(super) fn record(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) {
+    /// `lock`: since when the resource had been locked to this node before that. Gives the number of the call.
+    pub(super) fn record(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) -> i32 {
         self.note_since_history(result);
         let (Site { id, name }, version) = (self.executor.site.clone(), self.feature_set());
         let origin = "controld_update_resource_history";
@@ -152,6 +152,6 @@ impl Context {
             lock.map(|since| if locks::outlives(result) && self.options.shutdown_lock { since } else { 0 });
         let update = history::status_update(&id.to_string(), &name, agent, result, lock, version, origin);
         let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
-        self.cib_modify("status", update, Purpose::History { operation });
+        self.cib_modify("status", update, Purpose::History { operation })
     }
 }

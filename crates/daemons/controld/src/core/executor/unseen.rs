@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Resources that were cleaned up here, and that nobody has looked at since.
 //!
-//! A clean-up removes what is known of a resource, and the DC then has it looked at anew. A node that leaves before that, and
-//! leaves its services running, as it does in maintenance, would take the only knowledge of them with it: they would be started
-//! elsewhere as well.
+//! A clean-up removes what is known of a resource, and the DC then has it looked at anew. A node that has asked for leave is judged
+//! by its history alone: if it went before that look and left its services running, in maintenance or because its controller failed,
+//! they would be started elsewhere as well. So it asks only when they are on record again, and keeps them there from then on.
 
 use crate::core::context::Context;
 use crate::core::history::ResourceHistory;
@@ -37,6 +37,7 @@ impl Context {
         let unseen = self.executor.unseen.entry(result.resource.clone());
         let unseen = unseen.or_insert_with(|| Unseen { since, history: ResourceHistory::new(agent.clone()) });
         unseen.history.record(result);
+        self.recall_unseen();
     }
 
     /// It is known again how a resource is.
@@ -46,8 +47,11 @@ impl Context {
         }
     }
 
-    /// This node leaves: what may still run here is recorded as it was.
+    /// If this node is leaving, what may still run here is known and recorded as it was.
     pub fn recall_unseen(&mut self) {
+        if !self.shutting_down {
+            return;
+        }
         let now = self.now.instant;
         for (id, Unseen { since, history }) in std::mem::take(&mut self.executor.unseen) {
             let Some(latest) = history.latest_if_active().filter(|_| now.since(since) < LOOKED_AT_WITHIN)
@@ -56,7 +60,10 @@ impl Context {
             };
             let text = format!("{id} may still run here: nobody has looked at it since it was cleaned up");
             self.log(Level::Warning, text);
-            self.record(&history.agent, latest, None);
+            let call = self.record(&history.agent, latest, None);
+            self.cib.hold_leave_for(call);
+            // The next join writes what is known here over what is recorded.
+            self.remember(&history.agent, latest);
         }
     }
 }
