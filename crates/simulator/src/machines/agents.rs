@@ -52,9 +52,12 @@ impl Machines {
 
     fn run_agent(&mut self, now: Now, node: &str, run: &Run) -> Vec<(Duration, AnyEvent)> {
         let job = (run.resource.clone(), run.action.clone());
-        let changes_role = matches!(run.action.as_str(), "start" | "stop" | "promote" | "demote");
-        let takes =
-            self.slow.get(&job).copied().or(self.agents_take.filter(|_| changes_role)).unwrap_or(AGENT);
+        let takes = self
+            .slow
+            .get(&job)
+            .copied()
+            .or(self.agents_take.filter(|_| super::changes_role(&run.action)))
+            .unwrap_or(AGENT);
         let limit = Duration::from_millis(run.timeout_ms);
         if !limit.is_zero() && takes > limit {
             return self.killed_agent(now, node, run, limit);

@@ -279,3 +279,8 @@ impl Machines {
         self.facts.push(Fact { at, node: node.to_owned(), what });
     }
 }
+
+/// Whether an agent's action makes a resource something else.
+pub(crate) fn changes_role(action: &str) -> bool {
+    matches!(action, "start" | "stop" | "promote" | "demote")
+}

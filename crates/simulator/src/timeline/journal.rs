@@ -5,6 +5,7 @@
 //! means (`machines`, `cluster`).
 
 use crate::AnyEvent;
+use crate::machines::changes_role;
 use execd::core as executor;
 use fenced::core as fencer;
 use messages::core::{Level, Service};
@@ -123,7 +124,7 @@ impl Order {
                     ExecStatus::Done => Some(reason.clone().unwrap_or_else(|| rc.to_string())),
                     _ => Some(reason.clone().unwrap_or_else(|| status.to_string())),
                 };
-                let changes = matches!(action.as_str(), "start" | "stop" | "promote" | "demote");
+                let changes = changes_role(&action);
                 let work = Work { on: resource, action, takes: *takes, failure };
                 (changes || work.failure.is_some()).then_some(Event::Agent(work))
             }

@@ -40,7 +40,7 @@ impl<P: Physics> World<P> {
         match output {
             Output::Respond { client, request, message } => {
                 if place.1 == Service::Schedulerd {
-                    self.walks.planned(&message);
+                    self.walks.planned(place.0, &message);
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
                         self.storm =
@@ -52,7 +52,7 @@ impl<P: Physics> World<P> {
             }
             Output::Event { client, message } => match self.connections.get(&client) {
                 Some(&(Caller::Daemon(to), (_, service))) => {
-                    self.overhear(&message, service);
+                    self.overhear(place.0, &message, service);
                     self.deliver(IPC_DELAY, to, Input::ServiceEvent { service, message });
                 }
                 Some((Caller::Outside, _)) => self.heard.push((self.name(place.0), message)),
@@ -60,7 +60,7 @@ impl<P: Physics> World<P> {
             },
             Output::Disconnect { client } => self.disconnect(client),
             Output::Call { service, call, respond, message } => {
-                self.overhear(&message, service);
+                self.overhear(place.0, &message, service);
                 let server = (place.0, service);
                 if let Some(&client) = self.clients.get(&(Caller::Daemon(place), server)) {
                     let input =
@@ -68,7 +68,13 @@ impl<P: Physics> World<P> {
                     self.deliver(IPC_DELAY, server, input);
                 }
             }
-            Output::Send { to, message } => self.send(place, to.as_deref(), &message),
+            Output::Send { to, message } => {
+                let action = message.descend(&["crm_xml", "rsc_op"]);
+                if let Some(key) = action.and_then(|action| action.attr("transition-key")) {
+                    self.walks.asks(place.0, key);
+                }
+                self.send(place, to.as_deref(), &message);
+            }
             Output::Log { level, text } => {
                 let name = self.name(place.0);
                 self.note(&name, format_args!("{} {level:?}: {text}", place.1.program()));
@@ -106,7 +112,7 @@ impl<P: Physics> World<P> {
     }
 
     /// Notes what an executor is told to do, or says that it has done.
-    fn overhear(&mut self, message: &Element, service: Service) {
+    fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
             return;
         }
@@ -117,6 +123,7 @@ impl<P: Physics> World<P> {
         let interval = part.attr("lrmd_rsc_interval").unwrap_or("0");
         let action = format!("{}_{}_{interval}", text("lrmd_rsc_id"), text("lrmd_rsc_action"));
         if begins {
+            self.walks.asks(node, key);
             self.walks.begins(key, &action, self.clock);
         } else {
             self.walks.ended(key, &action);

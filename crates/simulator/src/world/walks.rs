@@ -4,6 +4,7 @@
 //! Decides: what had to be done before an action begins. Given: the graphs that schedulers hand out, and what executors are told
 //! to do and say that they have done, as it goes over the wire. The code that walks graphs has no part in it.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
@@ -11,12 +12,17 @@ use xml::Element;
 /// What changes a resource, and has to be waited for. Everything else in a graph only passes the order on.
 const WORK: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from"];
 
+/// Its number and UUID. Every scheduler counts from one, and again when it is started anew.
+type Transition = (i32, String);
+
 /// All graphs that are walked.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
-    /// By their number, the oldest first. Every scheduler counts from one, and again when it is started anew; and what an old
-    /// graph has asked for may begin at any time, on a node that has stood still.
-    graphs: BTreeMap<i32, Vec<Graph>>,
+    /// Those of which nothing was asked yet, by the node of their scheduler and their number.
+    planned: BTreeMap<(u32, i32), Graph>,
+    /// The others, by what their DC calls them. None is forgotten: what an old graph has asked for may begin at any time, on a node
+    /// that has stood still.
+    graphs: BTreeMap<Transition, Graph>,
     /// The action that each transition key was first given to.
     keys: BTreeMap<String, String>,
     /// Keys that were given to another as well: a late result of the one would pass for the other's.
@@ -28,8 +34,6 @@ pub(super) struct Walks {
 #[derive(Debug, Default)]
 struct Graph {
     actions: BTreeMap<i32, Action>,
-    /// Work is begun once: the same again is another graph's.
-    begun: BTreeSet<i32>,
     ended: BTreeSet<i32>,
 }
 
@@ -62,9 +66,9 @@ impl Graph {
 }
 
 /// An action's place in a transition: `ACTION:TRANSITION:RC:UUID`.
-fn place(key: &str) -> Option<(i32, i32)> {
+fn place(key: &str) -> Option<(i32, Transition)> {
     let mut parts = key.split(':');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
+    Some((parts.next()?.parse().ok()?, (parts.next()?.parse().ok()?, parts.nth(1)?.to_owned())))
 }
 
 fn number(element: &Element, name: &str) -> Option<i32> {
@@ -73,7 +77,7 @@ fn number(element: &Element, name: &str) -> Option<i32> {
 
 impl Walks {
     /// A scheduler answers the controller of its node.
-    pub fn planned(&mut self, answer: &Element) {
+    pub fn planned(&mut self, node: u32, answer: &Element) {
         let Some(graph) = answer.descend(&["crm_xml", "transition_graph"]) else { return };
         let Some(id) = number(graph, "transition_id") else { return };
         let actions = graph.elements_named("synapse").flat_map(|synapse| {
@@ -89,37 +93,36 @@ impl Walks {
                 Some((number(action, "id")?, known))
             })
         });
-        self.graphs.entry(id).or_default().push(Graph { actions: actions.collect(), ..Graph::default() });
+        self.planned.insert((node, id), Graph { actions: actions.collect(), ..Graph::default() });
     }
 
-    /// An executor is told to do something. That is too early if it is so in every graph that it may be from.
+    /// A controller asks for an action. The first to name a transition is its DC.
+    pub fn asks(&mut self, node: u32, key: &str) {
+        let Some((_, transition)) = place(key) else { return };
+        if let Entry::Vacant(unknown) = self.graphs.entry(transition)
+            && let Some(graph) = self.planned.remove(&(node, unknown.key().0))
+        {
+            unknown.insert(graph);
+        }
+    }
+
+    /// An executor is told to do something.
     pub fn begins(&mut self, key: &str, action_key: &str, when: Duration) {
         let Some((id, transition)) = place(key) else { return };
         let first = self.keys.entry(key.to_owned()).or_insert_with(|| action_key.to_owned());
         if first != action_key {
             self.ambiguous.push(format!("{action_key} has the key {key} of {first}, after {when:.3?}"));
         }
-        let graphs = self.graphs.get_mut(&transition).into_iter().flatten().rev();
-        let mut complaint = None;
-        for graph in graphs.filter(|graph| graph.has(id, action_key) && !graph.begun.contains(&id)) {
-            let Some(earlier) = graph.in_the_way_of(id) else {
-                if graph.actions.get(&id).is_some_and(|action| action.is_work) {
-                    graph.begun.insert(id);
-                }
-                return;
-            };
-            complaint.get_or_insert_with(|| {
-                format!("{action_key} begins before {earlier} has ended, after {when:.3?}")
-            });
+        let graph = self.graphs.get(&transition).filter(|graph| graph.has(id, action_key));
+        if let Some(earlier) = graph.and_then(|graph| graph.in_the_way_of(id)) {
+            self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
-        self.wrong.extend(complaint);
     }
 
-    /// An executor says that something is done. Monitors have their keys for long: it may have been another graph's action.
+    /// An executor says that something is done.
     pub fn ended(&mut self, key: &str, action_key: &str) {
         let Some((id, transition)) = place(key) else { return };
-        let graphs = self.graphs.get_mut(&transition).into_iter().flatten();
-        for graph in graphs.filter(|graph| graph.has(id, action_key)) {
+        if let Some(graph) = self.graphs.get_mut(&transition).filter(|graph| graph.has(id, action_key)) {
             graph.ended.insert(id);
         }
     }
@@ -139,7 +142,8 @@ mod tests {
     #[test]
     fn what_begins_too_early_is_seen_through_what_is_between() {
         let mut walks = Walks::default();
-        walks.planned(&xml::parse(ANSWER).unwrap());
+        walks.planned(1, &xml::parse(ANSWER).unwrap());
+        walks.asks(1, "1:7:0:x");
         walks.begins("1:7:0:x", "a_stop_0", Duration::from_secs(1));
         assert!(walks.wrong.is_empty());
         walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(2));
@@ -153,17 +157,17 @@ mod tests {
     }
 
     #[test]
-    fn a_scheduler_that_counts_anew_is_watched_like_the_first() {
+    fn a_graph_is_not_excused_by_another_of_its_number() {
         let mut walks = Walks::default();
-        for number in 7..100 {
-            walks.planned(&xml::parse(&ANSWER.replace("'7'", &format!("'{number}'"))).unwrap());
+        for key in ["1:7:0:x", "1:7:0:y"] {
+            walks.planned(1, &xml::parse(ANSWER).unwrap());
+            walks.asks(1, key);
         }
         walks.ended("1:7:0:x", "a_stop_0");
-        walks.planned(&xml::parse(ANSWER).unwrap());
-        walks.begins("3:7:0:x", "a_start_0", Duration::ZERO);
-        assert!(walks.wrong.is_empty(), "that of the old graph is only late");
         walks.begins("3:7:0:y", "a_start_0", Duration::ZERO);
         assert_eq!(walks.wrong.len(), 1);
+        walks.begins("3:7:0:x", "a_start_0", Duration::ZERO);
+        assert_eq!(walks.wrong.len(), 1, "that of the old graph is only late");
     }
 
     #[test]
