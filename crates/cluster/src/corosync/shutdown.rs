@@ -12,26 +12,12 @@ pub struct Shutdown(Link);
 impl Shutdown {
     /// Connects, and has itself asked.
     pub async fn watch() -> Result<Shutdown, JoinError> {
-        let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
-        let answer = link.call(&packet::track_shutdown()).await.map_err(error_of)?;
-        match Packet::new(&answer).error() {
-            Some(packet::OK) => Ok(Shutdown(link)),
-            error => Err(JoinError::Corosync {
-                reason: format!("it does not ask before its shutdown (error {})", error.unwrap_or_default()),
-            }),
-        }
+        request(&packet::track_shutdown(), "it does not ask before its shutdown").await.map(Shutdown)
     }
 
     /// Has Corosync end, whoever would object.
     pub async fn order() -> Result<(), JoinError> {
-        let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
-        let answer = link.call(&packet::shut_down_now()).await.map_err(error_of)?;
-        match Packet::new(&answer).error() {
-            Some(packet::OK) => Ok(()),
-            error => Err(JoinError::Corosync {
-                reason: format!("it refuses (error {})", error.unwrap_or_default()),
-            }),
-        }
+        request(&packet::shut_down_now(), "it refuses").await.map(drop)
     }
 
     /// Waits until Corosync asks. An error means that it is gone. Nothing is lost if the future is dropped.
@@ -48,5 +34,17 @@ impl Shutdown {
     /// Answers.
     pub async fn answer(&mut self, may: bool) -> Result<(), JoinError> {
         self.0.call(&packet::answer_to_shutdown(may)).await.map(drop).map_err(error_of)
+    }
+}
+
+/// Connects, and has a first request granted.
+async fn request(request: &[u8], refusal: &str) -> Result<Link, JoinError> {
+    let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
+    let answer = link.call(request).await.map_err(error_of)?;
+    match Packet::new(&answer).error() {
+        Some(packet::OK) => Ok(link),
+        error => {
+            Err(JoinError::Corosync { reason: format!("{refusal} (error {})", error.unwrap_or_default()) })
+        }
     }
 }

@@ -76,7 +76,7 @@ impl Lineage {
         newcomers.map(|(_, name)| Arc::clone(name)).collect()
     }
 
-    /// A new DC first writes to the top of the CIB, and then holds its join: that is worth waiting for, however long its election took.
+    /// A new DC first writes to the top of the CIB, and then holds its join: whoever still waits gives that its own time.
     pub(super) fn watch_for_dc(&mut self, now: Now, change: &Element) {
         if let Some(deadline) = &mut self.deadline
             && change.attr("cib_clientname") == Some("crmd")
