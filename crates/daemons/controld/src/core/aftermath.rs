@@ -13,7 +13,7 @@ use super::dc::Dc;
 use super::executor::quotable;
 use super::fencer::Unseen;
 use super::node_state::Facets;
-use super::peers::{Expected, JoinPhase};
+use super::peers::{Expected, JoinPhase, KnownOff};
 use super::state::Signal;
 use messages::core::Level;
 use messages::fencer::FenceNotice;
@@ -46,6 +46,11 @@ impl Context {
         was_back
     }
 
+    /// For a node that is known to be off now.
+    pub fn known_off(&self) -> KnownOff {
+        KnownOff { at: self.now.instant, ring: self.quorate_ring }
+    }
+
     /// Writes down what a fenced node is now: nothing, and nothing runs on it.
     pub fn write_fenced(&mut self, target: &str, target_id: &str) {
         if self.remotes.nodes.is_known(target) {
@@ -53,8 +58,9 @@ impl Context {
         }
         let never_seen = self.peers.by_name(target).is_none_or(|peer| !peer.is_known());
         self.peer_down(target);
+        let known_off = self.known_off();
         if let Some(peer) = self.peers.by_name_mut(target) {
-            peer.fenced = true;
+            peer.fenced.get_or_insert(known_off);
         }
         let facets = Facets { cluster: never_seen, ..Facets::INTENT };
         let state = self.node_state(target, facets, "update_node_state_after_fencing");
@@ -144,9 +150,10 @@ impl Context {
             }
             None => {}
         }
+        let known_off = self.known_off();
         if let Some(peer) = self.peers.by_name_mut(target) {
             peer.join = JoinPhase::None;
-            peer.fenced = true;
+            peer.fenced = Some(known_off);
         }
         self.expect(target, Expected::Down);
     }

@@ -43,6 +43,8 @@ pub(super) struct Context {
     pub alerts: Alerts,
     pub quorate: bool,
     pub ever_quorate: bool,
+    /// The last ring with quorum that this node was in, also before it was started anew.
+    pub quorate_ring: u64,
     /// Somebody wants this daemon to end in good order.
     pub shutting_down: bool,
     /// It must not be started again.
@@ -92,6 +94,7 @@ impl Context {
             alerts: Alerts::default(),
             quorate: false,
             ever_quorate: false,
+            quorate_ring: 0,
             shutting_down: false,
             stay_down: false,
             has_joined: false,

@@ -108,6 +108,7 @@ impl Context {
         let mut tuple = Element::new("generation_tuple");
         tuple.replace_attrs(cib);
         reply.remarks.write(&mut tuple);
+        self.quorate_ring = self.quorate_ring.max(super::unknown::last_ring(&reply.remarks));
         let version = self.feature_set();
         let request = self
             .request("join_request", "dc", "crmd")

@@ -17,6 +17,9 @@ impl Controld {
     pub(super) fn membership(&mut self, membership: &Membership) {
         let had_quorum = std::mem::replace(&mut self.cx.quorate, membership.quorate);
         self.cx.ever_quorate |= membership.quorate;
+        if membership.quorate {
+            self.cx.quorate_ring = membership.ring;
+        }
         let changes = self.cx.peers.update(membership, self.cx.now);
         self.cx.peers.watch(membership.quorate, self.cx.ever_quorate);
         for change in &changes {
@@ -26,7 +29,7 @@ impl Controld {
         let has_dc = self.cx.leader.is_some() && !leader_is_gone;
         for change in changes.iter().filter(|change| change.online == Some(false) && !has_dc) {
             if let Some(peer) = self.cx.peers.by_id_mut(&change.id) {
-                peer.unrecorded = peer.process.is_none() && !peer.farewell && !peer.fenced;
+                peer.unrecorded = peer.process.is_none() && !peer.farewell && peer.fenced.is_none();
             }
         }
         let gone = changes.iter().filter(|change| change.online == Some(false));

@@ -68,6 +68,14 @@ impl Expected {
     }
 }
 
+/// When a fenced node was last known to run nothing. It may have come back since, among nodes that this one could not see.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct KnownOff {
+    pub at: Instant,
+    /// The last ring with quorum that this node had been in by then.
+    pub ring: u64,
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Peer {
     pub id: NodeId,
@@ -86,7 +94,7 @@ pub(super) struct Peer {
     /// This life of it is over or about to end in good order: it has asked for leave, or was fenced.
     pub farewell: bool,
     /// It was fenced in this life.
-    pub fenced: bool,
+    pub fenced: Option<KnownOff>,
     /// Its controller is connected, and does not answer.
     pub silent: bool,
     /// It was lost, and has not joined since it is back: others may have fenced it, and serve what it served.
@@ -114,7 +122,7 @@ impl Peer {
             join: JoinPhase::None,
             expected: None,
             farewell: false,
-            fenced: false,
+            fenced: None,
             silent: false,
             returned: false,
             doubted: None,
@@ -161,10 +169,10 @@ impl Peer {
             self.came_at = if came { at.instant } else { self.came_at };
             (self.silent, self.unrecorded) = (false, false);
             self.farewell &= !came;
-            self.fenced &= !came;
+            self.fenced = self.fenced.filter(|_| !came);
             // Whose controller has left in good order is in the cluster for a while longer. Who goes with all it has was cut off
             // before it had stopped everything, though it was about to.
-            if self.farewell && !self.is_member() && !self.fenced {
+            if self.farewell && !self.is_member() && self.fenced.is_none() {
                 self.farewell = false;
                 self.expected = self.expected.map(|_| Expected::Member);
             }

@@ -45,6 +45,15 @@ impl Peer {
         }
     }
 
+    /// Whatever made it pass for down no longer holds: it is to be fenced.
+    fn may_be_active(&mut self) {
+        (self.fenced, self.farewell, self.expected) = (None, false, Some(Expected::Member));
+        // Of a node that was never seen nothing is written, and what the CIB says would stay.
+        if !self.is_known() {
+            self.presence = Presence::Lost;
+        }
+    }
+
     /// Whether it had a controller, and has gone on without one. Who was away meanwhile may only not have started it yet.
     fn has_lost_its_controller(&self) -> bool {
         let was_seen = self.is_member() && !self.returned && self.came_at > Instant::default();
@@ -97,9 +106,14 @@ impl Context {
 }
 
 impl Context {
+    /// Whether all who make a quorum have told this DC what they know: one of them was in the quorum before.
+    fn all_are_heard(&self) -> bool {
+        self.quorate && self.peers.iter().all(|peer| !peer.is_member() || peer.join >= JoinPhase::Integrated)
+    }
+
     /// The nodes that others may have started where this one could not see it, by their ids.
     pub fn unwatched_nodes(&self) -> String {
-        ids_of(self.peers.iter().filter(|peer| peer.unwatched && !peer.fenced))
+        ids_of(self.peers.iter().filter(|peer| peer.unwatched && peer.fenced.is_none()))
     }
 
     /// The DC has said which they are: its status calls them down, and this node may be the next DC.
@@ -128,7 +142,8 @@ impl Context {
 
     /// Shows to the scheduler as lost what the CIB calls down, and others may have started since: it is to be fenced first.
     pub fn doubt_the_unwatched(&mut self, cib: &mut Element) {
-        let unwatched = self.peers.iter().filter(|peer| self.quorate && peer.unwatched && !peer.fenced);
+        let unwatched =
+            self.peers.iter().filter(|peer| self.quorate && peer.unwatched && peer.fenced.is_none());
         let unwatched: Vec<_> = unwatched.map(|peer| (peer.id.to_string(), Arc::clone(&peer.name))).collect();
         for (id, name) in unwatched {
             let state = state_mut(cib, &id);
@@ -148,13 +163,14 @@ fn ids_of<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
 }
 
 /// The last ring with quorum that a node was in.
-fn last_ring(remarks: &Remarks) -> u64 {
+pub(super) fn last_ring(remarks: &Remarks) -> u64 {
     remarks.census.as_ref().map_or(0, |census| census.ring)
 }
 
 /// Whether a status says that a node is not there, and should not be.
 fn is_called_down(state: &Element) -> bool {
-    status::is_called_down(state.attr("join"), state.attr("expected"))
+    // An entry that a change of membership has made says nothing of a join.
+    status::is_called_down(state.attr("join").or(Some("down")), state.attr("expected"))
 }
 
 /// The nodes that may run something, by these remarks.
@@ -182,18 +198,21 @@ impl Dc {
         self.join.have_expectations = true;
         let (noted, last_noted) = (self.noted_from(0), self.last_noted());
         self.recall_left(cx, status, &last_noted);
-        let noted_since = self.noted_from(1);
+        // Where nobody knows the status, startup-fencing says what it means that a node has none.
+        let is_partial = self.best_remarks().is_some_and(|best| best.is_partial);
+        let noted_since = if is_partial { BTreeSet::new() } else { self.noted_from(1) };
         let (mut out_of_reach, mut forgotten) = (Vec::new(), Vec::new());
-        // What another node says of who was fenced may be newer: that one may have come back where this node could not see it.
-        let is_from_elsewhere = self.join.best.as_ref().is_some_and(|(best, _)| !cx.is_local(best));
+        let (back, still_off) =
+            (self.back_since_fencing(cx, status), cx.all_are_heard().then(|| cx.known_off()));
         // Of those that have a place in this join, the join has told what to expect.
         for peer in cx.peers.iter_mut().filter(|peer| peer.join < JoinPhase::Integrated) {
             let state = status.child_with_id("node_state", &peer.id.to_string());
-            if peer.fenced {
-                if !is_from_elsewhere || state.is_none_or(is_called_down) {
+            if peer.fenced.is_some() {
+                if !back.contains(&peer.id) {
+                    peer.fenced = still_off.or(peer.fenced);
                     continue;
                 }
-                (peer.fenced, peer.farewell, peer.expected) = (false, false, Some(Expected::Member));
+                peer.may_be_active();
                 forgotten.push(Arc::clone(&peer.name));
                 continue;
             }
@@ -212,7 +231,7 @@ impl Dc {
             let is_outdated = peer.process.is_none() && peer.is_member() && noted_since.contains(&peer.id);
             let is_unknown = peer.has_lost_its_controller() && is_forgotten && last_noted.contains(&peer.id);
             if is_unknown || is_outdated && state.is_none_or(is_called_down) {
-                (peer.farewell, peer.expected) = (false, Some(Expected::Member));
+                peer.may_be_active();
                 forgotten.push(Arc::clone(&peer.name));
                 continue;
             }
@@ -225,11 +244,8 @@ impl Dc {
             if peer.presence == Presence::NeverSeen && crmd.is_some_and(|crmd| online_since(crmd) > 0) {
                 peer.presence = Presence::Lost;
             }
-            if is_called_down && !peer.is_member() && noted.contains(&peer.id) {
-                (peer.presence, peer.expected) = (Presence::Lost, Some(Expected::Member));
-                forgotten.push(Arc::clone(&peer.name));
-            } else if is_called_down && peer.unrecorded {
-                peer.expected = Some(Expected::Member);
+            if is_called_down && (peer.unrecorded || !peer.is_member() && noted.contains(&peer.id)) {
+                peer.may_be_active();
                 forgotten.push(Arc::clone(&peer.name));
             }
             if peer.is_out_of_reach() {
@@ -245,12 +261,26 @@ impl Dc {
         }
     }
 
+    /// Fenced nodes that may have come back where this node could not see it: by another node's status, or by what one has noted that
+    /// has had quorum elsewhere meanwhile.
+    fn back_since_fencing(&self, cx: &Context, status: &Element) -> BTreeSet<NodeId> {
+        let is_from_elsewhere = self.join.best.as_ref().is_some_and(|(best, _)| !cx.is_local(best));
+        let is_back = |peer: &&Peer| {
+            let Some(off) = peer.fenced else { return false };
+            let state = status.child_with_id("node_state", &peer.id.to_string());
+            let news = self.join.remarks.iter().filter(|(name, remarks)| {
+                last_ring(remarks) > off.ring
+                    && cx.peers.by_name(name).is_some_and(|witness| witness.came_at > off.at)
+            });
+            is_from_elsewhere && !state.is_none_or(is_called_down)
+                || noted(news.map(|(_, remarks)| remarks)).contains(&peer.id)
+        };
+        cx.peers.iter().filter(is_back).map(|peer| peer.id.clone()).collect()
+    }
+
     /// Nodes that may run something, by what was noted so many rings or more after whose CIB all were given knew the status.
     fn noted_from(&self, rings: u64) -> BTreeSet<NodeId> {
-        // Where nobody knows the status, no node has one, and startup-fencing says what that means.
-        let Some(best) = self.best_remarks().filter(|best| !best.is_partial) else {
-            return BTreeSet::new();
-        };
+        let Some(best) = self.best_remarks() else { return BTreeSet::new() };
         let known = last_ring(best).saturating_add(rings);
         noted(self.join.remarks.values().filter(|remarks| last_ring(remarks) >= known))
     }
