@@ -65,7 +65,7 @@ impl ResourceHistory {
                 self.forget_recurring(result);
                 return;
             }
-        } else if has_failed(result, target_rc(result)) {
+        } else if is_failure(result) {
             self.failed = Some(result.clone());
         } else if !recurs {
             if matches!(result.action.as_str(), "start" | "reload" | "reload-agent" | "monitor") {
@@ -100,6 +100,18 @@ impl ResourceHistory {
     pub fn failed_as(&self, action: &str, interval: model::Interval) -> bool {
         self.failed.as_ref().is_some_and(|failed| failed.action == action && failed.interval == interval)
     }
+}
+
+/// Whether it is not what its transition has expected.
+pub(super) fn is_failure(result: &OpResult) -> bool {
+    has_failed(result, target_rc(result))
+}
+
+/// Whether the record of a result would replace that of a start or a promotion which is still to come.
+pub(super) fn would_hide(result: &OpResult, next: &OpResult) -> bool {
+    let shares_its_place =
+        result.resource == next.resource && result.interval.is_zero() && !is_migration(result);
+    shares_its_place && result.action != next.action && matches!(next.action.as_str(), "start" | "promote")
 }
 
 /// The `<lrm>` of a node, with the operations that are under way there.

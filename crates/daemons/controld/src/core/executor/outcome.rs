@@ -228,8 +228,7 @@ impl Context {
         if result.status != ExecStatus::Cancelled {
             return match agent {
                 Some(agent) if is_recordable(&result.action) && !result.resource_deleted => {
-                    self.record(agent, result, op.and_then(|op| op.lock));
-                    false
+                    !self.record_result(agent, result, op.and_then(|op| op.lock))
                 }
                 _ => true,
             };
@@ -246,6 +245,22 @@ impl Context {
             Some(_) => result.resource_deleted,
             None => false,
         }
+    }
+
+    /// A result takes the place of what is recorded as under way. Where a start or a promotion waits behind it, as the next DC may have
+    /// asked for, that keeps the place: else it would be done elsewhere as well. Says whether the result is on record.
+    fn record_result(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) -> bool {
+        let mut waiting = self.executor.ops.iter().map(|op| &op.result);
+        let hidden = waiting.rfind(|next| history::would_hide(result, next)).cloned();
+        // A failure has a place of its own besides.
+        let is_recorded = hidden.is_none() || history::is_failure(result);
+        if is_recorded {
+            self.record(agent, result, lock);
+        }
+        if let Some(next) = hidden {
+            self.record(agent, &OpResult { call_id: -1, ..next }, None);
+        }
+        is_recorded
     }
 
     pub(super) fn erase_operation(&mut self, result: &OpResult) {
