@@ -40,7 +40,6 @@ impl<P: Physics> World<P> {
         match output {
             Output::Respond { client, request, message } => {
                 if place.1 == Service::Schedulerd {
-                    self.walks.planned(place.0, &message);
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
                         self.storm =
@@ -52,6 +51,9 @@ impl<P: Physics> World<P> {
             }
             Output::Event { client, message } => match self.connections.get(&client) {
                 Some(&(Caller::Daemon(to), (_, service))) => {
+                    if service == Service::Schedulerd {
+                        self.walks.planned(place.0, &message);
+                    }
                     self.overhear(place.0, &message, service);
                     self.deliver(IPC_DELAY, to, Input::ServiceEvent { service, message });
                 }
@@ -126,7 +128,7 @@ impl<P: Physics> World<P> {
             self.walks.asks(node, key);
             self.walks.begins(key, &action, self.clock);
         } else {
-            self.walks.ended(key, &action);
+            self.walks.ended(key);
         }
     }
 

@@ -46,10 +46,6 @@ struct Action {
 }
 
 impl Graph {
-    fn has(&self, id: i32, key: &str) -> bool {
-        self.actions.get(&id).is_some_and(|action| action.key.as_deref() == Some(key))
-    }
-
     /// Work that an action has to wait for, and that has not ended.
     fn in_the_way_of(&self, id: i32) -> Option<&str> {
         let (mut open, mut seen) = (self.actions.get(&id)?.after.clone(), BTreeSet::new());
@@ -113,16 +109,21 @@ impl Walks {
         if first != action_key {
             self.ambiguous.push(format!("{action_key} has the key {key} of {first}, after {when:.3?}"));
         }
-        let graph = self.graphs.get(&transition).filter(|graph| graph.has(id, action_key));
-        if let Some(earlier) = graph.and_then(|graph| graph.in_the_way_of(id)) {
+        // Else this check would pass for ever if graphs came to go another way than the one that is watched.
+        let Some(graph) = self.graphs.get(&transition).filter(|graph| graph.actions.contains_key(&id)) else {
+            return self
+                .wrong
+                .push(format!("{action_key} begins as {key}, which is in no graph, after {when:.3?}"));
+        };
+        if let Some(earlier) = graph.in_the_way_of(id) {
             self.wrong.push(format!("{action_key} begins before {earlier} has ended, after {when:.3?}"));
         }
     }
 
     /// An executor says that something is done.
-    pub fn ended(&mut self, key: &str, action_key: &str) {
+    pub fn ended(&mut self, key: &str) {
         let Some((id, transition)) = place(key) else { return };
-        if let Some(graph) = self.graphs.get_mut(&transition).filter(|graph| graph.has(id, action_key)) {
+        if let Some(graph) = self.graphs.get_mut(&transition) {
             graph.ended.insert(id);
         }
     }
@@ -148,10 +149,10 @@ mod tests {
         assert!(walks.wrong.is_empty());
         walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(2));
         assert_eq!(walks.wrong, ["a_start_0 begins before a_stop_0 has ended, after 2.000s"]);
-        walks.ended("1:7:0:x", "b_monitor_10000");
+        walks.ended("1:7:0:y");
         walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(3));
         assert_eq!(walks.wrong.len(), 2);
-        walks.ended("1:7:0:x", "a_stop_0");
+        walks.ended("1:7:0:x");
         walks.begins("3:7:0:x", "a_start_0", Duration::from_secs(4));
         assert_eq!(walks.wrong.len(), 2);
     }
@@ -163,7 +164,7 @@ mod tests {
             walks.planned(1, &xml::parse(ANSWER).unwrap());
             walks.asks(1, key);
         }
-        walks.ended("1:7:0:x", "a_stop_0");
+        walks.ended("1:7:0:x");
         walks.begins("3:7:0:y", "a_start_0", Duration::ZERO);
         assert_eq!(walks.wrong.len(), 1);
         walks.begins("3:7:0:x", "a_start_0", Duration::ZERO);
@@ -177,5 +178,12 @@ mod tests {
         walks.begins("1:7:0:y", "a_stop_0", Duration::ZERO);
         walks.begins("1:7:0:x", "a_stop_0", Duration::from_secs(1));
         assert_eq!(walks.ambiguous, ["a_stop_0 has the key 1:7:0:x of b_monitor_10000, after 1.000s"]);
+    }
+
+    #[test]
+    fn what_no_graph_asks_for_does_not_pass() {
+        let mut walks = Walks::default();
+        walks.begins("1:7:0:x", "a_stop_0", Duration::from_secs(1));
+        assert_eq!(walks.wrong, ["a_stop_0 begins as 1:7:0:x, which is in no graph, after 1.000s"]);
     }
 }
