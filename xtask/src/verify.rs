@@ -31,6 +31,7 @@ pub fn run(options: &Options) -> Result<()> {
         "--quiet",
         "--workspace",
         "--all-targets",
+        "--all-features",
         "--locked",
         "--",
         "-D",

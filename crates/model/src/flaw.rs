@@ -51,6 +51,10 @@ flaws! {
     LostIsDown, "lost-is-down", "a node that is lost is taken for one that was shut down";
     WriterStays, "writer-stays", "no other writer of attributes is elected when that one is lost";
     NoPauses, "no-pauses", "what fails is tried again at full speed";
+    StartNotAfterStop, "start-not-after-stop", "a plan does not say that a start has to wait for the stop";
+    FirstInputIsEnough, "first-input-is-enough", "an action begins when the first has ended of those it waits for";
+    CopiesIgnored, "copies-ignored", "only the DC's manager takes over a CIB that another has sent";
+    ErrorExitsWell, "error-exits-well", "a controller that gives up exits as if it had been told to";
 }
 
 /// Whether the product makes this mistake now.

@@ -32,7 +32,7 @@ mod words;
 
 use crate::{Action, TransitionGraph};
 use load::Loads;
-use model::{Instant, Score};
+use model::{Flaw, Instant, Score, flaw};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use step::{Progress, Step, StepState};
@@ -463,6 +463,9 @@ impl Walk {
             let passes = outcome == Outcome::Done || synapse.priority == Score::INFINITY.value();
             if passes && step.state == StepState::Waiting {
                 step.inputs_left.remove(&id);
+                if flaw::has(Flaw::FirstInputIsEnough) {
+                    step.inputs_left.clear();
+                }
                 if step.inputs_left.is_empty() {
                     self.due.insert(at);
                 }

@@ -6,7 +6,7 @@ use super::execute::Answer;
 use super::recent::Recent;
 use ::cib::{CallOptions, Operation, Refusal, Request, upgrade};
 use messages::core::{ClusterNode, Level};
-use model::Now;
+use model::{Flaw, Now, flaw};
 use xml::Element;
 
 impl Based {
@@ -33,6 +33,8 @@ impl Based {
         let reply_to = message.attr("cib_isreplyto");
         let answers_us = reply_to.is_some_and(|node| self.is_here(node));
         match request.operation {
+            Operation::Replace
+                if flaw::has(Flaw::CopiesIgnored) && request.keeps_version && !self.is_primary => {}
             Operation::Replace => {
                 // A copy of somebody's CIB is also the answer to who asked for it.
                 let delegated = reply_to.or_else(|| message.attr("cib_delegated_from"));

@@ -8,7 +8,7 @@ use super::peers::{Expected, JoinPhase, Peer};
 use super::state::{Signal, State};
 use graph::walk::Next;
 use messages::core::{Level, Output, Service};
-use model::{ExitCode, Score};
+use model::{ExitCode, Flaw, Score, flaw};
 use std::time::Duration;
 
 /// How long a DC may take to answer a newcomer.
@@ -372,7 +372,7 @@ impl Controld {
             self.cx.log(Level::Error, "Input I_TERMINATE received in state S_RECOVERY from do_recover");
             self.cx.log(Level::Error, "Could not recover from internal error");
         }
-        self.exit(ExitCode::ERROR);
+        self.exit(if flaw::has(Flaw::ErrorExitsWell) { ExitCode::OK } else { ExitCode::ERROR });
     }
 
     fn exit(&mut self, code: ExitCode) {

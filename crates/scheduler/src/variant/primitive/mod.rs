@@ -15,7 +15,7 @@ use crate::constraint::{ColocationId, Side, Terms};
 use crate::ledger::Cause;
 use crate::notation::{integer, whole_seconds};
 use crate::{Cluster, NodeId, ResourceId, Variant};
-use model::{Role, Score};
+use model::{Flaw, Role, Score, flaw};
 
 /// How much a bundle's connection wants to be where its container is.
 const NESTED_SCORE: i64 = 10_000;
@@ -29,7 +29,9 @@ impl Cluster {
         let promoted = state.role > Role::Unpromoted || self.work(self.top_of(id)).promotable;
         let unfence = !state.fence_device && self.unfencing && state.needs_unfencing;
         let restart = relation::ORDERED | relation::FIRST_IMPLIES_THEN | relation::INTERMEDIATE_STOP;
-        self.order(id, "stop", id, "start", restart);
+        if !flaw::has(Flaw::StartNotAfterStop) {
+            self.order(id, "stop", id, "start", restart);
+        }
         if promoted {
             self.order(id, "demote", id, "stop", relation::PROMOTED_THEN_IMPLIES_FIRST);
             self.order(id, "start", id, "promote", relation::UNRUNNABLE_FIRST_BLOCKS);
