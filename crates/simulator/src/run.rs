@@ -409,8 +409,9 @@ impl Run {
         let machines = &self.world.physics;
         let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
         for (kind, check, texts) in [
-            (Kind::Safety, "order of a graph", self.world.done_too_early()),
+            // The cause first: an action whose key is ambiguous is looked for in the wrong graph.
             (Kind::Safety, "one key, one action", self.world.ambiguous_keys()),
+            (Kind::Safety, "order of a graph", self.world.done_too_early()),
             (Kind::Safety, "unsafe plan", self.world.unsafe_plans()),
             (Kind::Liveness, "ends only when told", self.world.ended_uncalled()),
         ] {
