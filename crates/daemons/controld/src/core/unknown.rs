@@ -206,6 +206,10 @@ impl Dc {
             (self.back_since_fencing(cx, status), cx.all_are_heard().then(|| cx.known_off()));
         // Of those that have a place in this join, the join has told what to expect.
         for peer in cx.peers.iter_mut().filter(|peer| peer.join < JoinPhase::Integrated) {
+            // What others have noted of it would make up for that mistake.
+            if flaw::has(Flaw::NeverSeenIsDown) && !peer.is_known() {
+                continue;
+            }
             let state = status.child_with_id("node_state", &peer.id.to_string());
             if peer.fenced.is_some() {
                 if !back.contains(&peer.id) {
