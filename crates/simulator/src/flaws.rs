@@ -11,6 +11,9 @@ use std::process::ExitCode;
 /// What seeds begin with, and how many are tried, unless `--seeds` says otherwise.
 const SEEDS: std::ops::Range<u64> = 0..2_000;
 
+/// After how many seeds in vain that is said, each time.
+const TELL_EVERY: u64 = 100;
+
 /// The one of this name, or all.
 pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
     let wanted: Vec<Flaw> =
@@ -29,6 +32,10 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     say("| name | mistake | seeds | found by |\n|---|---|---|---|\n");
     for &flaw in wanted {
         let found = seeds.clone().find_map(|seed| {
+            let tried = seed - seeds.start;
+            if tried > 0 && tried.is_multiple_of(TELL_EVERY) {
+                eprintln!("{}: not found in {tried} seeds so far", flaw.name());
+            }
             let violated = |flaw| {
                 put_back(flaw);
                 let (verdict, outcome) = attempt(&options.scenario_of(seed), run);
@@ -37,7 +44,7 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
             };
             // What is wrong without it as well, it has not done.
             let by = violated(Some(flaw)).filter(|_| violated(None).is_none())?;
-            Some((seed - seeds.start + 1, by))
+            Some((tried + 1, by))
         });
         put_back(Some(flaw));
         let (count, by) = found.map_or(("none".to_owned(), "-"), |(count, by)| (count.to_string(), by));
