@@ -166,6 +166,11 @@ pub struct Action {
 }
 
 impl Action {
+    /// Whether it is to fence a node.
+    pub fn is_fencing(&self) -> bool {
+        self.identity.kind == ActionKind::Cluster && self.identity.operation == "stonith"
+    }
+
     /// The value of an attribute.
     pub fn attribute(&self, name: &str) -> Option<&str> {
         self.attributes.iter().find(|(key, _)| **key == *name).map(|(_, value)| &**value)

@@ -5,7 +5,7 @@
 //! and does it. What all daemons have in common (clients, other daemons they are clients of, the cluster, log, exit) is
 //! here; what only one has (an agent to run, a file to write) is its own `Event` and `Effect`.
 
-use model::{ExitCode, Instant, Now};
+use model::{ExitCode, Instant, MachineState, Now};
 use std::fmt;
 use std::sync::Arc;
 use xml::Element;
@@ -27,6 +27,11 @@ pub trait Core {
 
     /// When the core wants an [`Input::Tick`], if nothing else comes before.
     fn next_timeout(&self) -> Option<Instant>;
+
+    /// The states that its machines are in, in any order and as often as it likes. No shell asks: the simulator does.
+    fn states(&self) -> Vec<MachineState> {
+        Vec::new()
+    }
 }
 
 /// One connected IPC client, as long as it is connected. Never used again.

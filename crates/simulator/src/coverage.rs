@@ -1,154 +1,169 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What runs have reached: in which states of its machines each fault has met a cluster, and in which never.
+//! What runs have reached: which states of the daemons' machines, which of them each fault has met, and which never.
 //!
-//! Decides: what counts as a state. Given: a run's faults and its journal. Leaves to others: which runs.
+//! Decides: that a fault meets a state if a daemon on any node is in it when the fault comes. Given: a run's faults and its
+//! journal. Leaves to others: which runs, and what is a state (the daemons, [`MachineState`]).
 
-use crate::timeline::{Event, Journal};
-use crate::{Outcome, Scenario};
+use crate::timeline::{Entry, Event, Journal};
+use crate::{Fault, Outcome, Scenario};
 use messages::core::Service;
+use model::MachineState;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::time::Duration;
 
-/// States of a node's controller, with what people call them, and what else may be under way.
-const STATES: [(&str, &str); 13] = [
-    ("S_STARTING", "starts"),
-    ("S_PENDING", "waits for a DC"),
-    ("S_ELECTION", "election"),
-    ("S_INTEGRATION", "join: offers"),
-    ("S_FINALIZE_JOIN", "join: answers"),
-    ("S_POLICY_ENGINE", "planning"),
-    ("S_TRANSITION_ENGINE", "transition"),
-    ("S_IDLE", "idle"),
-    ("S_STOPPING", "ends"),
-    (ABORTED, "transition aborted, actions left"),
-    (FENCING, "power switch at work"),
-    (FAILED_FENCING, "fencing failed just now"),
-    (AGENT, "agent at work"),
-];
-const ABORTED: &str = "aborted";
-const FENCING: &str = "fencing";
-const FAILED_FENCING: &str = "failed fencing";
-const AGENT: &str = "agent";
-
-/// How long a failure is news.
-const NEWS: Duration = Duration::from_secs(5);
-
-/// How often each fault met each state.
+/// How often each state was counted.
 #[derive(Clone, Debug, Default)]
-pub struct Coverage {
-    met: BTreeMap<String, BTreeMap<&'static str, usize>>,
-}
+struct Counts(BTreeMap<MachineState, usize>);
 
-/// What is so in a run as time goes by.
-#[derive(Default)]
-struct Moment<'a> {
-    controllers: BTreeMap<u32, &'a str>,
-    /// Until when.
-    others: BTreeMap<&'static str, Duration>,
-    is_aborted: bool,
-}
-
-impl<'a> Moment<'a> {
-    fn note(&mut self, at: Duration, node: u32, event: &'a Event) {
-        let mut lasts = |what, end: Duration| {
-            let until = self.others.entry(what).or_default();
-            *until = end.max(*until);
-        };
-        match event {
-            Event::PowerLost | Event::Ended(Service::Controld) => {
-                self.controllers.remove(&node);
-            }
-            Event::Began(Service::Controld) => {
-                self.controllers.insert(node, "S_STARTING");
-            }
-            Event::Agent(work) => lasts(AGENT, at + work.takes),
-            Event::Switch(work) => {
-                lasts(FENCING, at + work.takes);
-                if work.failure.is_some() {
-                    lasts(FAILED_FENCING, at + work.takes + NEWS);
-                }
-            }
-            Event::Log(Service::Controld, _, text) => {
-                if let Some(said) = text.strip_prefix("State transition ") {
-                    let next = said.split([' ', '|']).nth(2).unwrap_or_default();
-                    self.controllers.insert(node, next);
-                    self.is_aborted &= next == "S_TRANSITION_ENGINE";
-                } else if text.contains(" aborted by ") {
-                    self.is_aborted |= text.ends_with("complete=false");
-                }
-            }
-            _ => {}
+impl Counts {
+    fn count<'a>(&mut self, states: impl Iterator<Item = &'a BTreeSet<MachineState>>) {
+        for state in states.flatten().collect::<BTreeSet<_>>() {
+            *self.0.entry(*state).or_default() += 1;
         }
     }
 
-    fn states(&self, at: Duration) -> BTreeSet<&'static str> {
-        let is_so = |state: &str| match state {
-            ABORTED => self.is_aborted,
-            other => {
-                self.controllers.values().any(|known| *known == other)
-                    || self.others.get(other).is_some_and(|until| *until >= at)
-            }
-        };
-        STATES.into_iter().map(|(state, _)| state).filter(|state| is_so(state)).collect()
+    fn merge(&mut self, others: &Counts) {
+        for (state, count) in &others.0 {
+            *self.0.entry(*state).or_default() += count;
+        }
     }
+
+    fn of(&self, state: MachineState) -> usize {
+        self.0.get(&state).copied().unwrap_or(0)
+    }
+
+    fn row(&self, f: &mut fmt::Formatter<'_>, name: &str, states: &[MachineState]) -> fmt::Result {
+        write!(f, "| {name} |")?;
+        states.iter().try_for_each(|state| write!(f, " {} |", self.of(*state)))?;
+        writeln!(f)
+    }
+}
+
+/// In how many runs each state was reached, and how often each kind of fault met it.
+#[derive(Clone, Debug, Default)]
+pub struct Coverage {
+    reached: Counts,
+    met: BTreeMap<String, Counts>,
 }
 
 impl Coverage {
     /// Counts what a run has reached, if it has a journal.
     pub fn add(&mut self, scenario: &Scenario, outcome: &Outcome) {
         let Some(Journal { entries }) = &outcome.journal else { return };
-        let (mut entries, mut moment) = (entries.iter().peekable(), Moment::default());
-        for fault in &scenario.faults {
-            while let Some(entry) = entries.next_if(|entry| entry.at <= fault.at) {
-                moment.note(entry.at, entry.node, &entry.event);
+        self.reached.count(entries.iter().filter_map(|entry| match &entry.event {
+            Event::States(_, states) => Some(states),
+            _ => None,
+        }));
+        let mut entries = entries.iter().peekable();
+        let mut daemons: BTreeMap<(u32, Service), &BTreeSet<MachineState>> = BTreeMap::new();
+        for moment in &scenario.faults {
+            // Not what happens at its very moment: that is what the fault has done.
+            while let Some(Entry { node, event, .. }) = entries.next_if(|entry| entry.at < moment.at) {
+                match event {
+                    Event::States(service, states) => _ = daemons.insert((*node, *service), states),
+                    Event::Ended(service) => _ = daemons.remove(&(*node, *service)),
+                    Event::PowerLost => daemons.retain(|(on, _), _| on != node),
+                    _ => {}
+                }
             }
-            let text = fault.fault.to_string();
-            let mut words = text.split(' ');
-            let first = words.next().unwrap_or_default().to_owned();
-            // Each daemon is a fault of its own.
-            let kind = if matches!(&*first, "kill" | "doom") {
-                format!("{first} {}", words.next().unwrap_or_default())
-            } else {
-                first
-            };
-            let met = self.met.entry(kind).or_default();
-            for state in moment.states(fault.at) {
-                *met.entry(state).or_default() += 1;
-            }
+            self.met.entry(kind(&moment.fault)).or_default().count(daemons.values().copied());
         }
     }
-}
 
-impl Coverage {
     /// Adds what others have reached.
     pub fn merge(&mut self, others: &Coverage) {
-        for (fault, states) in &others.met {
-            let met = self.met.entry(fault.clone()).or_default();
-            for (state, count) in states {
-                *met.entry(state).or_default() += count;
-            }
+        self.reached.merge(&others.reached);
+        for (fault, counts) in &others.met {
+            self.met.entry(fault.clone()).or_default().merge(counts);
         }
+    }
+
+    /// The kinds of faults that have never met a state.
+    fn strangers(&self, state: MachineState) -> Vec<&str> {
+        self.met.iter().filter(|(_, met)| met.of(state) == 0).map(|(fault, _)| fault.as_str()).collect()
     }
 }
 
+/// Its word in a scenario. The death of each daemon is a kind of its own.
+fn kind(fault: &Fault) -> String {
+    let words = if matches!(fault, Fault::Kill(..) | Fault::Doom(..)) { 2 } else { 1 };
+    fault.to_string().split(' ').take(words).collect::<Vec<_>>().join(" ")
+}
+
+/// A table for each machine, and below them what is missing.
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<&str> = STATES.iter().map(|(_, name)| *name).collect();
-        writeln!(f, "| fault | {} |\n|---|{}", names.join(" | "), "--:|".repeat(names.len()))?;
-        let mut never = Vec::new();
-        for (fault, met) in &self.met {
-            let count = |(state, name): &(&str, &str)| {
-                let count = met.get(state).copied().unwrap_or(0);
-                if count == 0 {
-                    never.push(format!("{fault} in '{name}'"));
-                }
-                count.to_string()
-            };
-            writeln!(f, "| {fault} | {} |", STATES.iter().map(count).collect::<Vec<_>>().join(" | "))?;
+        let mut all = Vec::new();
+        for &(machine, states) in MachineState::MACHINES {
+            let names: Vec<&str> = states.iter().map(|state| state.name()).collect();
+            writeln!(f, "| {machine} | {} |\n|---|{}", names.join(" | "), "--:|".repeat(names.len()))?;
+            self.reached.row(f, "*runs that reached it*", states)?;
+            self.met.iter().try_for_each(|(fault, met)| met.row(f, fault, states))?;
+            writeln!(f)?;
+            all.extend(states.iter().map(|state| (*state, format!("{machine}, {}", state.name()))));
         }
-        let all = self.met.len() * STATES.len();
-        write!(f, "\n{} of {all} pairs of fault and state were reached", all - never.len())?;
-        if never.is_empty() { writeln!(f, ".") } else { writeln!(f, "; never: {}.", never.join(", ")) }
+        let (reached, never): (Vec<_>, Vec<_>) =
+            all.iter().partition(|(state, _)| self.reached.of(*state) > 0);
+        writeln!(f, "{} of {} states were reached.", reached.len(), all.len())?;
+        never.iter().try_for_each(|(_, name)| writeln!(f, "- {name}: never"))?;
+        let gaps: Vec<_> = reached.iter().map(|(state, name)| (name, self.strangers(*state))).collect();
+        let pairs = reached.len() * self.met.len();
+        let missing: usize = gaps.iter().map(|(_, faults)| faults.len()).sum();
+        writeln!(
+            f,
+            "\n{} of {pairs} pairs of a fault and one of those states were reached.",
+            pairs - missing
+        )?;
+        for (name, faults) in gaps.iter().filter(|(_, faults)| !faults.is_empty()) {
+            let faults =
+                if faults.len() == self.met.len() { "any fault".to_owned() } else { faults.join(", ") };
+            writeln!(f, "- {name}: never with {faults}")?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch;
+
+    fn coverage(faults: &str) -> Coverage {
+        let scenario: Scenario = format!("# A test.\nnodes 3\nseed 2\n{faults}").parse().unwrap();
+        let mut coverage = Coverage::default();
+        coverage.add(&scenario, &watch(&scenario));
+        coverage
+    }
+
+    #[test]
+    fn a_fault_meets_what_was_before_it_and_not_what_it_has_caused() {
+        let met = coverage("60 crash n1\n60 crash n2\n60 crash n3\n61 start n1\n").met;
+        for state in [MachineState::Leads, MachineState::Idle, MachineState::Follows, MachineState::WriterWon]
+        {
+            assert_eq!((met["crash"].of(state), met["start"].of(state)), (3, 0), "{state:?}");
+        }
+    }
+
+    #[test]
+    fn a_fault_during_a_fencing_meets_the_machines_of_both_daemons() {
+        let found = coverage("59 slow-switch n3 20\n60 crash n3\n70 kill pacemaker-attrd n1 0\n");
+        for state in [MachineState::Exec, MachineState::FencingAwaited, MachineState::Walks] {
+            assert_eq!(found.strangers(state), ["crash", "slow-switch"], "{state:?}");
+        }
+    }
+
+    #[test]
+    fn what_no_fault_has_met_is_told_apart_from_what_was_never_reached() {
+        let (mut both, one) = (Coverage::default(), coverage("60 standby n1\n"));
+        both.merge(&one);
+        both.merge(&one);
+        assert_eq!(both.reached.of(MachineState::Welcomed), 2);
+        let text = both.to_string();
+        for line in
+            ["- node in a join, welcomed: never with any fault", "- fencing, a device is at work: never"]
+        {
+            assert!(text.lines().any(|told| told == line), "{line}\n{text}");
+        }
+        assert!(!text.contains("- planning, idle"), "{text}");
     }
 }

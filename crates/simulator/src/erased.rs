@@ -2,7 +2,7 @@
 //! Cores of different daemons behind one type, so that one world can hold them all.
 
 use messages::core::{Core, Input, Output};
-use model::{Instant, Now};
+use model::{Instant, MachineState, Now};
 use std::any::Any;
 
 /// What happened to one daemon only, of whatever type that daemon has for it.
@@ -18,6 +18,8 @@ pub trait AnyCore {
     fn poll(&mut self) -> Option<Output<AnyEffect>>;
     /// See [`Core::next_timeout`].
     fn next_timeout(&self) -> Option<Instant>;
+    /// See [`Core::states`].
+    fn states(&self) -> Vec<MachineState>;
 }
 
 struct Erased<C>(C);
@@ -43,6 +45,10 @@ where
 
     fn next_timeout(&self) -> Option<Instant> {
         self.0.next_timeout()
+    }
+
+    fn states(&self) -> Vec<MachineState> {
+        self.0.states()
     }
 }
 

@@ -66,7 +66,7 @@ struct Options {
     /// Write what the scheduler was given into a folder, for crm_simulate and 'systole explain'
     #[arg(long, value_name = "FOLDER")]
     inputs: Option<PathBuf>,
-    /// Show in which states of the cluster each fault has met it, and in which never
+    /// Show which states of the daemons were reached, which of them each fault has met, and which never
     #[arg(long, conflicts_with = "html")]
     coverage: bool,
     /// Put a mistake back into the product and run a plan, or seeds until it is found, the most of --seeds at most; `all` for one

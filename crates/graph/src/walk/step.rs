@@ -58,7 +58,7 @@ impl Step {
             unlimited: synapse
                 .actions
                 .iter()
-                .all(|action| action.identity.kind == ActionKind::Pseudo || is_fencing(action)),
+                .all(|action| action.identity.kind == ActionKind::Pseudo || action.is_fencing()),
         }
     }
 }
@@ -80,7 +80,7 @@ pub(super) fn manner(action: &Action) -> Manner {
     let kind = action.identity.kind;
     let passes = kind == ActionKind::Pseudo;
     let waits = !passes && !action.meta("op_no_wait").is_some_and(is_true);
-    let fencing = is_fencing(action);
+    let fencing = action.is_fencing();
     Manner {
         passes,
         waits,
@@ -93,10 +93,6 @@ pub(super) fn manner(action: &Action) -> Manner {
 pub(super) fn is_repeated(action: &Action) -> bool {
     action.identity.kind == ActionKind::Resource
         && action.meta("interval").is_some_and(|interval| interval != "0")
-}
-
-fn is_fencing(action: &Action) -> bool {
-    action.identity.kind == ActionKind::Cluster && action.identity.operation == "stonith"
 }
 
 fn span_ms(action: &Action, name: &str) -> Duration {

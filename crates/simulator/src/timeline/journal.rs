@@ -9,8 +9,9 @@ use crate::machines::changes_role;
 use execd::core as executor;
 use fenced::core as fencer;
 use messages::core::{Level, Service};
-use model::{ExecStatus, OcfCode};
+use model::{ExecStatus, MachineState, OcfCode};
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
 
@@ -55,6 +56,8 @@ pub enum Event {
     Switch(Work),
     /// A daemon says something to its like.
     Sent(Message),
+    /// A daemon's machines are in these states now, and no others.
+    States(Service, BTreeSet<MachineState>),
 }
 
 /// A message between nodes.

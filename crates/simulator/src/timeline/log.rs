@@ -87,7 +87,7 @@ impl<'a> Line<'a> {
             Event::Thawed => happens("goes on".into()),
             Event::Partition(number) => happens(format!("is in part {number} of the network").into()),
             // Daemons say it, too.
-            Event::Agent(_) | Event::Switch(_) | Event::Sent(_) => None,
+            Event::Agent(_) | Event::Switch(_) | Event::Sent(_) | Event::States(..) => None,
         }
     }
 

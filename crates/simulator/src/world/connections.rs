@@ -6,6 +6,7 @@ use super::{Caller, IPC_DELAY, Physics, Place, Process, World};
 use crate::timeline::Event;
 use messages::core::{ClientId, Credentials, EffectId, Input, Service};
 use pacemakerd::core::Ending;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl<P: Physics> World<P> {
@@ -19,7 +20,9 @@ impl<P: Physics> World<P> {
         let incarnation = self.next_incarnation;
         self.next_incarnation += 1;
         self.witness(place.0, || Event::Began(place.1));
-        self.processes.insert(place, Process { core, incarnation, wake: None, parent, called_off: false });
+        let states = BTreeSet::new();
+        self.processes
+            .insert(place, Process { core, incarnation, wake: None, parent, called_off: false, states });
         if let (Some(group), Some(local)) = (place.1.group(), self.node(&name)) {
             self.deliver(IPC_DELAY, place, Input::ClusterJoined { local });
             self.network.join(group, place.0, u32::try_from(incarnation).unwrap_or(u32::MAX));

@@ -18,7 +18,7 @@ use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
 use clock::Clock;
 use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
-use model::{Instant, Now, WallTime};
+use model::{Instant, MachineState, Now, WallTime};
 use queue::Queue;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -106,6 +106,8 @@ struct Process {
     parent: Option<(u64, EffectId)>,
     /// It was told to end.
     called_off: bool,
+    /// What the journal says of its machines.
+    states: BTreeSet<MachineState>,
 }
 
 enum Delivery {
@@ -419,6 +421,16 @@ impl<P: Physics> World<P> {
     fn witness(&mut self, node: u32, event: impl FnOnce() -> Event) {
         if let Some(journal) = &mut self.journal {
             journal.entries.push(Entry { at: self.clock, node, event: event() });
+        }
+    }
+
+    /// Writes into the journal, if there is one, that a daemon's machines are in other states than before.
+    fn witness_states(&mut self, place: Place) {
+        let Some(process) = self.processes.get_mut(&place).filter(|_| self.journal.is_some()) else { return };
+        let states: BTreeSet<_> = process.core.states().into_iter().collect();
+        if states != process.states {
+            process.states.clone_from(&states);
+            self.witness(place.0, || Event::States(place.1, states));
         }
     }
 

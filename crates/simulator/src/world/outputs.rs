@@ -16,6 +16,7 @@ const OUTPUTS: usize = 20_000;
 impl<P: Physics> World<P> {
     /// Takes from a daemon what it wants done now, and sees to it that it is woken when it wants to be.
     pub(super) fn drain(&mut self, place: Place) {
+        self.witness_states(place);
         for round in 0.. {
             if round > OUTPUTS {
                 self.storm = Some(format!("{place:?} never has nothing to do"));

@@ -27,11 +27,11 @@ mod tests;
 
 use alerts::AlertLink;
 use cib::CibLink;
-use election::Election;
+use election::{Election, Standing};
 use ids::NodeIds;
 use messages::attrd::{Body, Message};
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Level, Output, Service};
-use model::{ExitCode, Instant, Now, Profile};
+use model::{ExitCode, Instant, MachineState, Now, Profile};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -284,5 +284,15 @@ impl Core for Attrd {
             .into_iter()
             .flatten()
             .min()
+    }
+
+    fn states(&self) -> Vec<MachineState> {
+        let state = |election: &Election| match election.standing() {
+            Standing::Idle => MachineState::WriterNoVote,
+            Standing::Challenged | Standing::InProgress => MachineState::WriterVotes,
+            Standing::Won => MachineState::WriterWon,
+            Standing::Lost => MachineState::WriterLost,
+        };
+        self.election.iter().map(state).collect()
     }
 }

@@ -7,7 +7,7 @@
 //! managers). No I/O, no clock.
 //!
 //! A `State` machine moved by `Signal`s, working at a desk (`Context`) all parts share. A part a file:
-//! `machine` the states; `dc`, `join_dc`, `transition`, `transition_names`,
+//! `machine` the states, `whereabouts` their names; `dc`, `join_dc`, `transition`, `transition_names`,
 //! `confirm`, `record`, `handover`, `leftovers`, `throttle` the DC's side; `join_node`, `executor`, `history` a
 //! node's; `remote` the same for nodes that have no controller; `alerts` who hears of it; `fencer`, `aftermath`, `attributes`, `cib_calls` the daemons it talks to; `routing`, `requests`, `clients` who talks to it;
 //! `membership`, `peers`, `node_state`, `unknown` the nodes.
@@ -48,6 +48,7 @@ mod uncounted;
 mod unknown;
 mod vigil;
 mod watchdog;
+mod whereabouts;
 
 use cib_calls::{CibReply, Purpose};
 use context::Context;
@@ -57,7 +58,7 @@ use executor::Site;
 use messages::cib::SAFE_CLIENTS;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Output, Service};
-use model::{ExitCode, FeatureSet, Instant, LegacyRc, Now, Profile};
+use model::{ExitCode, FeatureSet, Instant, LegacyRc, MachineState, Now, Profile};
 use node_id::NodeId;
 use node_state::Facets;
 use options::Options;
@@ -634,5 +635,9 @@ impl Core for Controld {
             self.cx.remotes.next_timeout(),
         ];
         others.into_iter().flatten().chain(self.cx.fencer.next_deadline()).min()
+    }
+
+    fn states(&self) -> Vec<MachineState> {
+        self.whereabouts()
     }
 }

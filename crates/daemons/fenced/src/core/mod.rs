@@ -47,7 +47,7 @@ use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Output
 use messages::execd::Parameters;
 use messages::fencer::ActionResult;
 use messages::ids::Ids;
-use model::{ExecStatus, ExitCode, Instant, Now};
+use model::{ExecStatus, ExitCode, Instant, MachineState, Now};
 use operation::Operation;
 use search::Search;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -302,5 +302,15 @@ impl Core for Fencer {
 
     fn next_timeout(&self) -> Option<Instant> {
         self.timers.next()
+    }
+
+    fn states(&self) -> Vec<MachineState> {
+        // Those that have ended stay in the history: only the last one is a state.
+        let operations = self.operations.values();
+        let (pending, ended): (Vec<_>, Vec<_>) =
+            operations.partition(|operation| operation.state.is_pending());
+        let last = ended.into_iter().max_by_key(|operation| operation.completed);
+        let relayed = self.relays.values().map(|_| MachineState::Relayed);
+        pending.into_iter().chain(last).flat_map(Operation::states).chain(relayed).collect()
     }
 }

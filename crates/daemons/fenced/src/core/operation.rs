@@ -4,7 +4,7 @@
 use super::peer::Peer;
 use levels::Topology;
 use messages::fencer::{ActionResult, ClientStamp, Command, FenceNotice, HistoryEntry, OpState, options};
-use model::{Instant, Now, WallTime};
+use model::{Instant, MachineState, Now, WallTime};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
@@ -165,6 +165,23 @@ impl Operation {
             Phase::Off => "off",
             Phase::On => "on",
         }
+    }
+
+    /// How far it is, by name.
+    pub fn states(&self) -> Vec<MachineState> {
+        let state = match self.state {
+            OpState::Done => return vec![MachineState::Fenced],
+            OpState::Failed => return vec![MachineState::FencingFailed],
+            OpState::Duplicate => MachineState::Duplicate,
+            OpState::Query => MachineState::Query,
+            OpState::Exec => MachineState::Exec,
+        };
+        let besides = [
+            (!self.overdue.is_empty()).then_some(MachineState::Overdue),
+            self.has_returned.then_some(MachineState::TargetBack),
+            (self.phase != Phase::Requested).then_some(MachineState::Remapped),
+        ];
+        besides.into_iter().flatten().chain([state]).collect()
     }
 
     pub fn client_name(&self) -> &str {
