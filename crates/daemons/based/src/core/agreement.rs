@@ -62,13 +62,15 @@ impl Based {
     pub(super) fn object(&mut self, request: &Request, message: &Element) {
         // The epoch alone does not say it: both sides may have counted as far with other changes.
         let has_ours = |copy: &Element| copy.child("configuration") == self.cib.child("configuration");
-        if request.input.as_ref().is_none_or(has_ours) {
+        if message.attr(ORIGINAL_OP) != Some("cib_sync") || request.input.as_ref().is_none_or(has_ours) {
             return;
         }
+        // Others may object to this one, too. It was not taken here, so theirs has to count more than all that was changed since.
+        self.proposed = None;
         let sender = message.attr("src").unwrap_or_default();
         // Who has just started would take from others what they know of the status.
         let knows_less = !self.knows_status && !Remarks::of(message).is_partial;
-        if message.attr(ORIGINAL_OP) != Some("cib_sync") || self.lineage.is_kin(sender) || knows_less {
+        if self.lineage.is_kin(sender) || knows_less {
             return;
         }
         self.log(

@@ -133,7 +133,7 @@ pub struct Based {
     ///
     /// [`Remarks::is_uncounted`]: messages::cib::Remarks::is_uncounted
     is_uncounted: bool,
-    /// How much the CIB counted that a DC gave to all, if this one comes from there.
+    /// How much the CIB counted that a DC gave to all, if this one comes from there and no later one was refused.
     proposed: Option<Standing>,
     /// Who may run something by the status that is known here.
     active: BTreeSet<u32>,
