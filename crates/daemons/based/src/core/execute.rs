@@ -152,6 +152,7 @@ impl Based {
                 }
                 self.log_result(request, message, Err(&refusal));
                 if weight.is_lt() {
+                    self.doubt_witnesses(message.attr("src").unwrap_or_default());
                     self.object(request, message);
                 }
                 return Answer::refused(&refusal);

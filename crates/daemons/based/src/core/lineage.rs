@@ -97,11 +97,14 @@ impl Lineage {
         self.are_enough && self.is_manned
     }
 
+    /// The manager of a node, if it is there.
+    pub(super) fn peer(&self, name: &str) -> Option<Peer> {
+        self.present.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(peer, _)| *peer)
+    }
+
     /// Whether a node goes on from the same CIB as this one.
     pub(super) fn is_kin(&self, name: &str) -> bool {
-        let named =
-            |peer: &Peer| self.present.get(peer).is_some_and(|known| known.eq_ignore_ascii_case(name));
-        self.kin.iter().any(named)
+        self.peer(name).is_some_and(|peer| self.kin.contains(&peer))
     }
 
     /// All who are there have been given one CIB.

@@ -24,6 +24,12 @@ pub(super) struct Promise {
     witnesses: BTreeSet<Peer>,
 }
 
+impl Promise {
+    fn is_known_to(&self, peer: Option<Peer>) -> bool {
+        peer.is_some_and(|peer| self.witnesses.contains(&peer))
+    }
+}
+
 impl Based {
     /// Holds an answer back until its change is on disk, and with enough nodes.
     pub(super) fn promise(
@@ -73,14 +79,21 @@ impl Based {
     /// hear that his change is in has to say it again.
     pub(super) fn give_way_to(&mut self, node: &str) {
         let promises = std::mem::take(&mut self.promises);
-        let peer = self.lineage.present.iter().find(|(_, name)| name.eq_ignore_ascii_case(node));
-        let peer = peer.map(|(peer, _)| *peer);
-        let is_kept = |promise: &Promise| peer.is_some_and(|peer| promise.witnesses.contains(&peer));
-        let (kept, broken): (Vec<_>, Vec<_>) = promises.into_iter().partition(is_kept);
+        let peer = self.lineage.peer(node);
+        let (kept, broken): (Vec<_>, Vec<_>) =
+            promises.into_iter().partition(|promise| promise.is_known_to(peer));
         self.promises = kept;
         for Promise { client, request, mut reply, .. } in broken {
             reply.set_attr("cib_rc", LegacyRc::EAGAIN.value());
             self.answer(client, request, reply);
+        }
+    }
+
+    /// Another node's CIB was refused here. Others may have taken it, and do not have the changes any more that it lacks.
+    pub(super) fn doubt_witnesses(&mut self, node: &str) {
+        let (peer, local) = (self.lineage.peer(node), self.local.as_ref().map(|local| local.id));
+        for promise in self.promises.iter_mut().filter(|promise| !promise.is_known_to(peer)) {
+            promise.witnesses.retain(|(id, _)| Some(*id) == local);
         }
     }
 
