@@ -4,6 +4,50 @@
 use super::super::lineage::Lineage;
 use super::*;
 
+impl Cluster {
+    /// These nodes form a ring. It has quorum if they are most.
+    fn ring(&mut self, ring: u64, nodes: &[usize]) {
+        let quorate = nodes.len() * 2 > self.nodes.len();
+        for &index in nodes {
+            let nodes = nodes.iter().map(|&index| Member::new(self.node(index), true, true)).collect();
+            self.feed(index, Input::Membership(Membership { generation: ring, ring, quorate, nodes }));
+        }
+    }
+
+    /// What was said is heard by these nodes only. What they answer is left on its way.
+    fn deliver_to(&mut self, side: &[usize]) {
+        for (from, _, message) in std::mem::take(&mut self.order) {
+            let from = self.node(from);
+            for &index in side {
+                let (from, message) = (from.clone(), message.clone());
+                self.feed(index, Input::ClusterMessage { from, message });
+            }
+        }
+    }
+
+    /// A resource is created on one side of a split.
+    fn create_apart(&mut self, side: &[usize], name: &str) {
+        self.say(side[0], create(name).to_xml(), true);
+        self.deliver_to(side);
+    }
+
+    /// A node sends its CIB to all, as in a join. It is on its way then; the number of the request is given back.
+    fn send_to_all(&mut self, index: usize) -> i32 {
+        let sync = Command::new("cib_sync", 3, option::SYNC).host(&self.nodes[index].name).to_xml();
+        self.say(index, sync, true)
+    }
+
+    /// The same, and all get it.
+    fn sync(&mut self, index: usize) {
+        self.send_to_all(index);
+        self.deliver();
+    }
+
+    fn has(&self, index: usize, name: &str) -> bool {
+        self.nodes[index].core.cib().descendants().any(|e| e.id() == Some(name))
+    }
+}
+
 /// All who knew what a lost node runs may be restarted before it is fenced.
 #[test]
 fn who_may_run_something_is_noted_on_disk() {
@@ -35,10 +79,8 @@ fn who_may_run_something_is_noted_on_disk() {
     assert_eq!(noted(&cluster).as_deref(), Some("16/0 1 2"));
     // Nor does it count against those who had quorum: a copy of it from nodes that were apart does not make it forgotten.
     meet(&mut cluster, 24, &[0, 2], true);
-    let sync = Command::new("cib_sync", 3, option::SYNC).host("node3").to_xml();
     cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
-    cluster.say(2, sync, true);
-    cluster.deliver();
+    cluster.sync(2);
     assert_eq!(noted(&cluster).as_deref(), Some("24/0 1 2"));
 }
 
@@ -98,15 +140,10 @@ fn what_was_left_running_is_noted_on_disk() {
     assert_eq!(cluster.nodes[1].core.remarks().left, notes.left, "it tells the DC");
     cluster.meet(1);
     let bare = Element::new("node_state").with_attr("id", 3).with_attr("crmd", "0");
-    let sync = |cluster: &mut Cluster| {
-        let sync = Command::new("cib_sync", 3, option::SYNC).host("node1").to_xml();
-        cluster.say(0, sync, true);
-        cluster.deliver();
-    };
     let change = Command::new("cib_modify", 8, option::CAN_CREATE | option::SCOPE_LOCAL);
     cluster.call(1, change.section("status").data(bare));
     assert_eq!(noted(&cluster), "3 3 a start_9 monitor_10", "that says nothing of what runs there");
-    sync(&mut cluster);
+    cluster.sync(0);
     assert_eq!(noted(&cluster), "3 3 a start_9 monitor_10");
     let said = cluster.nodes[0].core.remarks().left;
     assert!(said.is_some(), "the others may go on with the CIB of somebody who does not know it");
@@ -128,8 +165,7 @@ fn who_has_just_started_makes_the_others_forget_nothing() {
                  </lrm_resources></lrm></node_state>";
     let write = Command::new("cib_modify", 8, option::CAN_CREATE).section("status");
     cluster.call(0, write.data(xml::parse(state).unwrap()));
-    cluster.say(0, Command::new("cib_sync", 3, option::SYNC).host("node1").to_xml(), true);
-    cluster.deliver();
+    cluster.sync(0);
     // Only what is new would be done again when a CIB comes.
     cluster.pass(Duration::from_secs(10));
     cluster.call(0, create("p"));
@@ -185,7 +221,7 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
         }
         cluster.say(0, create("p").to_xml(), true);
         cluster.deliver();
-        assert!(cluster.nodes[0].core.cib().descendants().any(|e| e.id() == Some("p")));
+        assert!(cluster.has(0, "p"));
         assert!(cluster.nodes[0].heard.is_empty());
         cluster
     };
@@ -193,14 +229,9 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
         let answers = cluster.nodes[0].heard.iter().filter(|(_, request, _)| *request == Some(1));
         answers.map(|(_, _, answer)| Reply::from_xml(answer).unwrap().rc).collect::<Vec<_>>()
     };
-    let sync = |cluster: &mut Cluster, index: usize| {
-        let command = Command::new("cib_sync", 3, option::SYNC).host(&format!("node{}", index + 1)).to_xml();
-        cluster.say(index, command, true);
-        cluster.deliver();
-    };
 
     let mut cluster = change();
-    sync(&mut cluster, 1);
+    cluster.sync(1);
     assert_eq!(answer(&cluster), [LegacyRc::OK], "whose CIB is taken has made the change, too");
 
     // Those who had made it are gone, and somebody has come whose CIB is newer.
@@ -212,7 +243,21 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
     assert!(answer(&cluster).is_empty());
     cluster.sees(0, &[0, 1, 2], true);
     cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
-    sync(&mut cluster, 2);
+    cluster.sync(2);
+    assert_eq!(answer(&cluster), [LegacyRc::EAGAIN]);
+
+    // One that had made it has taken the CIB of somebody who came later. That was refused here.
+    let mut cluster = change();
+    cluster.sees(0, &[0, 1], true);
+    cluster.sees(0, &[0, 1, 2], true);
+    cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0);
+    cluster.send_to_all(2);
+    cluster.deliver_to(&[0]);
+    assert!(cluster.has(0, "p"));
+    cluster.order.clear();
+    cluster.nodes[1].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
+    cluster.sync(1);
+    assert!(!cluster.has(0, "p"));
     assert_eq!(answer(&cluster), [LegacyRc::EAGAIN]);
 
     // There is no DC.
@@ -227,47 +272,58 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
 #[test]
 fn what_one_has_changed_alone_does_not_undo_what_the_others_agreed_on() {
     let mut cluster = Cluster::joined(3);
-    let sees = |cluster: &mut Cluster, ring: u64, index: usize, nodes: &[usize], quorate: bool| {
-        let members = nodes.iter().map(|&index| Member::new(cluster.node(index), true, true)).collect();
-        let membership = Membership { generation: ring, ring, quorate, nodes: members };
-        cluster.feed(index, Input::Membership(membership));
-    };
-    for index in 0..3 {
-        sees(&mut cluster, 4, index, &[0, 1, 2], true);
-    }
+    cluster.ring(4, &[0, 1, 2]);
     cluster.call(0, create("first"));
-    for (index, nodes) in [(0, &[0, 1][..]), (1, &[0, 1]), (2, &[2])] {
-        sees(&mut cluster, 8, index, nodes, nodes.len() > 1);
+    cluster.ring(8, &[0, 1]);
+    cluster.ring(8, &[2]);
+    cluster.create_apart(&[0, 1], "agreed");
+    for name in ["alone", "alone-2", "alone-3"] {
+        cluster.create_apart(&[2], name);
     }
-    // What one of them says is heard by its own side only.
-    let apart = |cluster: &mut Cluster, side: &[usize], names: &[&str]| {
-        for name in names {
-            cluster.say(side[0], create(name).to_xml(), true);
-            for (from, _, message) in std::mem::take(&mut cluster.order) {
-                let from = cluster.node(from);
-                for &index in side {
-                    let (from, message) = (from.clone(), message.clone());
-                    cluster.feed(index, Input::ClusterMessage { from, message });
-                }
-            }
-        }
-    };
-    apart(&mut cluster, &[0, 1], &["agreed"]);
-    apart(&mut cluster, &[2], &["alone", "alone-2", "alone-3"]);
-    for index in 0..3 {
-        sees(&mut cluster, 12, index, &[0, 1, 2], true);
-    }
-    let has = |cluster: &Cluster, index: usize, name: &str| {
-        cluster.nodes[index].core.cib().descendants().any(|e| e.id() == Some(name))
-    };
-    let sync = |cluster: &mut Cluster, index: usize| {
-        let command = Command::new("cib_sync", 3, option::SYNC).host(&format!("node{}", index + 1)).to_xml();
-        cluster.say(index, command, true);
-        cluster.deliver();
-    };
+    cluster.ring(12, &[0, 1, 2]);
     // Nobody has asked the others, who have to speak for themselves.
-    sync(&mut cluster, 2);
-    assert!(cluster.agree() && has(&cluster, 2, "agreed") && !has(&cluster, 2, "alone"));
+    cluster.sync(2);
+    assert!(cluster.agree() && cluster.has(2, "agreed") && !cluster.has(2, "alone"));
+}
+
+/// Both sides refuse a CIB that comes late. That of the side without quorum counts more than the last one that all were given.
+#[test]
+fn an_objection_to_a_cib_that_was_refused_undoes_nothing() {
+    let mut cluster = Cluster::joined(3);
+    cluster.ring(4, &[0, 1, 2]);
+    cluster.call(0, create("first"));
+    cluster.sync(0);
+    cluster.send_to_all(1);
+    let late = std::mem::take(&mut cluster.order);
+    cluster.ring(8, &[0, 1]);
+    cluster.ring(8, &[2]);
+    cluster.create_apart(&[0, 1], "agreed");
+    cluster.create_apart(&[2], "alone");
+    cluster.ring(12, &[0, 1, 2]);
+    cluster.order = late;
+    cluster.deliver();
+    assert!(cluster.nodes[2].logged.iter().any(|(_, line)| line.starts_with("Sending all nodes our CIB")));
+    assert!(cluster.has(0, "agreed") && !cluster.has(0, "alone"));
+}
+
+/// The nodes that took the DC's choice go on at once, and the one that knows better is heard after that.
+#[test]
+fn an_objection_that_wins_keeps_what_was_acknowledged_meanwhile() {
+    let mut cluster = Cluster::joined(3);
+    cluster.ring(4, &[0, 1, 2]);
+    cluster.call(0, create("first"));
+    cluster.ring(8, &[0]);
+    cluster.ring(8, &[1, 2]);
+    cluster.create_apart(&[1, 2], "better");
+    cluster.ring(12, &[0, 1, 2]);
+    cluster.send_to_all(0);
+    cluster.deliver_to(&[0, 1, 2]);
+    let objections = std::mem::take(&mut cluster.order);
+    assert!(cluster.call(0, create("meanwhile")).rc.is_ok());
+    assert!(!cluster.has(0, "better"));
+    cluster.order = objections;
+    cluster.deliver();
+    assert!((0..3).all(|index| cluster.has(index, "better") && cluster.has(index, "meanwhile")));
 }
 
 /// Changes go on while a copy is on its way.
@@ -277,13 +333,12 @@ fn a_copy_for_all_takes_nothing_back() {
     cluster.call(0, create("old"));
     cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0);
     cluster.nodes[0].heard.clear();
-    let sync = Command::new("cib_sync", 3, option::SYNC).host("node1").to_xml();
-    let request = cluster.say(0, sync, true);
+    let request = cluster.send_to_all(0);
     cluster.say(2, create("new").to_xml(), true);
     cluster.deliver();
     assert!(cluster.agree());
     for name in ["old", "new"] {
-        assert!(cluster.nodes[2].core.cib().descendants().any(|e| e.id() == Some(name)), "{name}");
+        assert!(cluster.has(2, name), "{name}");
     }
     let answers: Vec<_> =
         cluster.nodes[0].heard.iter().filter(|(_, number, _)| *number == Some(request)).collect();
