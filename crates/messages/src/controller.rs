@@ -67,7 +67,7 @@ pub enum EnvelopeError {
 const SERVERS: [Service; 4] = [Service::Controld, Service::Pacemakerd, Service::Schedulerd, Service::Attrd];
 
 /// The attributes beyond the general form that are kept when a message is read.
-const EXTRA: [&str; 19] = [
+const EXTRA: [&str; 20] = [
     "election-owner",
     "election-id",
     "election-age-sec",
@@ -76,6 +76,7 @@ const EXTRA: [&str; 19] = [
     "dc-leaving",
     "dc-silent",
     "dc-unwatched",
+    "leave-unsure",
     "crm_feature_set",
     "join_ack_nack",
     "crm-limit-mode",

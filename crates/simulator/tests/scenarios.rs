@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)] // what is missing must fail the test
 
 use simulator::checks::Kind;
-use simulator::{Scenario, run};
+use simulator::{Scenario, run, watch};
 
 #[test]
 fn what_was_mended_stays_mended() {
@@ -26,4 +26,19 @@ fn the_checkers_see_a_switch_that_lies() {
     let is_seen =
         |check: &str| violations.iter().any(|found| found.check == check && found.kind == Kind::Safety);
     assert!(is_seen("recovered before fencing"), "{violations:#?}");
+}
+
+/// Fencing is always safe, so no check minds it. Whoever shuts a node down does.
+#[test]
+fn a_controller_that_was_started_again_leaves_without_being_fenced() {
+    // The oldest controller leads: that of n1, in the end.
+    let restarts =
+        "20 kill pacemaker-controld n1 1\n50 kill pacemaker-controld n2 1\n80 kill pacemaker-controld n3 1";
+    for node in ["n1", "n2"] {
+        let scenario = format!("nodes 3\nseed 1\n{restarts}\n110 stop {node}\n200 mend\n");
+        let record = watch(&scenario.parse().unwrap()).record.join("\n");
+        assert!(record.contains("Sending shutdown request to all peers (DC is n1)"), "{node}");
+        assert!(record.contains(&format!("{node} pacemakerd Notice: Shutdown complete")), "{node}");
+        assert!(!record.contains("Requesting fencing"), "{node}");
+    }
 }

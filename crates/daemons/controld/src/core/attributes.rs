@@ -94,6 +94,12 @@ impl Context {
         self.set_attributes(&[Attribute::set(node, "shutdown", &now)]);
     }
 
+    /// The attribute manager may have outlived a controller that asked for leave. This one has not: it would be told to go, and
+    /// end with an error each time.
+    pub fn withdraw_old_leave(&mut self) {
+        self.set_attributes(&[Attribute::unset(&self.local_name(), "shutdown")]);
+    }
+
     /// A node's attributes go when its attribute manager does, which a node that is about to leave does not start again. It still
     /// waits.
     pub fn renew_leaves(&mut self, status: &Element) {

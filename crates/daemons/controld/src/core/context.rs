@@ -51,6 +51,8 @@ pub(super) struct Context {
     pub stay_down: bool,
     /// A DC has taken this controller in, be it itself.
     pub has_joined: bool,
+    /// It has told the others not to take its request for leave for a farewell.
+    pub owes_farewell: bool,
     /// The state's name, for answers and for what may be done in it.
     pub state: &'static str,
     pub cib: CibCalls,
@@ -98,6 +100,7 @@ impl Context {
             shutting_down: false,
             stay_down: false,
             has_joined: false,
+            owes_farewell: false,
             state: "S_STARTING",
             cib: CibCalls::default(),
             executor: Executor::default(),

@@ -313,7 +313,7 @@ impl Controld {
         let leader = self.cx.leader.as_ref().map_or("not set".to_owned(), |leader| leader.name.to_string());
         let text = format!("Sending shutdown request to all peers (DC is {leader})");
         self.cx.log(Level::Info, text);
-        let request = self.cx.request("req_shutdown", "crmd", "crmd");
+        let request = self.cx.request_for_leave();
         self.cx.send(&request, "do_shutdown_req");
     }
 
@@ -351,6 +351,7 @@ impl Controld {
             self.cx.log(Level::Error, format!("{active} resource{verb} active at shutdown"));
         }
         self.cx.recall_unseen();
+        self.cx.say_farewell();
         self.exit(ExitCode::OK);
     }
 

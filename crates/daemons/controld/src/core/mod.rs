@@ -22,6 +22,7 @@ mod context;
 mod dc;
 mod digests;
 mod executor;
+mod farewell;
 mod fencer;
 mod handover;
 mod history;
@@ -558,6 +559,7 @@ impl Controld {
             let text = "Pacemaker controller successfully started and accepting connections";
             self.cx.log(Level::Notice, text);
             self.cx.measure_load();
+            self.cx.withdraw_old_leave();
             self.step(Signal::Pending);
         }
     }

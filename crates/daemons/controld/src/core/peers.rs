@@ -93,6 +93,8 @@ pub(super) struct Peer {
     pub expected: Option<Expected>,
     /// This life of it is over or about to end in good order: it has asked for leave, or was fenced.
     pub farewell: bool,
+    /// Its history may lack something that runs there, so its request for leave is no farewell unless it is let go.
+    pub is_unsure: bool,
     /// It was fenced in this life.
     pub fenced: Option<KnownOff>,
     /// Its controller is connected, and does not answer.
@@ -122,6 +124,7 @@ impl Peer {
             join: JoinPhase::None,
             expected: None,
             farewell: false,
+            is_unsure: false,
             fenced: None,
             silent: false,
             returned: false,
@@ -169,10 +172,11 @@ impl Peer {
             self.came_at = if came { at.instant } else { self.came_at };
             (self.silent, self.unrecorded) = (false, false);
             self.farewell &= !came;
+            self.is_unsure &= !came;
             self.fenced = self.fenced.filter(|_| !came);
             // Whose controller has left in good order is in the cluster for a while longer. Who goes with all it has was cut off
             // before it had stopped everything, though it was about to.
-            if self.farewell && !self.is_member() && self.fenced.is_none() {
+            if self.farewell && (!self.is_member() || self.is_unsure) && self.fenced.is_none() {
                 self.farewell = false;
                 self.expected = self.expected.map(|_| Expected::Member);
             }

@@ -44,6 +44,7 @@ impl Controld {
     /// A request for this controller.
     pub(super) fn request(&mut self, message: Envelope, from: Origin) {
         let src = message.src.clone();
+        self.cx.note_unsure(&message);
         if message.task == "req_shutdown"
             && let Some(node) = &src
         {

@@ -124,15 +124,15 @@ impl Context {
         }
     }
 
-    /// Hides from the scheduler what attribute managers still tell of nodes that are gone, and of which nothing else is known: a
-    /// request to shut down would make them pass for clean, whatever runs there.
+    /// Hides from the scheduler what attribute managers still tell of nodes that are gone, and whose history is missing or not to
+    /// be trusted: a request to shut down would make them pass for clean, whatever runs there.
     pub fn drop_outlived_attributes(&self, cib: &mut Element) {
         for peer in self.peers.iter().filter(|peer| !peer.is_active()) {
             let state = state_mut(cib, &peer.id.to_string());
             let is_unknown = |state: &&mut Element| {
                 let is_gone = state.attr("crmd").is_none_or(|crmd| online_since(crmd) == 0);
                 let is_expected = state.attr("in_ccm").is_none() || state.attr("expected") == Some("member");
-                is_gone && is_expected && state.child("lrm").is_none()
+                is_gone && is_expected && (state.child("lrm").is_none() || peer.is_unsure && !peer.farewell)
             };
             if let Some(state) = state.filter(is_unknown) {
                 state.remove_elements(|element| element.name() == "transient_attributes");
