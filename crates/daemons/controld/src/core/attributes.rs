@@ -14,6 +14,9 @@ use xml::Element;
 /// How much is kept for an attribute manager that is away, or has not answered.
 const QUEUE_LIMIT: usize = 1000;
 
+/// What a controller sets for its node when it joins.
+pub(super) const FEATURE_SET: &str = "#feature-set";
+
 /// The connection to the attribute manager.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Attributes {
@@ -105,8 +108,7 @@ impl Context {
     pub fn renew_leaves(&mut self, status: &Element) {
         let has_leave = |id: &str| {
             let state = status.child_with_id("node_state", id);
-            let sets = state.and_then(|state| state.child("transient_attributes"));
-            sets.is_some_and(|sets| sets.descendants().any(|pair| pair.attr("name") == Some("shutdown")))
+            state.is_some_and(|state| has_attribute(state, "shutdown"))
         };
         let waits = |peer: &&Peer| peer.farewell && peer.is_active() && peer.join == JoinPhase::Confirmed;
         let forgotten = self.peers.iter().filter(waits).filter(|peer| !has_leave(&peer.id.to_string()));
@@ -159,6 +161,12 @@ impl Context {
             self.tell_attrd(body);
         }
     }
+}
+
+/// Whether a node's entry in the status has this attribute.
+pub(super) fn has_attribute(state: &Element, name: &str) -> bool {
+    let sets = state.child("transient_attributes");
+    sets.is_some_and(|sets| sets.descendants().any(|pair| pair.attr("name") == Some(name)))
 }
 
 /// The name of the attribute that counts an operation's failures.

@@ -273,6 +273,7 @@ impl Dc {
         remind_of_unfinished(&mut cib);
         remind_of_uncounted(&mut cib, cx.now.wall);
         cx.doubt_the_unwatched(&mut cib);
+        cx.doubt_the_headless(&mut cib);
         cx.drop_outlived_attributes(&mut cib);
         cib.set_attr("dc-uuid", cx.local_id());
         cib.set_attr("have-quorum", cx.quorate);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node's side of the join: announcing itself, asking for the offered place, sending its history.
 
-use super::attributes::Attribute;
+use super::attributes::{Attribute, FEATURE_SET};
 use super::cib_calls::{CibReply, Purpose};
 use super::context::{Context, Leader};
 use super::peers::Expected;
@@ -143,7 +143,7 @@ impl Context {
         self.note_silent(result.extra("dc-silent").unwrap_or_default());
         self.note_unwatched(result.extra("dc-unwatched").unwrap_or_default());
         let (local, version) = (self.local_name(), self.feature_set());
-        self.set_attributes(&[Attribute::set(&local, "#feature-set", &version.to_string())]);
+        self.set_attributes(&[Attribute::set(&local, FEATURE_SET, &version.to_string())]);
         let Some(state) = self.executor_state("controld_query_executor_state") else {
             self.log(Level::Error, format!("Could not confirm join-{join_id} with {from}: no local state"));
             return;

@@ -183,6 +183,10 @@ impl Controld {
                 dc.expect_back(&mut self.cx, change.id);
             }
         }
+        if change.member == Some(true) && peer.process.is_none() && peer.expected.is_none() {
+            // Its controller is about to come, or its attributes are, which say that it has had one.
+            dc.expect_back(&mut self.cx, peer.id.clone());
+        }
         if change.member == Some(false) {
             // Whoever it takes along is not waited for.
             dc.returning.clear();

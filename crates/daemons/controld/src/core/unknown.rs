@@ -7,6 +7,7 @@
 //! What is expected of a node is the DC's to say, and the next DC's to read. Other controllers only remember farewells: the
 //! DC may not have come to write them down.
 
+use super::attributes::{FEATURE_SET, has_attribute};
 use super::cib_calls::{CibReply, Purpose};
 use super::context::Context;
 use super::dc::Dc;
@@ -152,6 +153,22 @@ impl Context {
             let text = format!(
                 "Others may have started node {name} before there was quorum here: it is to be fenced"
             );
+            self.log(Level::Notice, text);
+        }
+    }
+
+    /// Shows to the scheduler as lost a machine without a controller that would pass for one that is only starting, as nothing is
+    /// expected of it, though its attribute manager tells of a controller that has joined somewhere.
+    pub fn doubt_the_headless(&mut self, cib: &mut Element) {
+        let is_headless = |peer: &&Peer| peer.is_member() && peer.process.is_none() && !peer.farewell;
+        let headless = self.peers.iter().filter(is_headless);
+        let headless: Vec<_> = headless.map(|peer| (peer.id.to_string(), Arc::clone(&peer.name))).collect();
+        for (id, name) in headless {
+            let is_unknown =
+                |state: &&mut Element| state.attr("expected").is_none() && has_attribute(state, FEATURE_SET);
+            let Some(state) = state_mut(cib, &id).filter(is_unknown) else { continue };
+            state.set_attr("expected", Expected::Member.as_str());
+            let text = format!("Node {name} had a controller before it came into sight: it is to be fenced");
             self.log(Level::Notice, text);
         }
     }
