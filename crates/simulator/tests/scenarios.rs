@@ -35,7 +35,7 @@ fn a_controller_that_was_started_again_leaves_without_being_fenced() {
     let restarts =
         "20 kill pacemaker-controld n1 1\n50 kill pacemaker-controld n2 1\n80 kill pacemaker-controld n3 1";
     for node in ["n1", "n2"] {
-        let scenario = format!("nodes 3\nseed 1\n{restarts}\n110 stop {node}\n200 mend\n");
+        let scenario = format!("# Leave.\nnodes 3\nseed 1\n{restarts}\n110 stop {node}\n200 mend\n");
         let record = watch(&scenario.parse().unwrap()).record.join("\n");
         assert!(record.contains("Sending shutdown request to all peers (DC is n1)"), "{node}");
         assert!(record.contains(&format!("{node} pacemakerd Notice: Shutdown complete")), "{node}");
