@@ -34,8 +34,10 @@ fn a_controller_that_was_started_again_leaves_without_being_fenced() {
     // The oldest controller leads: that of n1, in the end.
     let restarts =
         "20 kill pacemaker-controld n1 1\n50 kill pacemaker-controld n2 1\n80 kill pacemaker-controld n3 1";
-    for node in ["n1", "n2"] {
-        let scenario = format!("# Leave.\nnodes 3\nseed 1\n{restarts}\n110 stop {node}\n200 mend\n");
+    // The DC after the next one, too, has to know that the node was let go.
+    for (node, next) in [("n1", "n2"), ("n2", "n1")] {
+        let leave = format!("110 stop {node}\n130 kill pacemaker-controld {next} 1");
+        let scenario = format!("# Leave.\nnodes 3\nseed 1\n{restarts}\n{leave}\n200 mend\n");
         let record = watch(&scenario.parse().unwrap()).record.join("\n");
         assert!(record.contains("Sending shutdown request to all peers (DC is n1)"), "{node}");
         assert!(record.contains(&format!("{node} pacemakerd Notice: Shutdown complete")), "{node}");

@@ -177,9 +177,8 @@ impl Dc {
         cx.log(Level::Info, "Taking over DC status for this partition");
         self.forget_expectations(cx);
         // Such as the old DC, if it was only its controller that died.
-        let headless = cx.peers.iter().filter(|peer| peer.is_member() && peer.process.is_none());
-        let headless: Vec<NodeId> =
-            headless.filter(|peer| !peer.farewell).map(|peer| peer.id.clone()).collect();
+        let headless = cx.peers.iter().filter(|peer| peer.is_headless() && !peer.farewell);
+        let headless: Vec<NodeId> = headless.map(|peer| peer.id.clone()).collect();
         headless.into_iter().for_each(|id| self.expect_back(cx, id));
         cx.fencing_cleanup();
         cx.cib_set_primary(true);
@@ -244,9 +243,7 @@ impl Dc {
         self.forget_waits(cx.now.instant);
         let any_missing = !cx.peers.iter().all(Peer::is_known);
         self.newcomers_until = self.newcomers_until.filter(|_| any_missing);
-        let is_headless =
-            |id: &NodeId| cx.peers.by_id(id).is_some_and(|peer| peer.is_member() && peer.process.is_none());
-        self.returning.retain(|(id, _)| is_headless(id));
+        self.returning.retain(|(id, _)| cx.peers.by_id(id).is_some_and(Peer::is_headless));
         self.newcomers_until.is_some() || !self.returning.is_empty()
     }
 
@@ -272,8 +269,7 @@ impl Dc {
         remind_of_leftovers(&mut cib, cx.now.wall);
         remind_of_unfinished(&mut cib);
         remind_of_uncounted(&mut cib, cx.now.wall);
-        cx.doubt_the_unwatched(&mut cib);
-        cx.doubt_the_headless(&mut cib);
+        cx.doubt_the_harmless(&mut cib);
         cx.drop_outlived_attributes(&mut cib);
         cib.set_attr("dc-uuid", cx.local_id());
         cib.set_attr("have-quorum", cx.quorate);

@@ -173,8 +173,7 @@ impl Controld {
         }
         if let Some(peer) = self.cx.peers.by_name_mut(&name)
             && change.online == Some(false)
-            && peer.is_member()
-            && peer.process.is_none()
+            && peer.is_headless()
         {
             // The machine is there, its controller is not: it must not be taken for one that is still starting.
             peer.member_since = 1;
@@ -183,7 +182,7 @@ impl Controld {
                 dc.expect_back(&mut self.cx, change.id);
             }
         }
-        if change.member == Some(true) && peer.process.is_none() && peer.expected.is_none() {
+        if change.member == Some(true) && peer.is_headless() && peer.expected.is_none() {
             // Its controller is about to come, or its attributes are, which say that it has had one.
             dc.expect_back(&mut self.cx, peer.id.clone());
         }

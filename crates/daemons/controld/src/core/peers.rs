@@ -143,6 +143,11 @@ impl Peer {
         self.is_member() && self.process.is_some() && !self.silent
     }
 
+    /// Whether its machine is there, and its controller is not.
+    pub fn is_headless(&self) -> bool {
+        self.is_member() && self.process.is_none()
+    }
+
     /// Whether anything can be said of it. What runs on a node that was never seen, nobody knows.
     pub fn is_known(&self) -> bool {
         self.presence != Presence::NeverSeen

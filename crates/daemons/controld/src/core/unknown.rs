@@ -94,7 +94,7 @@ impl Context {
         ids_of(self.peers.iter().filter(|peer| peer.silent))
     }
 
-    /// The DC has said which they are. Each is taken for one that answers as soon as it says anything.
+    /// The DC has said which they are. Each is taken for one that answers as soon as it is heard of.
     pub fn note_silent(&mut self, ids: &str) {
         let local = self.local_id();
         for id in ids.split_whitespace().filter(|id| **id != *local) {
@@ -141,35 +141,29 @@ impl Context {
         }
     }
 
-    /// Shows to the scheduler as lost what the CIB calls down, and others may have started since: it is to be fenced first.
-    pub fn doubt_the_unwatched(&mut self, cib: &mut Element) {
-        let unwatched =
-            self.peers.iter().filter(|peer| self.quorate && peer.unwatched && peer.fenced.is_none());
-        let unwatched: Vec<_> = unwatched.map(|peer| (peer.id.to_string(), Arc::clone(&peer.name))).collect();
-        for (id, name) in unwatched {
-            let state = state_mut(cib, &id);
-            let Some(state) = state.filter(|state| is_called_down(state)) else { continue };
+    /// Shows to the scheduler as lost the nodes that would pass for harmless, and may not be: they are to be fenced first.
+    pub fn doubt_the_harmless(&mut self, cib: &mut Element) {
+        let mut reasons = Vec::new();
+        for peer in self.peers.iter() {
+            let is_unwatched = self.quorate && peer.unwatched && peer.fenced.is_none();
+            let is_headless = peer.is_headless() && !peer.farewell;
+            if !is_unwatched && !is_headless {
+                continue;
+            }
+            let Some(state) = state_mut(cib, &peer.id.to_string()) else { continue };
+            let name = &peer.name;
+            if is_unwatched && is_called_down(state) {
+                reasons.push(format!("Others may have started node {name} before there was quorum here"));
+            } else if is_headless && state.attr("expected").is_none() && has_attribute(state, FEATURE_SET) {
+                // As nothing is expected of it, it would pass for a machine that is only starting.
+                reasons.push(format!("Node {name} had a controller before it came into sight"));
+            } else {
+                continue;
+            }
             state.set_attr("expected", Expected::Member.as_str());
-            let text = format!(
-                "Others may have started node {name} before there was quorum here: it is to be fenced"
-            );
-            self.log(Level::Notice, text);
         }
-    }
-
-    /// Shows to the scheduler as lost a machine without a controller that would pass for one that is only starting, as nothing is
-    /// expected of it, though its attribute manager tells of a controller that has joined somewhere.
-    pub fn doubt_the_headless(&mut self, cib: &mut Element) {
-        let is_headless = |peer: &&Peer| peer.is_member() && peer.process.is_none() && !peer.farewell;
-        let headless = self.peers.iter().filter(is_headless);
-        let headless: Vec<_> = headless.map(|peer| (peer.id.to_string(), Arc::clone(&peer.name))).collect();
-        for (id, name) in headless {
-            let is_unknown =
-                |state: &&mut Element| state.attr("expected").is_none() && has_attribute(state, FEATURE_SET);
-            let Some(state) = state_mut(cib, &id).filter(is_unknown) else { continue };
-            state.set_attr("expected", Expected::Member.as_str());
-            let text = format!("Node {name} had a controller before it came into sight: it is to be fenced");
-            self.log(Level::Notice, text);
+        for reason in reasons {
+            self.log(Level::Notice, format!("{reason}: it is to be fenced"));
         }
     }
 }
@@ -249,7 +243,7 @@ impl Dc {
             // is not noted.
             let is_forgotten = state.is_none_or(|state| state.child("lrm").is_none());
             // Nor does the last DC know it whose status is older than what others have noted.
-            let is_outdated = peer.process.is_none() && peer.is_member() && noted_since.contains(&peer.id);
+            let is_outdated = peer.is_headless() && noted_since.contains(&peer.id);
             let is_unknown = peer.has_lost_its_controller() && is_forgotten && last_noted.contains(&peer.id);
             if is_unknown || is_outdated && state.is_none_or(is_called_down) {
                 peer.may_be_active();
