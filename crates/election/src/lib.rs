@@ -93,7 +93,10 @@ pub struct Election {
     round: u64,
     standing: Standing,
     votes: BTreeMap<String, VoteKind>,
-    deadline: Option<Instant>,
+    /// When the round began that is waited for.
+    begun: Option<Instant>,
+    /// Since when each member owes an answer to a vote of this node, however many elections have ended meanwhile.
+    unanswered: BTreeMap<String, Instant>,
     /// When those who say nothing are waited for no longer, however many rounds there are until then: whoever misses a leader
     /// calls for another one.
     patience: Option<Instant>,
@@ -118,7 +121,8 @@ impl Election {
             round: 0,
             standing: Standing::Idle,
             votes: BTreeMap::new(),
-            deadline: None,
+            begun: None,
+            unanswered: BTreeMap::new(),
             patience: None,
             last_loss: None,
             age: None,
@@ -141,7 +145,7 @@ impl Election {
         self.reluctant = reluctant;
     }
 
-    /// Sets how long to wait for votes; for rounds to come.
+    /// Sets how long to wait for votes.
     pub fn set_timeout(&mut self, timeout: Duration) {
         self.timeout = timeout;
     }
@@ -153,12 +157,15 @@ impl Election {
             members.into_iter().map(|node| (node.name.to_ascii_lowercase(), node.clone())).collect();
         let members = &self.members;
         self.votes.retain(|name, _| members.contains_key(name));
+        self.unanswered.retain(|name, _| members.contains_key(name));
         self.count();
     }
 
-    /// Forgets what a peer has voted: the process that did is gone, be it that another has taken its place.
+    /// Forgets what a peer has voted, or has failed to: the process is gone, be it that another has taken its place.
     pub fn forget_vote(&mut self, name: &str) {
-        self.votes.remove(&name.to_ascii_lowercase());
+        let name = name.to_ascii_lowercase();
+        self.votes.remove(&name);
+        self.unanswered.remove(&name);
     }
 
     /// Lets the next won comparison start an election even shortly after a loss: the node that won is gone.
@@ -175,8 +182,11 @@ impl Election {
         self.votes.clear();
         self.standing = Standing::InProgress;
         self.round += 1;
-        let patience = *self.patience.get_or_insert(now.instant + self.timeout);
-        self.deadline = Some(patience.max(now.instant + self.timeout.min(ANSWER)));
+        self.begun = Some(now.instant);
+        self.patience.get_or_insert(now.instant + self.timeout);
+        for name in self.members.keys() {
+            self.unanswered.entry(name.clone()).or_insert(now.instant);
+        }
         let age = if self.reluctant { Duration::ZERO } else { self.own_age(now) };
         let reference = self.references.next("vote", &self.system, now.wall);
         let vote = Envelope::request("vote", reference, &self.system, &self.system)
@@ -192,7 +202,7 @@ impl Election {
     /// Forgets votes and stops waiting; how this node stands stays.
     pub fn stop(&mut self) {
         self.votes.clear();
-        (self.deadline, self.patience) = (None, None);
+        (self.begun, self.patience) = (None, None);
         if matches!(self.standing, Standing::InProgress | Standing::Challenged) {
             self.standing = Standing::Idle;
         }
@@ -212,7 +222,7 @@ impl Election {
 
     /// To be called at [`Election::next_timeout`]: who has not lost by then has won.
     pub fn tick(&mut self, now: Now) {
-        if self.deadline.is_some_and(|deadline| deadline <= now.instant) {
+        if self.next_timeout().is_some_and(|deadline| deadline <= now.instant) {
             self.log(
                 Level::Info,
                 format!("Declaring local node as winner after election round {} timed out", self.round),
@@ -223,7 +233,11 @@ impl Election {
 
     /// When [`Election::tick`] is wanted.
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.deadline
+        let (begun, patience) = self.begun.zip(self.patience)?;
+        let missing = self.members.keys().filter(|name| !self.votes.contains_key(*name));
+        let asked = missing.map(|name| self.unanswered.get(name).copied().unwrap_or(begun)).max();
+        let overdue = asked.map_or(patience, |asked| patience.min(asked + self.timeout));
+        Some(overdue.max(begun + self.timeout.min(ANSWER)))
     }
 
     /// The next thing to be done.
@@ -232,6 +246,7 @@ impl Election {
     }
 
     fn on_vote(&mut self, now: Now, from: &str, vote: &Vote, can_win: bool) {
+        self.unanswered.remove(&from.to_ascii_lowercase());
         let ours = vote.owner == self.local.id.to_string();
         let can_win = can_win && !self.reluctant;
         let better = if !can_win && vote.kind == VoteKind::NoVote {
@@ -323,7 +338,7 @@ impl Election {
 
     fn win(&mut self) {
         self.votes.clear();
-        (self.deadline, self.patience) = (None, None);
+        (self.begun, self.patience) = (None, None);
         self.standing = Standing::Won;
         self.outputs.push_back(Output::Won);
     }
@@ -336,7 +351,7 @@ impl Election {
         );
         self.log(Level::Info, text);
         self.last_loss = None;
-        self.deadline = None;
+        self.begun = None;
         self.standing = Standing::Challenged;
         self.outputs.push_back(Output::Challenged);
     }
@@ -350,7 +365,7 @@ impl Election {
         self.log(Level::Info, text);
         self.last_loss = Some(now.instant);
         self.votes.clear();
-        (self.deadline, self.patience) = (None, None);
+        (self.begun, self.patience) = (None, None);
         self.standing = Standing::Lost;
         if from.eq_ignore_ascii_case(&self.local.name) {
             self.outputs.push_back(Output::Lost { to: Arc::from(from) });

@@ -163,6 +163,40 @@ fn calls_for_more_elections_do_not_prolong_the_wait_for_a_silent_peer() {
     );
 }
 
+/// Leaders change in quick succession when each lacks something. The time that a peer has been silent is not waited again.
+#[test]
+fn silence_counts_across_elections_until_the_peer_answers() {
+    let mut world = World::new(&[("a", NEW, 5), ("b", NEW, 9), ("c", NEW, 1)]);
+    let left = |world: &World| world.peers[0].election.next_timeout().unwrap().elapsed() - world.now;
+    world.start(0);
+    world.run(&[0, 1]);
+    assert_eq!(world.standings()[0], Standing::Lost);
+    world.peers[1].election.set_reluctant(true);
+    for (pause, wait) in [(50, 70), (100, 10)] {
+        world.peers[0].election.stop();
+        world.now += Duration::from_secs(pause);
+        world.start(0);
+        world.run(&[0, 1]);
+        assert_eq!(left(&world), Duration::from_secs(wait));
+    }
+
+    // Who was answering has all the time, and so has the silent one once it has answered, or is another process.
+    let mut replaced = world.peers[0].election.clone();
+    replaced.stop();
+    replaced.forget_vote("c");
+    world.peers[0].election.stop();
+    world.start(0);
+    world.run(&[0, 2]);
+    assert_eq!(left(&world), Duration::from_secs(120));
+    for election in [world.peers[0].election.clone(), replaced] {
+        world.peers[0].election = election;
+        world.peers[0].election.stop();
+        world.start(0);
+        world.run(&[0, 1]);
+        assert_eq!(left(&world), Duration::from_secs(120));
+    }
+}
+
 #[test]
 fn two_callers_at_once_still_make_one_winner() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1), ("c", NEW, 1)]);

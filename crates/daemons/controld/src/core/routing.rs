@@ -33,7 +33,8 @@ impl Controld {
             }
         };
         message.src = Some(from.name.to_string());
-        if self.cx.heard_of(&from.name) {
+        // A controller that cannot finish starting declines to lead all the same, and the next join would wait for it again.
+        if message.task != "no-vote" && self.cx.heard_of(&from.name) {
             self.count_voters();
         }
         let is_own = self.cx.is_local(&from.name);

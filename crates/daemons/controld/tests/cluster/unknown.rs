@@ -221,6 +221,40 @@ fn who_is_silent_need_be_found_out_by_one_dc_only() {
 }
 
 #[test]
+fn a_controller_that_never_finishes_starting_holds_up_one_join_only() {
+    let mut world = World::new(&["n1", "n2", "n3"], Box::new(for_one_resource));
+    world.stuck = 1_000;
+    world.without_executor.insert(2);
+    world.boot_all();
+    world.run_for(Duration::from_secs(300));
+    assert!(world.has_logged("Node n3 has not answered in time"), "{:#?}", world.tail());
+    // It does answer the votes of this election.
+    world.kill(0);
+    world.run_for(Duration::from_secs(5));
+    assert_eq!(world.states()[2], "S_STARTING");
+    assert!(world.dc() == Some(1) && world.states()[1] != "S_INTEGRATION", "{:#?}", world.tail());
+
+    world.input(2, Input::ServiceUp { service: Service::Execd });
+    world.run_for(Duration::from_secs(5));
+    assert_eq!(world.states()[2], "S_NOT_DC", "{:#?}", world.tail());
+}
+
+#[test]
+fn plans_wait_a_moment_for_the_controller_of_a_machine_that_comes() {
+    let mut world = World::new(&["n1", "n2", "n3"], Box::new(|_| Plan::new().graph()));
+    world.boot(0);
+    world.boot(1);
+    world.run_for(Duration::from_secs(300));
+    let plans = world.plans;
+    world.behead(2);
+    world.modify("crm_config", "<crm_config><cluster_property_set id='x'/></crm_config>");
+    world.run_for(Duration::from_secs(2));
+    assert_eq!(world.plans, plans, "{:#?}", world.tail());
+    world.run_for(Duration::from_secs(2));
+    assert!(world.plans > plans, "{:#?}", world.tail());
+}
+
+#[test]
 fn a_controller_that_finds_its_voice_again_is_welcome() {
     let mut world = idle_cluster();
     // Without fencing nobody ends it.

@@ -59,6 +59,8 @@ pub struct World {
     pub busy: BTreeMap<usize, u32>,
     /// Nodes not upgraded yet, from their next boot on.
     pub older: BTreeSet<usize>,
+    /// Nodes whose controller finds no executor, from their next boot on.
+    pub without_executor: BTreeSet<usize>,
     pub fenced: Vec<String>,
     /// What was to be waited before each.
     pub fencing_delays_s: Vec<i32>,
@@ -100,6 +102,7 @@ impl World {
             thoughtful: BTreeSet::new(),
             busy: BTreeMap::new(),
             older: BTreeSet::new(),
+            without_executor: BTreeSet::new(),
             fenced: Vec::new(),
             fencing_delays_s: Vec::new(),
             stuck: 0,
@@ -158,7 +161,9 @@ impl World {
         self.queue.push_back((index, Input::ClusterJoined { local }));
         let services = [Service::Based, Service::Execd, Service::Fenced, Service::Attrd, Service::Schedulerd];
         for service in services {
-            self.queue.push_back((index, Input::ServiceUp { service }));
+            if service != Service::Execd || !self.without_executor.contains(&index) {
+                self.queue.push_back((index, Input::ServiceUp { service }));
+            }
         }
         self.membership();
     }
