@@ -96,6 +96,8 @@ pub struct Attrd {
     election: Option<Election>,
     /// Who writes to the CIB, as far as this node knows.
     writer: Option<String>,
+    /// This node has only lost to that one: it has until then to say that it writes.
+    presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here and must be erased from the CIB by whoever becomes the writer.
     removed: BTreeMap<String, String>,
     cib: CibLink,
@@ -121,6 +123,7 @@ impl Attrd {
             machines: BTreeMap::new(),
             election: None,
             writer: None,
+            presumed_until: None,
             removed: BTreeMap::new(),
             cib: CibLink::default(),
             missed: None,
@@ -191,6 +194,7 @@ impl Attrd {
             election.tick(now);
         }
         self.drain_election(now);
+        self.doubt_the_writer(now);
         self.yield_if_due(now);
         self.cib_timeouts(now);
         let due = |attribute: &Attribute| attribute.write_at.is_some_and(|at| at <= now.instant);
@@ -280,7 +284,7 @@ impl Core for Attrd {
         let writes = self.attributes.values().filter_map(|attribute| attribute.write_at).min();
         let election = self.election.as_ref().and_then(Election::next_timeout);
         let missed = self.missed.map(|missed| missed.by);
-        [writes, election, missed, self.cib.next_timeout(), self.waiting.next_timeout()]
+        [writes, election, missed, self.presumed_until, self.cib.next_timeout(), self.waiting.next_timeout()]
             .into_iter()
             .flatten()
             .min()

@@ -512,6 +512,26 @@ fn who_does_not_vote_holds_up_no_writes_for_long() {
 }
 
 #[test]
+fn who_was_lost_to_and_never_wins_is_not_the_writer_for_ever() {
+    let mut world = World::new(2);
+    world.pass(Duration::from_secs(600));
+    assert!(!world.logged("has not said that it writes"), "{:#?}", world.logs);
+    // A vote that node2 has given up since.
+    let vote = messages::controller::Envelope::request("vote", "r".into(), "attrd", "attrd")
+        .with_extra("election-owner", 2)
+        .with_extra("election-id", 99)
+        .with_extra("election-age-sec", 1000)
+        .with_extra("election-age-nano-sec", 0);
+    let message = vote.to_xml("election_vote", Profile::V3_0.feature_set());
+    world.feed(0, Input::ClusterMessage { from: node(1), message });
+    world.update(1, Update::set("ping", "7"));
+    world.pass(Duration::from_secs(120));
+    assert_eq!(world.written("node2"), pairs(&[]));
+    world.pass(Duration::from_secs(15));
+    assert_eq!(world.written("node2"), pairs(&[("ping", "7")]), "{:#?}", world.logs);
+}
+
+#[test]
 fn a_node_that_comes_back_erases_its_past_and_hears_the_rest() {
     let mut world = World::new(3);
     world.update(1, Update::set("ping", "2"));

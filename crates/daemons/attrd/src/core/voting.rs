@@ -8,10 +8,15 @@ use messages::controller::Envelope;
 use messages::core::{ClusterNode, Level, Output};
 use model::{Flaw, Now, flaw};
 use std::sync::Arc;
+use std::time::Duration;
 use xml::Element;
 
 /// What peers are told of the state of the election ([`Standing`] in numbers of the wire); this one is the writer's.
 pub(super) const WRITER: i32 = 3;
+
+/// How long a node that this one has lost to may take to win. Pacemaker's waits two minutes for votes, anew after each call for an
+/// election (`ELECTION_TIMEOUT_MS` and `election_vote` in its `lib/cluster/election.c`): calling sooner could keep it from winning.
+const PRESUMPTION: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
 
 impl Attrd {
     /// This node writes to the CIB.
@@ -54,8 +59,22 @@ impl Attrd {
         if standing == Standing::Lost && (self.writer.is_none() || before != Standing::Lost) {
             self.log(Level::Debug, format!("Election lost, presuming {} is writer for now", from.name));
             self.writer = Some(from.name.to_string());
+            self.presumed_until = Some(now.instant + PRESUMPTION);
         }
         self.drain_election(now);
+    }
+
+    /// Where votes cross, two nodes can each lose to the other. Neither would ever write, and neither would miss a writer.
+    pub(super) fn doubt_the_writer(&mut self, now: Now) {
+        let is_over = self.presumed_until.take_if(|until| *until <= now.instant).is_some();
+        let has_lost = self.election.as_ref().is_some_and(|election| election.standing() == Standing::Lost);
+        if !is_over || !has_lost {
+            return;
+        }
+        if let Some(writer) = self.writer.take() {
+            self.log(Level::Warning, format!("Node {writer} has not said that it writes attributes"));
+        }
+        self.elect_if_needed(now);
     }
 
     /// Does what the election wants done.
@@ -100,6 +119,7 @@ impl Attrd {
 
     /// A peer says that it is the writer.
     pub(super) fn peer_is_writer(&mut self, now: Now, peer: &str) {
+        self.presumed_until = None;
         if self.is_writer() && !self.is_local(peer) {
             let text = format!("Detected another attribute writer ({peer}), starting new election");
             self.log(Level::Notice, text);
