@@ -84,20 +84,24 @@ impl Based {
     /// Counts a change that is about to be made.
     pub(super) fn count_change(&mut self, request: &Request, message: &Element, cib: &Element) {
         let (old, new) = (Version::of(&self.cib), Version::of(cib));
-        let copied = request.keeps_version.then(|| Remarks::of(message));
+        let sender = message.attr("src").unwrap_or_default();
+        // Our own copy comes back as the CIB is now, and what was said of it when it was sent may no longer be true.
+        let describe = || if self.is_here(sender) { self.remarks() } else { Remarks::of(message) };
+        let copied = request.keeps_version.then(describe);
         // What a client has asked for, all take: the DC has compared them. What one manager has asked for may be refused by those
         // who know better.
         let is_chosen = message.attr("cib_clientid").is_some();
         let is_shared = is_chosen && self.lineage.was_for_all(message);
         if let Some(remarks) = &copied {
-            self.give_way_to(message.attr("src").unwrap_or_default());
+            self.give_way_to(sender);
             let for_all = is_shared && message.attr(ORIGINAL_OP) == Some("cib_sync");
             // A copy that all are given is the beginning, if they are enough to begin.
             self.knows_status = (self.has_quorum && for_all) || !remarks.is_partial;
             self.proposed = None;
             if for_all {
                 self.lineage.unite(self.has_quorum);
-                self.proposed = Some(Standing::new(cib, remarks));
+                // As the others have heard of it, for all have to judge an objection alike.
+                self.proposed = Some(Standing::new(cib, &Remarks::of(message)));
             }
         }
         let was_blank = copied.as_ref().and_then(|remarks| remarks.is_blank).unwrap_or(self.is_blank);

@@ -346,6 +346,24 @@ fn a_copy_for_all_takes_nothing_back() {
     assert!(Reply::from_xml(&answers[0].2).unwrap().rc.is_ok());
 }
 
+/// Its sender has made the changes that came before it, and must count them as all others do.
+#[test]
+fn a_copy_that_comes_back_does_not_make_its_sender_forget_when_the_cib_was_changed() {
+    let mut cluster = Cluster::joined(3);
+    cluster.ring(4, &[0, 1, 2]);
+    cluster.sync(0);
+    cluster.call(0, create("old"));
+    cluster.ring(8, &[0, 1, 2]);
+    cluster.send_to_all(0);
+    let late = std::mem::take(&mut cluster.order);
+    cluster.call(1, create("new"));
+    cluster.order = late;
+    cluster.deliver();
+    assert!(cluster.agree());
+    let changed: Vec<_> = cluster.nodes.iter().map(|node| node.core.census.changed).collect();
+    assert_eq!(changed, [8; 3]);
+}
+
 /// It is part of the status, which ACLs may hide, and may be megabytes.
 #[test]
 fn only_a_controller_that_joins_is_told_what_was_left_running() {
