@@ -3,6 +3,7 @@
 
 use crate::plan::Plan;
 use crate::world::World;
+use messages::controller::Envelope;
 use messages::core::{Input, Service};
 use model::{Interval, OpKey};
 use std::time::Duration;
@@ -150,4 +151,37 @@ fn a_monitor_that_fails_while_its_transition_goes_on_is_not_overlooked() {
     let counted =
         world.attributes.iter().filter(|(_, name, _)| name == "fail-count-db#monitor_10000").count();
     assert_eq!(counted, 1);
+}
+
+/// An administrator asks a node's controller for something about an action on that node.
+fn ask(world: &mut World, node: usize, request: (&str, &str), resource: &str, operation: &str) {
+    let (id, name) = ((node + 1).to_string(), format!("n{}", node + 1));
+    let mut plan = Plan::new();
+    plan.operation(resource, operation, 0, (&id, &name), &[]);
+    let action = plan.graph().descendants().find(|element| element.name() == "rsc_op").unwrap().clone();
+    let request = Envelope::request(request.0, "r".into(), request.1, "me");
+    let client = world.connect(node, 1, true);
+    world.ask(node, client, request.to_host(&name).with_payload(action));
+}
+
+#[test]
+fn a_controller_without_an_executor_records_no_failure_for_an_order() {
+    let mut world = moving();
+    world.without_executor.insert(1);
+    world.boot(1);
+    world.settle();
+    ask(&mut world, 1, ("lrm_invoke", "lrmd"), "web", "stop");
+    assert!(world.history(1, "web", "web_last_failure_0").is_none());
+    assert!(world.has_logged("Not requesting local execution of stop operation for web"));
+}
+
+/// The scheduler goes by the numbers of calls: a failure that stays the last of them is recovered from for ever.
+#[test]
+fn a_failure_of_something_that_did_not_run_is_older_than_what_is_done_about_it() {
+    let mut world = moving();
+    ask(&mut world, 1, ("lrm_fail", "crmd"), "mail", "monitor");
+    ask(&mut world, 1, ("lrm_invoke", "lrmd"), "mail", "stop");
+    let call =
+        |entry| world.history(1, "mail", entry).unwrap().attr("call-id").unwrap().parse::<i32>().unwrap();
+    assert!(call("mail_last_failure_0") < call("mail_last_0"));
 }

@@ -156,8 +156,10 @@ impl Context {
     /// Makes a result of something that did not run.
     pub(super) fn fake(&self, op: &mut OpResult, status: ExecStatus, rc: OcfCode, reason: &str) {
         let known = self.executor.history.get(&op.resource);
-        // Later than anything the scheduler knows of the resource.
-        op.call_id = known.map_or(999_999_999, |known| known.last_call_id.saturating_add(1).max(1));
+        // Later than anything the scheduler knows of the resource, but not than what is done about it, or it would be recovered
+        // for ever. Only of a remote node may the CIB know more than is remembered here.
+        let first = if self.executor.site.is_remote() { 999_999_999 } else { 1 };
+        op.call_id = known.map_or(first, |known| known.last_call_id.saturating_add(1).max(1));
         op.run_time = WallTime::from_secs(self.now.wall.secs);
         op.rc_change_time = op.run_time;
         if op.action == "notify" {

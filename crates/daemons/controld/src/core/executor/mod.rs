@@ -102,6 +102,12 @@ pub(super) struct Site {
     pub name: Arc<str>,
 }
 
+impl Site {
+    fn is_remote(&self) -> bool {
+        matches!(self.id, NodeId::Named(_))
+    }
+}
+
 impl Default for Site {
     /// Nowhere, as long as this node has no name.
     fn default() -> Site {
@@ -255,7 +261,9 @@ impl Context {
                 );
                 self.record_and_tell(&agent, failed);
             }
-            (operation, Some(id), Some((_, agent))) if !self.executor.connected => {
+            (operation, Some(id), Some((_, agent)))
+                if !self.executor.connected && self.executor.site.is_remote() =>
+            {
                 let node = Arc::clone(&self.executor.site.name);
                 let text = format!("Failing {operation} of {id} because there is no connection to {node}");
                 self.log(Level::Warning, text);

@@ -87,7 +87,9 @@ impl Context {
             return Some("Not attempting start on a node that has not had quorum since it was started");
         }
         let fit = matches!(self.state, "S_NOT_DC" | "S_POLICY_ENGINE" | "S_TRANSITION_ENGINE");
-        (!fit && operation != "stop").then_some("Controller cannot attempt actions at this time")
+        // Who has no executor yet has not joined: the order was meant for the controller before it.
+        let is_able = self.executor.connected && (fit || operation == "stop");
+        (!is_able).then_some("Controller cannot attempt actions at this time")
     }
 
     /// An operation from the action that wants it, not run yet.
