@@ -34,8 +34,13 @@ impl Description {
     pub fn reload(&self) -> Option<Reload> {
         let standard = self.xml.child("version").map(|version| version.text()).unwrap_or_default();
         let numbers: Vec<u32> = standard.trim().split('.').map_while(|part| part.parse().ok()).collect();
-        let reload = if numbers >= vec![1, 1] { Reload::Agent } else { Reload::Old };
-        self.action(reload.action()).map(|_| reload)
+        if numbers >= vec![1, 1] {
+            return self.action(Reload::Agent.action()).map(|_| Reload::Agent);
+        }
+        // Pacemaker ignores case for this name only (`controld_cache_metadata`).
+        let reloads =
+            self.actions.iter().any(|action| action.name.eq_ignore_ascii_case(Reload::Old.action()));
+        reloads.then_some(Reload::Old)
     }
 
     /// The parameters that take a restart when they change; `None` if all do, since the agent cannot reload.
@@ -74,14 +79,13 @@ mod tests {
 
     #[test]
     fn what_can_be_reloaded_depends_on_the_standards_version() {
-        let parameters =
-            "<parameter name='a' reloadable='1'/><parameter name='b' unique='1'/><parameter name='c'/>";
+        let parameters = "<parameter name='a' reloadable='1'/><parameter name='b' unique='1'/><parameter name='c' unique-group='g'/>";
         let restarting =
             |version, action| agent(version, action, parameters).restarting().map(|names| names.join(" "));
         assert_eq!(restarting("1.1", "reload-agent").as_deref(), Some("c b"));
         assert_eq!(restarting("1.10", "reload-agent").as_deref(), Some("c b"));
         assert_eq!(restarting("1.0", "reload").as_deref(), Some("b"));
-        assert_eq!(restarting("", "reload").as_deref(), Some("b"));
+        assert_eq!(restarting("", "Reload").as_deref(), Some("b"));
         assert_eq!(restarting("1.1", "reload"), None, "that reloads the service, not its parameters");
         assert_eq!(restarting("1.0", "reload-agent"), None);
         assert_eq!(restarting("1.1", "stop"), None);

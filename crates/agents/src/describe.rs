@@ -4,6 +4,8 @@
 //! Decides: what the meta-data mean, older spellings included. Given: their text. Leaves to others: to get it
 //! ([`crate::ocf`], [`crate::fence`]) and to keep it.
 
+mod prolog;
+
 use model::Interval;
 use xml::{Element, Limits, TextPolicy};
 
@@ -35,7 +37,7 @@ pub struct Parameter {
     pub required: bool,
     /// Changing it needs no restart, only `reload-agent`.
     pub reloadable: bool,
-    /// No two resources with this agent may have the same value.
+    /// Marked `unique`. Before OCF 1.1, changing such a parameter takes a restart; `unique-group` has no such effect.
     pub unique: bool,
     /// Nobody should read its value.
     pub private: bool,
@@ -78,7 +80,7 @@ const LIMITS: Limits =
 impl Description {
     /// Reads what an agent printed.
     pub fn parse(text: &str) -> Result<Description, MetadataError> {
-        let root = xml::parse_with(text.trim(), TextPolicy::Keep, LIMITS)
+        let root = xml::parse_with(&prolog::simplify(text), TextPolicy::Keep, LIMITS)
             .map_err(|error| MetadataError::NotXml(error.to_string()))?;
         if root.name() != "resource-agent" {
             return Err(MetadataError::NotAnAgent(root.name().to_owned()));
@@ -131,7 +133,7 @@ impl Parameter {
             name: parameter.attr("name")?.to_owned(),
             required: flag(parameter, "required"),
             reloadable: flag(parameter, "reloadable"),
-            unique: flag(parameter, "unique") || parameter.attr("unique-group").is_some(),
+            unique: flag(parameter, "unique"),
             private: flag(parameter, "private"),
             default: parameter
                 .child("content")
