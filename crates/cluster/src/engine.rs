@@ -21,6 +21,13 @@ pub enum ClusterEvent {
         /// This node.
         local: ClusterNode,
     },
+    /// The cluster has a name. At most once, before the first membership.
+    Named {
+        /// `totem.cluster_name` of corosync.conf.
+        name: String,
+    },
+    /// A new ring is forming. Quorum is unknown and no message is delivered until the next membership.
+    QuorumUnknown,
     /// Who is there.
     Membership(Membership),
     /// Somebody (perhaps this node) said something to this node or to all.

@@ -34,7 +34,7 @@ impl Sightings {
             (false, true) => Presence::Lost,
             (false, false) => Presence::NeverSeen,
         };
-        Member { node, presence, process: process.map(|_| Incarnation(seen.lives)) }
+        Member { node, presence, votes: 1, process: process.map(|_| Incarnation(seen.lives)) }
     }
 }
 

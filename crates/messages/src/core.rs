@@ -186,13 +186,15 @@ pub struct Member {
     pub presence: Presence,
     /// Its process in this daemon's group. Peers are members that have one.
     pub process: Option<Incarnation>,
+    /// Its votes for quorum.
+    pub votes: u32,
 }
 
 impl Member {
     /// A node that was seen before, or is there; with the first process of its group, or none.
     pub fn new(node: ClusterNode, is_member: bool, in_group: bool) -> Member {
         let presence = if is_member { Presence::Member } else { Presence::Lost };
-        Member { node, presence, process: in_group.then_some(Incarnation(1)) }
+        Member { node, presence, process: in_group.then_some(Incarnation(1)), votes: 1 }
     }
 
     /// The cluster layer counts it as a member.
@@ -216,7 +218,7 @@ pub struct Membership {
     pub ring: u64,
     /// Enough nodes are there to act for the whole cluster.
     pub quorate: bool,
-    /// All nodes ever seen or configured, in the order of their numbers.
+    /// All nodes that are configured or members, in the order of their numbers.
     pub nodes: Vec<Member>,
 }
 
@@ -224,6 +226,19 @@ impl Membership {
     /// The nodes that are members and in the group.
     pub fn peers(&self) -> impl Iterator<Item = &ClusterNode> {
         self.nodes.iter().filter(|member| member.is_member() && member.in_group()).map(|member| &member.node)
+    }
+
+    /// Whether quorum, if there is any, does not depend on members that lack a daemon.
+    ///
+    /// If every voting member has one, the cluster layer's decision stands, however it came about (`two_node`, a quorum device, a
+    /// tie breaker, `last_man_standing`). Otherwise those with a daemon need a majority of all nodes' votes. A quorum device does
+    /// not count then: like a node that runs Corosync alone, it knows neither the CIB nor what runs where.
+    pub fn has_daemon_majority(&self, has_daemon: impl Fn(&Member) -> bool) -> bool {
+        let votes = |counts: &dyn Fn(&Member) -> bool| -> u64 {
+            self.nodes.iter().filter(|member| counts(member)).map(|member| u64::from(member.votes)).sum()
+        };
+        let with_daemon = votes(&|member| member.is_member() && has_daemon(member));
+        with_daemon == votes(&Member::is_member) || with_daemon * 2 > votes(&|_| true)
     }
 }
 
@@ -287,6 +302,14 @@ pub enum Input<E> {
         /// This node.
         local: ClusterNode,
     },
+    /// The cluster layer has a name for the cluster. At most once, before the first membership.
+    ClusterNamed {
+        /// The name.
+        name: String,
+    },
+    /// The membership is changing, and quorum is neither held nor lost until the next [`Input::Membership`]. No cluster message
+    /// arrives meanwhile, so the shell stops the core's monotonic clock: no timeout expires.
+    QuorumUnknown,
     /// Who is there has changed, in the same place of the order of messages on all nodes.
     Membership(Membership),
     /// Somebody (perhaps this node) said something to this node or to all. Same order on all nodes.
@@ -392,6 +415,8 @@ impl<E> Input<E> {
             Input::ServiceEvent { service, message } => Input::ServiceEvent { service, message },
             Input::ServiceDown { service } => Input::ServiceDown { service },
             Input::ClusterJoined { local } => Input::ClusterJoined { local },
+            Input::ClusterNamed { name } => Input::ClusterNamed { name },
+            Input::QuorumUnknown => Input::QuorumUnknown,
             Input::Membership(membership) => Input::Membership(membership),
             Input::ClusterMessage { from, message } => Input::ClusterMessage { from, message },
             Input::ClusterLost => Input::ClusterLost,

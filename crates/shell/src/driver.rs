@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The loop: wait for one thing, feed it, do what the core says, set one timer.
 
+use crate::core_clock::CoreClock;
 use crate::group::Group;
 use crate::log::{Log, Reason};
 use crate::run::FIRST_GUEST;
@@ -27,6 +28,7 @@ pub struct Driver<C: Core, E> {
     core: C,
     effects: E,
     clock: Clock,
+    core_clock: CoreClock,
     log: Log,
     server: Server,
     clients: mpsc::Receiver<ServerEvent>,
@@ -121,6 +123,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             core,
             effects,
             clock: environment.clock,
+            core_clock: CoreClock::default(),
             log,
             server,
             clients,
@@ -148,7 +151,8 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
 
     /// Waits for one thing and feeds it.
     async fn step(&mut self) {
-        let alarm = self.core.next_timeout().map(|instant| Instant::from_std(self.clock.moment(instant)));
+        let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
+        let alarm = alarm.map(|instant| Instant::from_std(self.clock.moment(instant)));
         let input = tokio::select! {
             Some((effect, event)) = self.outcomes_in.recv() => Input::Done { effect, event },
             Some(event) = self.clients.recv() => from_client(event),
@@ -176,7 +180,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             },
             () = sleep_until(alarm.unwrap_or_else(Instant::now)), if alarm.is_some() => Input::Tick,
         };
-        self.core.handle(self.clock.now(), input);
+        let mut now = self.clock.now();
+        now.instant = self.core_clock.advance(now.instant, &input);
+        self.core.handle(now, input);
     }
 
     fn drain(&mut self) {
@@ -261,6 +267,8 @@ fn from_service<E>(service: messages::core::Service, event: ServiceEvent) -> Inp
 fn from_cluster<E>(event: ClusterEvent, log: &Log) -> Option<Input<E>> {
     Some(match event {
         ClusterEvent::Joined { local } => Input::ClusterJoined { local },
+        ClusterEvent::Named { name } => Input::ClusterNamed { name },
+        ClusterEvent::QuorumUnknown => Input::QuorumUnknown,
         ClusterEvent::Membership(membership) => Input::Membership(membership),
         ClusterEvent::Message { from, message } => Input::ClusterMessage { from, message },
         ClusterEvent::Lost { reason } => {

@@ -6,6 +6,7 @@
 //! core, and how to do what only that daemon does ([`Effects`]). Leaves to others: every decision (the cores).
 
 mod command_line;
+mod core_clock;
 mod driver;
 mod environment;
 mod group;

@@ -83,6 +83,7 @@ impl Core for Puppet {
                 self.tell(Element::new("response").with_attr("call", call).with_child(message));
             }
             Input::ClusterJoined { local } => self.tell(Element::new("joined").with_attr("id", local.id)),
+            Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => {
                 self.tell(Element::new("members").with_attr("peers", membership.peers().count()));
             }

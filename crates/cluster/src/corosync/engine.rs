@@ -11,25 +11,21 @@ use super::names::Names;
 use super::packet::{self, GroupEvent, Packet, Part};
 use super::pieces::Assembly;
 use super::view::View;
-use super::{CONNECT_TIMEOUT, connect, error_of};
+use super::{CONNECT_TIMEOUT, call, connect};
 use crate::{ClusterEvent, JoinError};
 use ipc::{Heard, Link};
 use messages::core::ClusterNode;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 
 /// The group of those who act for the whole cluster, and have to know whether they may.
 const DECIDING_GROUP: &str = "crmd";
-/// The pause before a group that cannot be joined yet is tried again.
-const JOIN_PAUSE: Duration = Duration::from_millis(100);
 /// The pause before what the ring could not take is tried again.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
-/// How long word of quorum may come later than that of the nodes. Corosync sends both within milliseconds.
-const QUORUM_PATIENCE: Duration = Duration::from_secs(2);
 /// Bytes that may be on their way at the same time; one message may be larger.
 const ON_THE_WAY_MAX: usize = 512 << 10;
 
@@ -55,6 +51,7 @@ struct Letter {
 pub struct Engine {
     group: Link,
     quorum: Link,
+    map: Map,
     local: ClusterNode,
     names: Names,
     view: View,
@@ -70,7 +67,6 @@ pub struct Engine {
     /// Sent and not come back yet.
     on_the_way: VecDeque<Letter>,
     flushes: Vec<oneshot::Sender<()>>,
-    quorum_is_due: Option<Instant>,
 }
 
 impl Engine {
@@ -83,13 +79,18 @@ impl Engine {
         unsent: Arc<AtomicUsize>,
     ) -> Result<Engine, JoinError> {
         let mut names = Names::default();
-        let list = Map::open().await?.nodes().await?;
-        let doubles = names.take_over(&list);
+        let mut map = Map::open().await?;
+        map.track_nodes().await?;
+        let list = map.nodes().await?;
+        let cluster_name = map.get("totem.cluster_name").await?.filter(|name| !name.is_empty());
+        let has_list = !list.is_empty();
+        let doubles = names.set_list(list);
+        names.resolve(&BTreeSet::new(), &BTreeSet::new());
         let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
-        let answer = group.call(&packet::local_node()).await.map_err(error_of)?;
+        let answer = call(&mut group, &packet::local_node()).await?;
         let id = Packet::new(&answer).u32(24).ok_or_else(|| misunderstood("cpg"))?;
         let refused = |reason: String| Err(JoinError::Misconfigured { reason });
-        if !list.is_empty() && !names.has(id) {
+        if has_list && !names.is_listed(id) {
             return refused(format!(
                 "this node (id {id}) is not in the nodelist of /etc/corosync/corosync.conf"
             ));
@@ -100,7 +101,7 @@ impl Engine {
             }
             tracing::error!("{double}");
         }
-        let name = match names.learn(id, node) {
+        let name = match names.of(id).cloned().map_or_else(|| names.learn(id, node), Ok) {
             Ok(name) => name,
             Err(other) => {
                 let reason = "has no name in /etc/corosync/corosync.conf, and its own";
@@ -108,7 +109,7 @@ impl Engine {
             }
         };
         let mut quorum = connect("quorum", CONNECT_TIMEOUT).await?;
-        let answer = quorum.call(&packet::quorum_type()).await.map_err(error_of)?;
+        let answer = call(&mut quorum, &packet::quorum_type()).await?;
         let has_quorum = Packet::new(&answer).u32(24) != Some(0);
         if !has_quorum && group_name == DECIDING_GROUP {
             let reason = "Corosync has no quorum provider: set 'provider: corosync_votequorum' in section 'quorum' of \
@@ -117,28 +118,29 @@ impl Engine {
         }
         let mut view = View::new(id);
         if has_quorum {
-            quorum.call(&packet::track_quorum()).await.map_err(error_of)?;
+            let answer = call(&mut quorum, &packet::track_quorum()).await?;
+            if Packet::new(&answer).error() != Some(packet::OK) {
+                return Err(misunderstood("quorum"));
+            }
         } else {
             view.quorum(u64::MAX, false);
         }
         group.be_patient();
-        loop {
-            let answer = group.call(&packet::join(group_name, std::process::id())).await.map_err(error_of)?;
-            match Packet::new(&answer).error() {
-                Some(packet::OK) => break,
-                Some(packet::TRY_AGAIN | packet::BUSY) => sleep(JOIN_PAUSE).await,
-                error => {
-                    let error = error.unwrap_or_default();
-                    let reason = format!("it does not let us join group '{group_name}' (error {error})");
-                    return Err(JoinError::Corosync { reason });
-                }
-            }
+        let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
+        let error = Packet::new(&answer).error().unwrap_or_default();
+        if error != packet::OK {
+            let reason = format!("it does not let us join group '{group_name}' (error {error})");
+            return Err(JoinError::Corosync { reason });
         }
         let local = ClusterNode { id, name };
         let _ = events.send(ClusterEvent::Joined { local: local.clone() }).await;
+        if let Some(name) = cluster_name {
+            let _ = events.send(ClusterEvent::Named { name }).await;
+        }
         Ok(Engine {
             group,
             quorum,
+            map,
             view,
             local,
             names,
@@ -151,7 +153,6 @@ impl Engine {
             piece_is_out: false,
             on_the_way: VecDeque::new(),
             flushes: Vec::new(),
-            quorum_is_due: None,
         })
     }
 
@@ -162,8 +163,6 @@ impl Engine {
                 break reason;
             }
             let waits = self.view.waits_for_quorum();
-            self.quorum_is_due =
-                waits.then(|| self.quorum_is_due.unwrap_or_else(|| Instant::now() + QUORUM_PATIENCE));
             let happened = tokio::select! {
                 heard = self.group.receive(), if !waits => match heard {
                     Ok(Heard::Event(bytes)) => self.event(&bytes).await,
@@ -180,12 +179,12 @@ impl Engine {
                     // The daemon has left.
                     None => return,
                 },
-                () = sleep(SEND_PAUSE), if self.has_something_to_send() => Ok(()),
-                () = sleep_until(self.quorum_is_due.unwrap_or_else(Instant::now)), if waits => {
-                    tracing::warn!("Corosync tells of nodes, but not of quorum: taken for none");
-                    self.view.no_word_of_quorum();
-                    self.tell().await
-                }
+                () = sleep(SEND_PAUSE), if !waits && self.has_something_to_send() => Ok(()),
+                // Corosync would not answer before the ring has formed.
+                changed = self.map.nodes_changed(), if !waits => match changed {
+                    Ok(()) => self.read_names().await,
+                    Err(error) => Err(error.to_string()),
+                },
             };
             if let Err(reason) = happened {
                 break reason;
@@ -331,10 +330,10 @@ impl Engine {
                 self.tell().await
             }
             Some(GroupEvent::Ring { ring, nodes }) => {
-                if nodes.iter().any(|node| !self.names.has(*node)) {
-                    self.read_names().await;
-                }
                 self.view.ring(ring, &nodes);
+                if self.view.waits_for_quorum() {
+                    self.deliver(ClusterEvent::QuorumUnknown).await?;
+                }
                 self.tell().await
             }
             Some(GroupEvent::Message { node, pid, data }) => self.message((node, pid), data).await,
@@ -352,16 +351,25 @@ impl Engine {
         }
     }
 
-    /// Nodes that were added to corosync.conf since.
-    async fn read_names(&mut self) {
-        let list = match Map::open().await {
-            Ok(mut map) => map.nodes().await,
-            Err(error) => Err(error),
-        };
-        match list.map(|list| self.names.take_over(&list)) {
-            Ok(doubles) => doubles.iter().for_each(|double| tracing::error!("{double}")),
-            Err(error) => tracing::warn!("Cannot read the list of nodes: {error}"),
+    /// Follows a change of the node list.
+    async fn read_names(&mut self) -> Result<(), String> {
+        self.read_list().await?;
+        self.tell().await
+    }
+
+    async fn read_list(&mut self) -> Result<(), String> {
+        let list = self.map.nodes().await.map_err(|error| error.to_string())?;
+        for double in self.names.set_list(list) {
+            tracing::error!("{double}");
         }
+        if let Some(name) = self.names.pending(self.local.id) {
+            let old = &self.local.name;
+            tracing::warn!(
+                "Node {old} is named {name} in corosync.conf now: restart Pacemaker here to rename it"
+            );
+        }
+        self.view.retell();
+        Ok(())
     }
 
     async fn message(&mut self, (node, pid): (u32, u32), data: &[u8]) -> Result<(), String> {
@@ -379,7 +387,7 @@ impl Engine {
         if envelope.from.id != 0 && envelope.from.id != node {
             return ignored("it says that another node has sent it");
         }
-        let is_news = self.names.of(node).is_none();
+        let known = self.names.of(node).cloned();
         let name = match self.names.learn(node, envelope.from.name) {
             Ok(name) if name.is_empty() => return ignored("its node has no name"),
             Ok(name) => name,
@@ -388,7 +396,7 @@ impl Engine {
                 return ignored(&what);
             }
         };
-        if is_news {
+        if known.as_ref() != Some(&name) {
             self.view.retell();
             self.tell().await?;
         }
@@ -411,12 +419,28 @@ impl Engine {
     async fn quorum_event(&mut self, bytes: &[u8]) -> Result<(), String> {
         if let Some((ring, quorate)) = Packet::new(bytes).quorum_event() {
             self.view.quorum(ring, quorate);
+            if self.piece_is_out {
+                // The link stops polling for a response after a while, and the ring may have taken longer to form.
+                self.group.response_is_there();
+                self.group.expect_response();
+            }
             self.tell().await?;
         }
         Ok(())
     }
 
     async fn tell(&mut self) -> Result<(), String> {
+        if self.view.is_forming() {
+            return Ok(());
+        }
+        // The list comes by another connection: a node must not appear under a name from before the reload that let it in.
+        if self.map.take_changes().await.map_err(|error| error.to_string())? {
+            self.read_list().await?;
+        }
+        let (members, running) = self.view.present();
+        if self.names.resolve(&members, &running) {
+            self.view.retell();
+        }
         for membership in self.view.tell(&self.names) {
             self.deliver(ClusterEvent::Membership(membership)).await?;
         }

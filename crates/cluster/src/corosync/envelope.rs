@@ -29,6 +29,9 @@ const NAME_LENGTH: usize = 16;
 const NAME: usize = 20;
 const NAME_MAX: usize = 256;
 
+/// Longer node names are truncated in an envelope.
+pub const NAME_BYTES_MAX: usize = NAME_MAX - 1;
+
 /// A node, as envelopes name it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Party<'a> {
@@ -65,7 +68,7 @@ pub fn seal(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Ve
     for (at, party) in [(HOST, to), (SENDER, Party { id: 0, name: own_name })] {
         put(&mut bytes, at, &party.id.to_ne_bytes());
         let name = party.name.as_bytes();
-        let name = name.get(..NAME_MAX - 1).unwrap_or(name);
+        let name = name.get(..NAME_BYTES_MAX).unwrap_or(name);
         put(&mut bytes, at + NAME_LENGTH, &u32::try_from(name.len()).ok()?.to_ne_bytes());
         put(&mut bytes, at + NAME, name);
     }
@@ -116,8 +119,11 @@ impl<'a> Envelope<'a> {
 
     /// Whether this node is meant.
     pub fn is_for(&self, id: u32, name: &str) -> bool {
-        (self.to.id == 0 || self.to.id == id)
-            && (self.to.name.is_empty() || self.to.name.eq_ignore_ascii_case(name))
+        // The ID decides where there is one: the name may be truncated, or from before a rename.
+        if self.to.id != 0 {
+            return self.to.id == id;
+        }
+        self.to.name.is_empty() || self.to.name.eq_ignore_ascii_case(name)
     }
 
     /// What it says, without the NUL at its end.
@@ -168,7 +174,7 @@ mod tests {
             let bytes = seal(7, Party { id: 2, name: "n2" }, "n1", &text).unwrap();
             let envelope = Envelope::read(&bytes).unwrap();
             assert_eq!((envelope.number, envelope.from), (7, Party { id: 0, name: "n1" }));
-            assert!(envelope.is_for(2, "N2") && !envelope.is_for(3, "n3") && !envelope.is_for(2, "n3"));
+            assert!(envelope.is_for(2, "N2") && !envelope.is_for(3, "n3") && envelope.is_for(2, "renamed"));
             assert_eq!(envelope.text().unwrap(), text.as_bytes());
         }
     }

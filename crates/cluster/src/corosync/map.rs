@@ -3,12 +3,16 @@
 
 use super::names::Listed;
 use super::packet::{self, Packet};
-use super::{CONNECT_TIMEOUT, error_of};
+use super::{CONNECT_TIMEOUT, call, error_of};
 use crate::JoinError;
 use ipc::Link;
+use std::time::Duration;
 
 /// Keys that are looked at for the list of nodes; more are nonsense.
 const KEYS_MAX: usize = 100_000;
+
+/// The prefix of the node list's keys.
+const LIST: &str = "nodelist.node.";
 
 /// A connection to the map.
 pub struct Map(Link);
@@ -20,7 +24,7 @@ impl Map {
     }
 
     async fn ask(&mut self, request: &[u8]) -> Result<Vec<u8>, JoinError> {
-        self.0.call(request).await.map_err(error_of)
+        call(&mut self.0, request).await
     }
 
     /// A value, if there is one, as text.
@@ -39,16 +43,50 @@ impl Map {
         })
     }
 
-    /// The nodes of corosync.conf's `nodelist`.
-    pub async fn nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
-        const LIST: &str = "nodelist.node.";
+    /// Subscribes to changes of the node list; see [`Map::nodes_changed`].
+    pub(super) async fn track_nodes(&mut self) -> Result<(), JoinError> {
+        let answer = self.ask(&packet::track_keys(LIST)).await?;
+        expect(Packet::new(&answer), packet::OK)
+    }
+
+    /// Waits until the node list changes. Cancel-safe.
+    pub(super) async fn nodes_changed(&mut self) -> Result<(), JoinError> {
+        self.0.receive().await.map(drop).map_err(error_of)
+    }
+
+    /// Consumes the notifications that have arrived, one per changed key, and returns whether there were any.
+    pub(super) async fn take_changes(&mut self) -> Result<bool, JoinError> {
+        let mut is_changed = false;
+        while let Ok(change) = tokio::time::timeout(Duration::ZERO, self.nodes_changed()).await {
+            change?;
+            is_changed = true;
+        }
+        Ok(is_changed)
+    }
+
+    /// Reads corosync.conf's `nodelist`. With [`Map::track_nodes`], the result is never a mix of the lists before and after a reload:
+    /// Corosync reloads between two requests, and has queued the notifications before the next response.
+    pub(super) async fn nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
+        self.take_changes().await?;
+        loop {
+            let nodes = self.read_nodes().await?;
+            if !self.take_changes().await? {
+                return Ok(nodes);
+            }
+        }
+    }
+
+    async fn read_nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
         let answer = self.ask(&packet::keys(LIST)).await?;
-        let Some(iteration) = Packet::new(&answer).u64(24) else { return Ok(Vec::new()) };
+        // An error must not be treated as a shorter list: nodes would be dropped.
+        expect(Packet::new(&answer), packet::OK)?;
+        let iteration = Packet::new(&answer).u64(24).unwrap_or_default();
         let mut places = Vec::new();
         for _ in 0..KEYS_MAX {
             let answer = self.ask(&packet::next_key(iteration)).await?;
             let packet = Packet::new(&answer);
             if packet.error() != Some(packet::OK) {
+                expect(packet, packet::NO_SECTIONS)?;
                 break;
             }
             let place = packet.key().and_then(|key| key.strip_prefix(LIST)?.split_once('.'));
@@ -63,8 +101,16 @@ impl Map {
             let Some(id) = id.and_then(|id| id.parse().ok()) else { continue };
             let name = self.get(&format!("{LIST}{place}.name")).await?;
             let address = self.get(&format!("{LIST}{place}.ring0_addr")).await?;
-            nodes.push(Listed { id, name, address });
+            let votes = self.get(&format!("{LIST}{place}.quorum_votes")).await?;
+            nodes.push(Listed { id, name, address, votes: votes.and_then(|votes| votes.parse().ok()) });
         }
         Ok(nodes)
+    }
+}
+
+fn expect(answer: Packet<'_>, code: i32) -> Result<(), JoinError> {
+    match answer.error().unwrap_or_default() {
+        error if error == code => Ok(()),
+        error => Err(JoinError::Corosync { reason: format!("cannot read its node list (error {error})") }),
     }
 }

@@ -18,15 +18,17 @@ mod view;
 
 pub use link::Group;
 pub use map::Map;
-pub use names::Listed;
 pub use shutdown::Shutdown;
 
 use crate::JoinError;
 use ipc::{ConnectError, Link, RequestError};
+use packet::Packet;
 use std::time::Duration;
 
 /// How long connecting to one of Corosync's services may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before a request that Corosync deferred is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// What its own clients ask for, in bytes: the largest message comes in one piece.
 const MESSAGE_SIZE: u32 = 1 << 20;
 /// For services that say little.
@@ -43,6 +45,20 @@ async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
     match link.server().uid {
         0 => Ok(link),
         uid => Err(JoinError::CorosyncUntrusted { uid }),
+    }
+}
+
+/// Sends a request until Corosync accepts it, and returns the response.
+///
+/// There is no timeout. During a membership change Corosync serves only `votequorum` (`cs_ipcs_check_for_flow_control` in its
+/// `ipc_glue.c`), and a quorum device prolongs that by up to its `sync_timeout`.
+async fn call(link: &mut Link, request: &[u8]) -> Result<Vec<u8>, JoinError> {
+    loop {
+        let response = link.call(request).await.map_err(error_of)?;
+        if !matches!(Packet::new(&response).error(), Some(packet::TRY_AGAIN | packet::BUSY)) {
+            return Ok(response);
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
 }
 

@@ -10,6 +10,8 @@ pub const OK: i32 = 1;
 pub const TRY_AGAIN: i32 = 6;
 /// The last request is not done yet.
 pub const BUSY: i32 = 10;
+/// An iteration has no more keys.
+pub const NO_SECTIONS: i32 = 27;
 /// The ring changed in the middle of a message of several parts.
 pub const INTERRUPTED: i32 = 16;
 /// Bytes before the data of a piece of a message.
@@ -147,6 +149,13 @@ pub fn next_key(iteration: u64) -> Vec<u8> {
 /// Enough of them.
 pub fn end_of_keys(iteration: u64) -> Vec<u8> {
     Request::new(6, REQUEST_HEADER).long(iteration).done()
+}
+
+/// Requests an event whenever a key with this prefix is added, changed or deleted: `req_lib_cmap_track_add`.
+pub fn track_keys(prefix: &str) -> Vec<u8> {
+    // `CMAP_TRACK_DELETE`, `_MODIFY`, `_ADD` and `_PREFIX` of Corosync's `cmap.h`.
+    const EVERY_CHANGE_BELOW: u32 = 1 | 2 | 4 | 8;
+    Request::new(7, REQUEST_HEADER).key(prefix).number(EVERY_CHANGE_BELOW).long(0).done()
 }
 
 /// Ask before Corosync is shut down.
@@ -336,6 +345,7 @@ mod tests {
         assert_eq!((&bytes[24..29], Packet(&bytes).u32(152)), (&b"crmd\0"[..], Some(7)));
         assert_eq!((message(b"text").len(), piece(b"text", 9, Part::Last).len()), (44, 60));
         assert_eq!((value("totem.version").len(), track_quorum().len()), (288, 24));
+        assert_eq!(track_keys("nodelist.").len(), 296);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! Corosync asks before it shuts down. A cluster manager that runs says no: it has to be stopped first, in good order.
 
 use super::packet::{self, Packet};
-use super::{CONNECT_TIMEOUT, error_of};
+use super::{CONNECT_TIMEOUT, call, error_of};
 use crate::JoinError;
 use ipc::{Heard, Link};
 
@@ -33,14 +33,14 @@ impl Shutdown {
 
     /// Answers.
     pub async fn answer(&mut self, may: bool) -> Result<(), JoinError> {
-        self.0.call(&packet::answer_to_shutdown(may)).await.map(drop).map_err(error_of)
+        call(&mut self.0, &packet::answer_to_shutdown(may)).await.map(drop)
     }
 }
 
 /// Connects, and has a first request granted.
 async fn request(request: &[u8], refusal: &str) -> Result<Link, JoinError> {
     let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
-    let answer = link.call(request).await.map_err(error_of)?;
+    let answer = call(&mut link, request).await?;
     match Packet::new(&answer).error() {
         Some(packet::OK) => Ok(link),
         error => {

@@ -4,11 +4,15 @@
 //! Groups tell which processes and which nodes there are, in the order of messages. Quorum comes by itself. Both name the
 //! ring (the agreement on who is there) that they speak of: what a new ring brings is told when quorum is known in it, so
 //! that no daemon ever takes a minority for the majority it was before. While that is awaited, the group is not read.
+//!
+//! The wait has no timeout. Corosync reports a ring to groups (`cpg_sync_activate`) before `votequorum` has synchronized, which a
+//! quorum device delays by up to its `sync_timeout`; `votequorum_sync_activate` then always reports quorum. No messages are
+//! delivered in between.
 
 use super::names::Names;
 use super::packet::Process;
 use crate::sightings::Sightings;
-use messages::core::Membership;
+use messages::core::{Member, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -33,6 +37,8 @@ pub struct View {
     /// What was and is not told yet.
     untold: Vec<Scene>,
     told: Option<(Scene, bool)>,
+    /// The ring of the last membership that was reported.
+    told_ring: Option<u64>,
     /// A ring is new, and what it consists of comes next.
     ring_is_due: bool,
     /// Its number grows with each, over restarts and in all parts of a cluster: whoever makes a ring takes the greatest number of
@@ -52,6 +58,7 @@ impl View {
             now: Scene::default(),
             untold: Vec::new(),
             told: None,
+            told_ring: None,
             ring_is_due: true,
             ring: None,
             quorum: None,
@@ -95,16 +102,20 @@ impl View {
         self.quorum = Some((ring, quorate));
     }
 
-    /// Quorum was not heard of in time: there is none.
-    pub fn no_word_of_quorum(&mut self) {
-        if let Some(ring) = self.ring {
-            self.quorum = Some((ring, false));
-        }
+    /// Returns the nodes of the ring, and those with a process in the group. This node counts as both from the start.
+    pub fn present(&self) -> (BTreeSet<u32>, BTreeSet<u32>) {
+        let members = self.now.nodes.iter().copied().chain([self.local]);
+        (members.collect(), self.now.processes.keys().copied().chain([self.local]).collect())
     }
 
     /// Nothing more of the group is to be taken in until quorum is known.
     pub fn waits_for_quorum(&self) -> bool {
         !self.ring_is_due && self.ring.is_some_and(|ring| self.quorum.is_none_or(|(known, _)| known < ring))
+    }
+
+    /// Whether a ring or its quorum is still to be reported.
+    pub fn is_forming(&self) -> bool {
+        self.ring_is_due || self.waits_for_quorum()
     }
 
     /// A name was learnt, or the list of nodes has changed.
@@ -116,10 +127,7 @@ impl View {
     /// What is to be told now, in order.
     pub fn tell(&mut self, names: &Names) -> Vec<Membership> {
         let is_in = self.now.processes.contains_key(&self.local) && self.now.nodes.contains(&self.local);
-        if self.ring_is_due
-            || self.waits_for_quorum()
-            || (self.told.is_none() && self.generation == 0 && !is_in)
-        {
+        if self.is_forming() || (self.told.is_none() && self.generation == 0 && !is_in) {
             return Vec::new();
         }
         let Some((known, quorate)) = self.quorum else { return Vec::new() };
@@ -133,6 +141,12 @@ impl View {
             scenes.clear();
         }
         scenes.push(self.now.clone());
+        let is_told =
+            |scene: &Scene| self.told.as_ref().is_some_and(|(told, was)| told == scene && *was == quorate);
+        // Every ring is reported, even with the same nodes: that ends the time in which quorum is unknown.
+        if std::mem::replace(&mut self.told_ring, self.ring) != self.ring && scenes.iter().all(is_told) {
+            self.told = None;
+        }
         let mut memberships = Vec::new();
         for scene in scenes {
             if self.told.as_ref() == Some(&(scene.clone(), quorate)) {
@@ -141,7 +155,9 @@ impl View {
             self.generation += 1;
             let member = |(id, name): (u32, &Arc<str>)| {
                 let node = messages::core::ClusterNode { id, name: Arc::clone(name) };
-                self.sightings.note(node, scene.nodes.contains(&id), scene.processes.get(&id).copied())
+                let member =
+                    self.sightings.note(node, scene.nodes.contains(&id), scene.processes.get(&id).copied());
+                Member { votes: names.votes(id), ..member }
             };
             let nodes = names.iter().map(member).collect();
             memberships.push(Membership {
@@ -167,8 +183,9 @@ mod tests {
 
     fn names() -> Names {
         let mut names = Names::default();
-        let listed = |(id, name): (u32, &str)| Listed { id, name: Some(name.into()), address: None };
-        names.take_over(&[(1, "a"), (2, "b"), (3, "c")].map(listed));
+        let listed = |(id, name): (u32, &str)| Listed { id, name: Some(name.into()), ..Listed::default() };
+        names.set_list([(1, "a"), (2, "b"), (3, "c")].map(listed).to_vec());
+        names.resolve(&BTreeSet::new(), &BTreeSet::new());
         names
     }
 
@@ -227,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn quorum_may_be_ahead_or_silent() {
+    fn quorum_may_be_ahead_or_late() {
         let mut view = joined();
         view.quorum(12, false);
         assert!(!view.waits_for_quorum());
@@ -239,9 +256,10 @@ mod tests {
         view.ring(16, &[1, 3]);
         assert_eq!(told(&mut view), ["+a -b ~c q"]);
         view.ring(20, &[1, 3]);
-        assert!(view.waits_for_quorum());
-        view.no_word_of_quorum();
-        assert_eq!(told(&mut view), ["+a -b ~c"]);
+        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        view.quorum(20, true);
+        assert_eq!(told(&mut view), ["+a -b ~c q"], "a ring with the same nodes is reported too");
+        assert!(told(&mut view).is_empty());
     }
 
     #[test]

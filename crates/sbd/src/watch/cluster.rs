@@ -61,7 +61,10 @@ async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster
                     (members, saw_both) = (Some(count), saw_both || count > 1);
                 }
                 ClusterEvent::Lost { .. } | ClusterEvent::Misconfigured { .. } => return,
-                ClusterEvent::Joined { .. } | ClusterEvent::Message { .. } => {}
+                ClusterEvent::Joined { .. }
+                | ClusterEvent::Named { .. }
+                | ClusterEvent::QuorumUnknown
+                | ClusterEvent::Message { .. } => {}
             }
         }
         let layer = match &mut map {

@@ -262,6 +262,7 @@ impl Core for Attrd {
             }
             Input::ServiceDown { service: Service::Execd } => self.executor_down(),
             Input::ClusterJoined { local } => self.joined(now, local),
+            Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => self.membership(now, &membership),
             Input::ClusterMessage { from, message } => self.cluster_message(now, &from, &message),
             Input::ClusterLost => self.cluster_lost(),

@@ -20,6 +20,15 @@ fn active(cib: &Element) -> BTreeSet<u32> {
     active.filter_map(|state| state.id()?.parse().ok()).collect()
 }
 
+/// IDs of the nodes that a change deletes from the configuration.
+fn deleted(old: &Element, new: &Element) -> BTreeSet<u32> {
+    let [old, new] = [old, new].map(|cib| cib.descend(&["configuration", "nodes"]));
+    let Some(old) = old.filter(|old| new.is_none_or(|new| !new.ptr_eq(old))) else { return BTreeSet::new() };
+    let ids = old.elements().filter_map(Element::id);
+    let ids = ids.filter(|id| new.is_none_or(|new| new.child_with_id("node", id).is_none()));
+    ids.filter_map(|id| id.parse().ok()).collect()
+}
+
 impl Based {
     /// What is to be told of it, if there is anything.
     pub(super) fn census(&self) -> Option<Census> {
@@ -70,6 +79,9 @@ impl Based {
             self.census.ring = self.ring.max(self.census.ring);
         } else {
             self.census.nodes.retain(|node| active.contains(node) || !self.active.contains(node));
+            // The ID of a removed node may be given to another one.
+            let deleted = deleted(&self.cib, new);
+            self.census.nodes.retain(|node| !deleted.contains(node));
         }
         self.census.nodes.extend(&active);
         self.active = active;

@@ -5,7 +5,7 @@
 //! that, the change may be in a CIB that counts less than another one, and is lost. Decides: when that cannot happen.
 
 use super::Based;
-use messages::core::{Incarnation, Membership};
+use messages::core::{Incarnation, Member, Membership};
 use model::{Instant, Now};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -59,9 +59,7 @@ impl Lineage {
             .filter_map(|member| Some(((member.node.id, member.process?), member.node.name.clone())))
             .collect();
         let before_them = std::mem::replace(&mut self.present, present);
-        let members = membership.nodes.iter().filter(|member| member.is_member()).count();
-        let managers = self.present.len();
-        self.are_all_manned = managers == members || managers * 2 > membership.nodes.len();
+        self.are_all_manned = membership.has_daemon_majority(Member::in_group);
         let before = self.kin.len();
         self.kin.retain(|peer| self.present.contains_key(peer));
         self.kin.extend(self.present.keys().filter(|(id, _)| *id == local));
@@ -128,7 +126,7 @@ impl Based {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use messages::core::{ClusterNode, Member};
+    use messages::core::ClusterNode;
 
     fn meet(lineage: &mut Lineage, nodes: &[u32], quorate: bool) -> bool {
         let nodes = nodes.iter().map(|&id| {
@@ -170,6 +168,25 @@ mod tests {
         assert!(!has_last_word(2, 3, 5));
         assert!(has_last_word(2, 3, 3));
         assert!(has_last_word(1, 1, 2), "quorum was given to one of two nodes, and the other is away");
+    }
+
+    #[test]
+    fn the_last_word_goes_by_votes() {
+        let has_last_word = |managers: &[u32], votes: [u32; 3]| {
+            let member = |(id, votes)| {
+                let node = ClusterNode { id, name: format!("n{id}").as_str().into() };
+                Member { votes, ..Member::new(node, true, managers.contains(&id)) }
+            };
+            let nodes = (1..).zip(votes).map(member).collect();
+            let mut lineage = Lineage::default();
+            lineage.meet(Now::default(), &Membership { generation: 1, ring: 1, quorate: true, nodes }, 1);
+            lineage.unite(true);
+            lineage.has_last_word()
+        };
+        assert!(has_last_word(&[1], [3, 1, 1]));
+        assert!(!has_last_word(&[1, 2], [1, 1, 3]), "the third had quorum alone, and may have a newer CIB");
+        assert!(has_last_word(&[1], [1, 0, 0]));
+        assert!(!has_last_word(&[1], [u32::MAX; 3]));
     }
 
     /// It may have been started with a CIB of long ago, and the others know better.

@@ -341,6 +341,7 @@ impl Core for Based {
             }
             Input::ClientGone { client } => self.client_gone(client),
             Input::ClusterJoined { local } => self.joined(now, local),
+            Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => self.membership(now, &membership),
             Input::ClusterMessage { from, message } => self.peer_message(now, &from, message),
             Input::ClusterLost => self.cluster_lost(now),

@@ -37,10 +37,13 @@ pub(super) struct Context {
     pub now: Now,
     /// This node, once it has joined the cluster layer.
     pub local: Option<ClusterNode>,
+    /// The cluster's name in the cluster layer; `None` if it has none.
+    pub cluster_name: Option<String>,
     pub peers: Peers,
     pub leader: Option<Leader>,
     pub options: Options,
     pub alerts: Alerts,
+    /// Quorum as last reported; it stays while a new membership is forming.
     pub quorate: bool,
     pub ever_quorate: bool,
     /// The last ring with quorum that this node was in, also before it was started anew.
@@ -89,6 +92,7 @@ impl Context {
             config,
             now,
             local: None,
+            cluster_name: None,
             peers: Peers::default(),
             throttle: Throttle::default(),
             leader: None,

@@ -257,6 +257,7 @@ impl Dc {
             cx.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
             return;
         };
+        cx.delete_superseded_nodes(&mut cib);
         if let Some(nodes) = cib.descend(&["configuration", "nodes"]) {
             cx.peers.learn(nodes);
         }
@@ -330,6 +331,20 @@ impl Dc {
             }
         } else {
             self.abort(cx, model::Score::INFINITY.value(), Next::Restart, "Quorum lost", None);
+        }
+    }
+}
+
+impl Context {
+    /// Sets `cluster-name` from the cluster layer unless it is configured. Called after the join: before it, the DC's CIB may lack a
+    /// name that the others' has, and the update would overwrite that.
+    pub fn write_cluster_name(&mut self) {
+        const NAME: &str = "cluster-name";
+        let sets_it = |config: &Element| config.descendants().any(|pair| pair.attr("name") == Some(NAME));
+        let is_configured = self.options.crm_config.as_ref().is_some_and(sets_it);
+        if let Some(name) = self.cluster_name.as_deref().filter(|_| !is_configured) {
+            let update = self.options.property_update(NAME, name);
+            self.cib_create("crm_config", update, Purpose::Takeover);
         }
     }
 }

@@ -403,6 +403,7 @@ impl Dc {
     /// The join is over: the CIB says who is there.
     pub fn write_members(&mut self, cx: &mut Context) {
         cx.write_nodes(Facets::ALL, true, "do_state_transition");
+        cx.write_cluster_name();
         let active = cx.peers.active().count();
         let confirmed = cx.peers.count(JoinPhase::Confirmed);
         if confirmed > active {

@@ -21,7 +21,7 @@ impl Controld {
             self.cx.quorate_ring = membership.ring;
         }
         let changes = self.cx.peers.update(membership, self.cx.now);
-        self.cx.peers.watch(membership.quorate, self.cx.ever_quorate);
+        self.cx.peers.watch(membership, self.cx.ever_quorate);
         for change in &changes {
             self.log_change(change);
         }
@@ -43,7 +43,7 @@ impl Controld {
             gone.iter().for_each(|name| election.forget_vote(name));
         }
         self.count_voters();
-        self.membership_known = true;
+        self.quorum_known = true;
         if matches!(self.state, State::Starting) || self.state.is_over() {
             self.heed_quorum(had_quorum);
             return;

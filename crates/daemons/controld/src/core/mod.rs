@@ -33,6 +33,7 @@ mod locks;
 mod machine;
 mod membership;
 mod node_id;
+mod node_list;
 mod node_state;
 mod options;
 mod pace;
@@ -161,7 +162,8 @@ pub struct Controld {
     cx: Context,
     state: State,
     election: Option<Election>,
-    membership_known: bool,
+    /// The cluster layer has reported the current membership and its quorum. Otherwise no action is initiated.
+    quorum_known: bool,
     /// When to stop without leave.
     escalation: Option<Instant>,
 }
@@ -173,7 +175,7 @@ impl Controld {
             cx: Context::new(config, now),
             state: State::Starting,
             election: None,
-            membership_known: false,
+            quorum_known: false,
             escalation: None,
         }
     }
@@ -201,6 +203,8 @@ impl Controld {
             Input::ServiceResponse { service, call, message } => self.response(service, call, &message),
             Input::ServiceEvent { service, message } => self.event(service, &message),
             Input::ClusterJoined { local } => self.joined(local),
+            Input::ClusterNamed { name } => self.cx.cluster_name = Some(name),
+            Input::QuorumUnknown => self.quorum_known = false,
             Input::Membership(membership) => self.membership(&membership),
             Input::ClusterMessage { from, message } => self.cluster_message(&from, &message),
             Input::ClusterLost => {
@@ -550,7 +554,7 @@ impl Controld {
     /// Starts as soon as everything needed is there.
     fn start_when_ready(&mut self) {
         let cx = &self.cx;
-        let ready = self.membership_known
+        let ready = self.quorum_known
             && cx.local.is_some()
             && cx.executor.connected
             && cx.cib.connected
@@ -576,7 +580,7 @@ impl Controld {
                 continue;
             } else {
                 let outputs = self.cx.outputs.len();
-                if let Some(dc) = self.state.dc() {
+                if let Some(dc) = self.state.dc().filter(|_| self.quorum_known) {
                     dc.walk_on(&mut self.cx);
                     dc.query_when_settled(&mut self.cx);
                 }

@@ -83,6 +83,7 @@ impl Context {
         let nodes = self
             .peers
             .iter()
+            .filter(|peer| self.peers.is_listed(peer))
             .map(|peer| Element::new("node").with_attr("id", &peer.id).with_attr("uname", &*peer.name));
         let nodes = Element::new("nodes").with_children(nodes.collect::<Vec<_>>());
         self.cib_modify("nodes", nodes, Purpose::NodeUpdate);

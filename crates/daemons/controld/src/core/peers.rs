@@ -5,6 +5,7 @@
 //! ([`super::membership`]), how it is written down ([`super::node_state`]).
 
 use super::node_id::NodeId;
+use super::node_list::{NodeList, online_cluster_node};
 use messages::core::{ClusterNode, Incarnation, Member, Membership, Presence};
 use model::{Instant, Now};
 use std::collections::BTreeMap;
@@ -153,6 +154,11 @@ impl Peer {
         self.presence != Presence::NeverSeen
     }
 
+    /// Whether it was seen, and has neither shut down cleanly nor been fenced since.
+    fn may_have_resources(&self) -> bool {
+        self.is_known() && !self.farewell && self.fenced.is_none() && self.expected != Some(Expected::Down)
+    }
+
     /// Takes over how the cluster layer sees it.
     fn update(&mut self, seen: &Member, at: Now, changes: &mut Vec<Change>) {
         let now = at.wall.secs.max(2);
@@ -213,6 +219,8 @@ pub(super) struct Peers {
     nodes: BTreeMap<NodeId, Peer>,
     /// All that the CIB names, by name in lower case. The cluster layer need not know them.
     configured: BTreeMap<String, NodeId>,
+    /// The nodes of the newest membership.
+    list: NodeList,
     /// Of the newest membership.
     pub generation: u64,
 }
@@ -248,6 +256,23 @@ impl Peers {
         let named =
             named.filter_map(|node| Some((node.attr("uname")?.to_ascii_lowercase(), node.id()?.into())));
         self.configured = named.collect();
+        // This controller may have missed the purge.
+        let is_configured = |id: &NodeId| self.configured.values().any(|configured| configured == id);
+        self.nodes.retain(|id, peer| self.list.has(peer) || is_configured(id));
+    }
+
+    /// Whether the cluster layer has this node, under this ID and name.
+    pub fn is_listed(&self, peer: &Peer) -> bool {
+        self.list.has(peer)
+    }
+
+    /// Adds the nodes that are online by the status, and unknown here: only a peer can be recorded as lost.
+    pub fn adopt_active(&mut self, status: &Element) {
+        for node in status.elements_named("node_state").filter_map(online_cluster_node) {
+            if self.by_name(&node.name).is_none() {
+                self.meet(&node);
+            }
+        }
     }
 
     /// The id of a node, be it known from the CIB only.
@@ -286,14 +311,24 @@ impl Peers {
         self.nodes.entry(id.clone()).or_insert_with(|| Peer::new(id, &node.name))
     }
 
-    /// Takes over who is there.
+    /// Takes over who is there, by the rules in [`super::node_list`].
     pub fn update(&mut self, membership: &Membership, now: Now) -> Vec<Change> {
         self.generation = membership.generation;
+        let is_first = self.list.is_empty();
+        self.list = NodeList::of(membership);
         let mut changes = Vec::new();
         for member in &membership.nodes {
-            let peer = self.meet(&member.node);
-            peer.name = Arc::clone(&member.node.name);
-            peer.update(member, now, &mut changes);
+            let id = NodeId::from(&member.node);
+            if is_first || member.is_member() {
+                let name = &member.node.name;
+                self.nodes.retain(|other, peer| {
+                    *other == id || !peer.name.eq_ignore_ascii_case(name) || peer.is_member()
+                });
+                self.meet(&member.node).name = Arc::clone(name);
+            }
+            if let Some(peer) = self.nodes.get_mut(&id) {
+                peer.update(member, now, &mut changes);
+            }
         }
         for peer in self.nodes.values_mut().filter(|peer| peer.is_known()) {
             let NodeId::Cluster(id) = peer.id else { continue };
@@ -302,15 +337,18 @@ impl Peers {
                 peer.update(&Member::new(node, false, false), now, &mut changes);
             }
         }
+        let is_changed = |id: &NodeId| changes.iter().any(|change| change.id == *id);
+        self.nodes.retain(|id, peer| self.list.has(peer) || peer.may_have_resources() || is_changed(id));
         changes
     }
 
     /// Notes which nodes others may have started. Who has ever had quorum since it was started is fenced by others before they start
     /// anything; who has not may pass with them for down. With any quorum there was a node that knows: one of these, if their
     /// controllers are a majority; but not if there is quorum by the votes of nodes that run none.
-    pub fn watch(&mut self, quorate: bool, ever_quorate: bool) {
-        let active = self.nodes.values().filter(|peer| peer.is_active()).count();
-        let is_told = quorate && active * 2 > self.nodes.len();
+    pub fn watch(&mut self, membership: &Membership, ever_quorate: bool) {
+        let is_active =
+            |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
+        let is_told = membership.quorate && membership.has_daemon_majority(is_active);
         for peer in self.nodes.values_mut() {
             peer.unwatched = !peer.is_member() && !is_told && (peer.unwatched || !ever_quorate);
         }
@@ -324,7 +362,7 @@ mod tests {
 
     fn membership(presence: Presence, process: Option<u64>) -> Membership {
         let node = ClusterNode { id: 3, name: "n3".into() };
-        let member = Member { node, presence, process: process.map(Incarnation) };
+        let member = Member { node, presence, process: process.map(Incarnation), votes: 1 };
         Membership { generation: 1, ring: 0, quorate: true, nodes: vec![member] }
     }
 
@@ -348,9 +386,10 @@ mod tests {
                 Member::new(node, members.contains(&id), active.contains(&id))
             };
             let nodes = (1..=5).map(member).collect();
-            peers.update(&Membership { generation: 1, ring: 0, quorate, nodes }, Now::default());
+            let membership = Membership { generation: 1, ring: 0, quorate, nodes };
+            peers.update(&membership, Now::default());
             ever_quorate |= quorate;
-            peers.watch(quorate, ever_quorate);
+            peers.watch(&membership, ever_quorate);
             let found = peers.iter().filter(|peer| peer.unwatched).map(|peer| peer.id.to_string());
             found.collect::<Vec<_>>().join(" ")
         };
@@ -360,6 +399,19 @@ mod tests {
         assert_eq!(unwatched(&[1, 2, 3], &[1, 2, 3], true), "", "one of them knows");
         assert_eq!(unwatched(&[1, 2], &[1, 2], false), "", "others fence this one first");
         assert_eq!(unwatched(&[1, 2], &[1, 2, 3], true), "");
+    }
+
+    #[test]
+    fn quorum_by_a_device_or_tie_breaker_counts_if_every_member_has_a_controller() {
+        let mut peers = Peers::default();
+        for quorate in [false, true] {
+            let member = |id| Member::new(ClusterNode { id, name: format!("n{id}").into() }, id < 3, id < 3);
+            let membership =
+                Membership { generation: 1, ring: 0, quorate, nodes: (1..=4).map(member).collect() };
+            peers.update(&membership, Now::default());
+            peers.watch(&membership, quorate);
+            assert_eq!(peers.iter().any(|peer| peer.unwatched), !quorate);
+        }
     }
 
     #[test]

@@ -207,6 +207,7 @@ impl Dc {
             return;
         };
         self.join.have_expectations = true;
+        cx.peers.adopt_active(status);
         let (noted, last_noted) = (self.noted_from(0), self.last_noted());
         self.recall_left(cx, status, &last_noted);
         // Where nobody knows the status, startup-fencing says what it means that a node has none.

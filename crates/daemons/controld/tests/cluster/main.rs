@@ -6,6 +6,7 @@ mod alerts;
 mod handover;
 mod limits;
 mod locks;
+mod membership;
 mod plan;
 mod remote;
 mod results;

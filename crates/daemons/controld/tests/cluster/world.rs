@@ -49,6 +49,8 @@ pub struct World {
     pub silent: BTreeSet<String>,
     /// Nodes whose controller is connected, but does not do anything.
     pub frozen: BTreeSet<usize>,
+    /// Nodes that are not in the cluster layer's node list.
+    pub unlisted: BTreeSet<usize>,
     /// Nodes that run, and whose controller has ended.
     headless: BTreeSet<usize>,
     /// Nodes whose attribute manager takes what it is told, and has done nothing about it when it dies.
@@ -97,6 +99,7 @@ impl World {
             results: BTreeMap::new(),
             silent: BTreeSet::new(),
             frozen: BTreeSet::new(),
+            unlisted: BTreeSet::new(),
             headless: BTreeSet::new(),
             forgetful: BTreeSet::new(),
             thoughtful: BTreeSet::new(),
@@ -200,7 +203,8 @@ impl World {
         self.membership();
     }
 
-    fn membership(&mut self) {
+    /// Reports the node list and who is up to all controllers.
+    pub fn membership(&mut self) {
         self.generation += 1;
         let up: BTreeSet<usize> = (0..self.nodes.len()).filter(|&index| self.nodes[index].up).collect();
         for &index in &up {
@@ -214,9 +218,11 @@ impl World {
                     (false, false) => Presence::NeverSeen,
                 },
                 process: node.up.then_some(Incarnation(node.lives)),
+                votes: 1,
             };
-            let nodes = self.nodes.iter().enumerate().map(member).collect();
-            let quorate = (up.len() + self.headless.len()) * 2 > self.nodes.len();
+            let listed = self.nodes.iter().enumerate().filter(|(other, _)| !self.unlisted.contains(other));
+            let nodes: Vec<Member> = listed.map(member).collect();
+            let quorate = (up.len() + self.headless.len()) * 2 > nodes.len();
             let membership = Membership { generation: self.generation, ring: 0, quorate, nodes };
             self.queue.push_back((index, Input::Membership(membership)));
         }

@@ -480,6 +480,8 @@ impl Core for Executor {
             | Input::ServiceResponse { .. }
             | Input::ServiceEvent { .. }
             | Input::ClusterJoined { .. }
+            | Input::ClusterNamed { .. }
+            | Input::QuorumUnknown
             | Input::Membership(_)
             | Input::ClusterMessage { .. }
             | Input::ClusterLost => {}

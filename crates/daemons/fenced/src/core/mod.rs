@@ -274,6 +274,7 @@ impl Core for Fencer {
                 self.local = Some(local);
                 self.cib_may_be_read();
             }
+            Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => self.membership(&membership, now),
             Input::ClusterMessage { from, message } => self.peer_message(&from, &message, now),
             Input::ClusterLost => {

@@ -539,6 +539,8 @@ impl Core for Pacemakerd {
             | Input::ServiceEvent { .. }
             | Input::ServiceDown { .. }
             | Input::ClusterJoined { .. }
+            | Input::ClusterNamed { .. }
+            | Input::QuorumUnknown
             | Input::Membership(_)
             | Input::ClusterMessage { .. }
             | Input::ClusterLost => {}

@@ -344,6 +344,8 @@ impl Core for Schedulerd {
             | Input::ServiceResponse { .. }
             | Input::ServiceEvent { .. }
             | Input::ClusterJoined { .. }
+            | Input::ClusterNamed { .. }
+            | Input::QuorumUnknown
             | Input::Membership(_)
             | Input::ClusterMessage { .. }
             | Input::ClusterLost
