@@ -415,3 +415,19 @@ fn a_cib_is_blank_until_it_has_had_a_resource() {
     assert!(cluster.call(0, Command::new("cib_erase", 2, option::NONE)).rc.is_ok());
     assert_eq!(is_blank_after_restart(&cluster), Some(false));
 }
+
+#[test]
+fn a_removed_node_is_dropped_from_the_record_though_the_status_lacks_it() {
+    let mut cib = ::cib::empty(Profile::V3_0);
+    let node = Element::new("node").with_attr("id", 3).with_attr("uname", "node3");
+    cib.child_or_insert("configuration").child_or_insert("nodes").push(node.clone());
+    let notes = Notes { census: "8/8 2 3".parse().ok(), ..Notes::default() };
+    let mut cluster = Cluster::of(vec![Config { notes, ..config(cib) }]);
+    cluster.join(0);
+    cluster.connect(0, "cib_rw");
+    cluster.ring(12, &[0]);
+    assert!(
+        cluster.call(0, Command::new("cib_delete", 8, option::NONE).section("nodes").data(node)).rc.is_ok()
+    );
+    assert_eq!(cluster.nodes[0].notes_on_disk.census.as_ref().unwrap().nodes, [2].into());
+}
