@@ -79,13 +79,14 @@ type End = (String, bool);
 async fn to_executor(
     id: EffectId,
     host: &str,
-    port: u16,
+    port: Option<u16>,
     settings: &Settings,
     mut words: mpsc::UnboundedReceiver<Words>,
     outcomes: &Outcomes<Event>,
 ) -> Result<(), End> {
     // Read for each connection: a key that was missing may be there now.
     let credentials = settings.credentials(TlsSide::Client).map_err(|error| (error.to_string(), true))?;
+    let port = port.unwrap_or_else(|| settings.port());
     let where_to = format!("{host}:{port}");
     let to = (host.trim_matches(['[', ']']), port);
     let stream = match timeout(CONNECT, TcpStream::connect(to)).await {

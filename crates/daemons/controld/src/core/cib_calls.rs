@@ -3,6 +3,7 @@
 //!
 //! Decides: the requests' form, and which are still without an answer. Leaves to others: what an answer means.
 
+use super::authorization::Check;
 use super::context::Context;
 use messages::cib::{Command, DIFF_NOTIFY, Remarks, Reply, option, register, subscribe, transaction};
 use messages::core::Service;
@@ -48,6 +49,10 @@ pub(super) enum Purpose {
     History { operation: String },
     /// The removal of history.
     Erase { what: String },
+    /// A dry run that decides whether a user's request is allowed.
+    Authorization(Box<Check>),
+    /// The last state of a remote node that this controller has connected to.
+    RemoteState { node: String },
     /// Nothing depends on the answer.
     Unimportant,
 }
@@ -61,6 +66,8 @@ impl Purpose {
                 | Purpose::Alerts
                 | Purpose::Generation { .. }
                 | Purpose::Schedule
+                | Purpose::Authorization(_)
+                | Purpose::RemoteState { .. }
                 | Purpose::Unimportant
         )
     }
@@ -98,6 +105,10 @@ impl CibCalls {
     /// How many changes are not confirmed yet.
     pub fn open_updates(&self) -> usize {
         self.open.values().filter(|(purpose, _)| purpose.is_update()).count()
+    }
+
+    pub fn open_authorizations(&self) -> usize {
+        self.open.values().filter(|(purpose, _)| matches!(purpose, Purpose::Authorization(_))).count()
     }
 
     pub fn hold_leave_for(&mut self, call: i32) {
@@ -241,6 +252,13 @@ impl Context {
         let mut command = Command::new("cib_delete", self.next_call(), options).section(xpath);
         command.user = user.map(str::to_owned);
         self.cib_send(&command, purpose)
+    }
+
+    /// Asks whether a change would be accepted, without making it.
+    pub fn cib_dry_run(&mut self, command: Command, purpose: Purpose) {
+        let command =
+            Command { call_id: self.next_call(), options: command.options | option::DRY_RUN, ..command };
+        self.cib_send(&command, purpose);
     }
 
     /// In one change: deletes what an XPath finds, then creates that in a section.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The local programs that are connected: who they are, and how messages find them again.
 
+use super::authorization::is_privileged;
 use super::context::Context;
 use messages::controller::{Envelope, ack};
 use messages::core::{ClientId, Credentials, Level, Output};
@@ -39,15 +40,14 @@ impl Context {
         self.clients.known.insert(client, Client { address, credentials, name: None });
     }
 
-    /// Acknowledges a message; gives it with its sender in it if there is more to be done. The user is that on whose
-    /// behalf it is, unless it may do anything.
+    /// Acknowledges a message and, if it needs more than that, returns it with its sender and, unless privileged, its `crm_user`.
     pub fn client_message(
         &mut self,
         client: ClientId,
         request: i32,
         wants_response: bool,
         message: &Element,
-    ) -> Option<(Envelope, Option<String>)> {
+    ) -> Option<Envelope> {
         let known = self.clients.known.get(&client)?.clone();
         let envelope = Envelope::from_xml(message);
         if wants_response {
@@ -70,14 +70,12 @@ impl Context {
         envelope.sys_from = known.address;
         envelope.src = None;
         let user = match known.credentials.privileged {
-            true => envelope.extra("crm_user").filter(|user| !is_root(user)).map(str::to_owned),
+            true => envelope.extra("crm_user").filter(|user| !is_privileged(user)).map(str::to_owned),
             false => Some(known.credentials.user.to_string()),
         };
         envelope.extra.retain(|(name, _)| *name != "crm_user");
-        if let Some(user) = &user {
-            envelope.extra.push(("crm_user", user.clone()));
-        }
-        Some((envelope, user))
+        envelope.extra.extend(user.map(|user| ("crm_user", user)));
+        Some(envelope)
     }
 
     fn hello(&mut self, client: ClientId, message: &Envelope) {
@@ -125,9 +123,4 @@ impl Client {
         let name = self.name.as_deref().unwrap_or("(unnamed)");
         format!("{name} (pid {}, user {})", self.credentials.pid, self.credentials.user)
     }
-}
-
-/// Users whose permissions are never checked.
-fn is_root(user: &str) -> bool {
-    matches!(user, "root" | "hacluster")
 }

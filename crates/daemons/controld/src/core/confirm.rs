@@ -142,10 +142,16 @@ impl Dc {
 
     /// What goes with a node that was expected to go needs no other plan.
     fn abort_unless_down(&mut self, cx: &mut Context, operation: &str, path: &str, reason: &str, by: &str) {
-        let expected = operation == "delete"
-            && in_path(path, "node_state").is_some_and(|node| self.down_event(&node).is_some());
-        if !expected {
-            self.restart(cx, reason, Some(by));
+        let node = in_path(path, "node_state")
+            .filter(|node| operation == "delete" && self.down_event(node).is_some());
+        match node {
+            None => self.restart(cx, reason, Some(by)),
+            // A remote node never rejoins by itself: without its `shutdown` attribute the connection is due to start again. Priority 0
+            // lets the transition finish first.
+            Some(node) if cx.remotes.nodes.is_known(&node) && path.contains("/transient_attributes[") => {
+                self.abort(cx, 0, Next::Restart, reason, Some(by));
+            }
+            Some(_) => {}
         }
     }
 

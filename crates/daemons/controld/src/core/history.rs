@@ -129,6 +129,7 @@ pub(super) fn to_lrm(
     let mut resources = Element::new("lrm_resources");
     for (id, known) in history {
         let mut resource = resource_entry(id, &known.agent);
+        resource.set_attr_opt("container", known.latest.as_ref().and_then(container_of));
         // Migrations are recorded beside the rest. What failed last may hide what failed before: a start that left something.
         let migration = known.last.iter().filter(|last| is_migration(last));
         for result in known.failed.iter().chain(&known.latest).chain(migration).chain(&known.recurring) {
@@ -168,6 +169,7 @@ pub(super) fn status_update(
     resource.set_attr_opt("provider", agent.provider.as_ref());
     resource.set_attr("type", &agent.kind);
     resource.set_attr_opt("shutdown-lock", lock);
+    resource.set_attr_opt("container", container_of(result));
     add_operation(&mut resource, result, node, origin, version);
     let lrm = Element::new("lrm")
         .with_attr("id", node_id)
@@ -178,6 +180,11 @@ pub(super) fn status_update(
     }
     state.set_attr("crm-debug-origin", origin);
     Element::new("status").with_child(state.with_child(lrm))
+}
+
+/// The resource that a guest's connection depends on. The scheduler needs it to stop both in order once they are no longer configured.
+fn container_of(result: &OpResult) -> Option<&String> {
+    result.parameters.get("CRM_meta_container")
 }
 
 fn resource_entry(id: &str, agent: &Agent) -> Element {

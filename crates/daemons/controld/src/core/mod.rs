@@ -9,12 +9,13 @@
 //! A `State` machine moved by `Signal`s, working at a desk (`Context`) all parts share. A part a file:
 //! `machine` the states, `whereabouts` their names; `dc`, `join_dc`, `transition`, `transition_names`,
 //! `confirm`, `record`, `handover`, `leftovers`, `throttle` the DC's side; `join_node`, `executor`, `history` a
-//! node's; `remote` the same for nodes that have no controller; `alerts` who hears of it; `fencer`, `aftermath`, `attributes`, `cib_calls` the daemons it talks to; `routing`, `requests`, `clients` who talks to it;
+//! node's; `remote` the same for nodes that have no controller; `alerts` who hears of it; `fencer`, `aftermath`, `attributes`, `cib_calls` the daemons it talks to; `routing`, `requests`, `clients`, `authorization` who talks to it;
 //! `membership`, `peers`, `node_state`, `unknown` the nodes.
 
 mod aftermath;
 mod alerts;
 mod attributes;
+mod authorization;
 mod cib_calls;
 mod clients;
 mod confirm;
@@ -99,8 +100,8 @@ pub enum RemoteEnd {
     Executor {
         /// Name or address.
         host: String,
-        /// Its port.
-        port: u16,
+        /// Its port; `None` for this node's `PCMK_remote_port`, or 3121.
+        port: Option<u16>,
     },
     /// A daemon of this node, on behalf of a program on a remote one.
     Daemon {
@@ -191,10 +192,8 @@ impl Controld {
                 self.cx.client_connected(client, credentials)
             }
             Input::ClientMessage { client, request, wants_response, message } => {
-                if let Some((message, user)) =
-                    self.cx.client_message(client, request, wants_response, &message)
-                {
-                    self.client_request(message, user.as_deref());
+                if let Some(message) = self.cx.client_message(client, request, wants_response, &message) {
+                    self.admit(message, Origin::Client);
                 }
             }
             Input::ClientGone { client } => self.cx.clients.remove(client),
@@ -385,6 +384,8 @@ impl Controld {
             Purpose::Unimportant => {}
             Purpose::Options => self.options_read(&reply),
             Purpose::Alerts => self.cx.alerts_read(&reply),
+            Purpose::Authorization(check) => self.dry_run_done(*check, &reply),
+            Purpose::RemoteState { node } => self.cx.remote_state_read(&node, &reply),
             Purpose::Generation { join_id } => self.cx.request_place(&join_id, &reply),
             Purpose::Schedule => {
                 if let Some(dc) = dc {

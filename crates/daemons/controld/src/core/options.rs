@@ -31,6 +31,8 @@ pub(super) struct Options {
     pub shutdown_lock: bool,
     /// How long they do; none: until it is back.
     pub shutdown_lock_limit: Option<Duration>,
+    /// `enable-acl`.
+    pub enable_acl: bool,
     /// The configured properties, as they were read (their ids matter when they are changed).
     pub crm_config: Option<Element>,
 }
@@ -78,6 +80,7 @@ impl Options {
             shutdown_lock: cluster.options.shutdown_lock,
             shutdown_lock_limit: Some(Duration::from_millis(cluster.options.shutdown_lock_limit_ms))
                 .filter(|limit| !limit.is_zero()),
+            enable_acl: value("enable-acl").and_then(model::parse_bool) == Some(true),
             crm_config: crm_config.cloned(),
         }
     }

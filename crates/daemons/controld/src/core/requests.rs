@@ -13,34 +13,7 @@ use messages::core::Level;
 use model::Interval;
 use xml::Element;
 
-/// What a client without privileges may ask for.
-const FOR_EVERYBODY: [&str; 8] = [
-    "ping",
-    "node-info",
-    "list-nodes",
-    "lrm_delete",
-    "lrm_fail",
-    "probe_again",
-    "clear_failcount",
-    "rm_node_cache",
-];
-
 impl Controld {
-    /// A client's message. Those without privileges can ask only for what is meant for clients.
-    pub(super) fn client_request(&mut self, message: Envelope, user: Option<&str>) {
-        let harmless = FOR_EVERYBODY.contains(&message.task.as_str())
-            && matches!(message.sys_to.as_str(), "crmd" | "dc");
-        if let Some(user) = user.filter(|_| !harmless) {
-            let text = format!(
-                "Rejecting request '{}' to '{}': user {user} is not privileged",
-                message.task, message.sys_to
-            );
-            self.cx.log(Level::Warning, text);
-            return;
-        }
-        self.route(message, Origin::Client);
-    }
-
     /// A request for this controller.
     pub(super) fn request(&mut self, message: Envelope, from: Origin) {
         let src = message.src.clone();
@@ -79,10 +52,7 @@ impl Controld {
             "join_ack_nack" => self.cx.raise(Signal::JoinResult(Box::new(message))),
             "clear_failcount" => self.clear_failures(&message),
             "lrm_delete" if only_in_cib(&message) => self.erase_from_cib(&message),
-            "lrm_delete" | "lrm_fail" | "probe_again" => {
-                let user = message.extra("crm_user").map(str::to_owned);
-                self.cx.invoke_executor(&message, user.as_deref());
-            }
+            "lrm_delete" | "lrm_fail" | "probe_again" => self.cx.invoke_executor(&message),
             "ping" => {
                 let reply = self.ping_reply(&message);
                 self.cx.relay(reply);
@@ -213,8 +183,7 @@ impl Controld {
             self.cx.log(Level::Warning, "Ignoring request to delete history: it needs a resource and a node");
             return;
         };
-        let user = message.extra("crm_user").map(str::to_owned);
-        self.cx.erase_resource_history(&resource, &node, user.as_deref());
+        self.cx.erase_resource_history(&resource, &node);
         self.cx.confirm_deletion(message, &resource);
     }
 
@@ -281,6 +250,7 @@ impl Controld {
             self.cx.peers.forget(id.as_ref(), name.as_deref());
             if let Some(name) = name {
                 self.cx.fencer.forget_failures(&name);
+                self.cx.remotes.nodes.forget(&name);
             }
             return;
         }

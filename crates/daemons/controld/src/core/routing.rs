@@ -52,7 +52,7 @@ impl Controld {
         } else if message.sys_to == "dc" {
             return;
         }
-        self.route(message, Origin::Cluster);
+        self.admit(message, Origin::Cluster);
     }
 
     /// Brings a message to whom it is for.
@@ -94,8 +94,7 @@ impl Controld {
         } else if for_controller {
             self.handle(message, from);
         } else if is_for("lrmd") {
-            let user = message.extra("crm_user").map(str::to_owned);
-            self.cx.invoke_executor(&message, user.as_deref());
+            self.cx.invoke_executor(&message);
         } else {
             let (system, reference) = (message.sys_to.clone(), message.reference.clone());
             if !self.cx.deliver(message) {

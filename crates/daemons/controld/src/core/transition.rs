@@ -126,7 +126,7 @@ impl Dc {
         let mut request = cx.request("lrm_invoke", "lrmd", "tengine").to_host(router).with_payload(payload);
         if cx.is_local(router) {
             request.src = Some(cx.local_name().to_string());
-            cx.invoke_executor(&request, None);
+            cx.invoke_executor(&request);
         } else {
             let text = format!(
                 "Asking {router} to execute {} on {}{} | transition {key} action {id}",

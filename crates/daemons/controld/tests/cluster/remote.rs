@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A remote node beside two cluster nodes. It has the real executor of remote nodes; the test carries what both sides say.
 
+mod life_cycle;
+
 use crate::plan::Plan;
 use crate::world::World;
 use controld::core::{Effect, Event, RemoteEnd};
@@ -9,7 +11,7 @@ use messages::controller::Envelope;
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Output};
 use messages::execd::ParameterLists;
 use model::{ExecStatus, FeatureSet, OcfCode};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
 
@@ -25,6 +27,10 @@ struct Remote {
     /// Agents do not end.
     hangs: bool,
     ran: Vec<String>,
+    running: BTreeSet<String>,
+    /// Further starts fail the test.
+    starts_left: u32,
+    has_exited: bool,
     /// What local programs are told.
     told: Vec<(ClientId, Element)>,
     /// Daemons that the controller was to connect to for them, and what these were asked.
@@ -41,10 +47,26 @@ impl Remote {
             is_off: false,
             hangs: false,
             ran: Vec::new(),
+            running: BTreeSet::new(),
+            starts_left: 100,
+            has_exited: false,
             told: Vec::new(),
             daemons: Vec::new(),
             asked: Vec::new(),
         }
+    }
+
+    fn agent(&mut self, resource: &str, action: &str) -> OcfCode {
+        match action {
+            "start" => {
+                self.starts_left = self.starts_left.checked_sub(1).expect("no endless recovery");
+                self.running.insert(resource.to_owned());
+            }
+            "stop" => _ = self.running.remove(resource),
+            _ if !self.running.contains(resource) => return OcfCode::NOT_RUNNING,
+            _ => {}
+        }
+        OcfCode::OK
     }
 
     fn feed(&mut self, world: &mut World, input: Input<remoted::Event>) {
@@ -56,9 +78,7 @@ impl Remote {
                     if self.hangs {
                         continue;
                     }
-                    let is_probe =
-                        run.action == "monitor" && !run.parameters.contains_key("CRM_meta_interval");
-                    let rc = if is_probe { OcfCode::NOT_RUNNING } else { OcfCode::OK };
+                    let rc = self.agent(&run.resource, &run.action);
                     let event = execd::core::Event::Exited {
                         pid: Some(1),
                         rc,
@@ -80,6 +100,7 @@ impl Remote {
                     self.told.push((client, message));
                 }
                 Output::Disconnect { client } => self.told.push((client, Element::new("disconnected"))),
+                Output::Exit { .. } => self.has_exited = true,
                 _ => {}
             }
         }
@@ -94,7 +115,7 @@ impl Remote {
             };
             match effect {
                 Effect::Open(RemoteEnd::Executor { host, port }) => {
-                    assert_eq!((host.as_str(), port), ("10.0.0.9", 3121));
+                    assert_eq!((host.as_str(), port.unwrap_or(3121)), ("10.0.0.9", 3121));
                     if self.is_off {
                         let event = Event::Closed { reason: "nobody is there".into(), is_hopeless: false };
                         world.input(node, Input::Done { effect: id, event });
@@ -336,26 +357,6 @@ fn a_connection_that_breaks_has_failed_at_once() {
 }
 
 #[test]
-fn nobody_waits_for_what_is_asked_by_a_connection_that_is_forgotten() {
-    let mut world = World::new(&["n1", "n2"], Box::new(planner));
-    let mut remote = Remote::new(&world);
-    remote.hangs = true;
-    world.boot_all();
-    remote.run_for(&mut world, Duration::from_secs(10));
-    assert_eq!(remote.ran, ["web_start"], "{:#?}", world.tail());
-    let plans = world.plans;
-    let mut connection = Plan::new();
-    connection.operation(CONNECTION, "start", 0, ("1", "n1"), &[]);
-    connection.last().child_mut("primitive").unwrap().set_attr("type", "remote");
-    let order = connection.last().clone();
-    let request = Envelope::request("lrm_delete", "x".into(), "crmd", "crm_resource").to_host("n1");
-    let client = world.connect(0, 9, true);
-    world.ask(0, client, request.with_payload(order));
-    remote.run_for(&mut world, Duration::from_secs(10));
-    assert!(world.plans > plans, "{:#?}", world.tail());
-}
-
-#[test]
 fn programs_there_are_served_as_their_users_may() {
     let (mut world, mut remote) = connected();
     let version = FeatureSet::new(3, 20, 5);
@@ -366,8 +367,17 @@ fn programs_there_are_served_as_their_users_may() {
     assert_eq!((node.attr("uname"), node.attr("remote_node")), (Some(CONNECTION), Some("true")));
 
     let command = Element::new("cib_command").with_attr("t", "cib").with_attr("cib_user", "root");
+    let command = command.with_attr("acl_target", "root");
     remote.program(&mut world, 2, "cib_rw", "alice", command.clone());
-    assert_eq!(remote.asked.pop().unwrap().attr("cib_user"), Some("alice"), "not as who she says she is");
+    let asked = remote.asked.pop().unwrap();
+    assert_eq!(
+        [asked.attr("cib_user"), asked.attr("acl_target")],
+        [Some("alice"); 2],
+        "not as who she says she is"
+    );
+    let update = Element::new("update").with_child(Element::new("op").with_attr("attr_user", "root"));
+    remote.program(&mut world, 6, "attrd", "alice", update);
+    assert_eq!(remote.asked.pop().unwrap().child("op").unwrap().attr("attr_user"), Some("alice"));
     assert_eq!(remote.told.last().unwrap().1.name(), "answer");
     remote.program(&mut world, 3, "stonith-ng", "alice", command.clone());
     assert_eq!((remote.asked.len(), remote.told.last().unwrap().1.name()), (0, "disconnected"));

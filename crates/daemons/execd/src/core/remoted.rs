@@ -207,6 +207,8 @@ impl Remoted {
         let client = client_of(link);
         let Some(from) = self.links.remove(&client) else { return };
         self.log(Level::Notice, format!("Cleaning up after remote client {from} disconnected: {reason}"));
+        // An older connection may be that of a controller whose machine has died; the cluster stops only the newest.
+        let was_newest = self.providers.last() == Some(&client);
         self.providers.retain(|known| *known != client);
         let lost = self.sessions.iter().filter(|(_, session)| session.provider == client);
         let lost: Vec<ClientId> = lost.map(|(id, _)| *id).collect();
@@ -215,7 +217,7 @@ impl Remoted {
             self.outputs.push_back(Output::Disconnect { client: local });
         }
         self.executor.gone_from_afar(client, self.links.is_empty(), now);
-        if self.is_leaving && self.providers.is_empty() {
+        if self.is_leaving && was_newest {
             self.executor.handle(now, Input::Shutdown);
         }
     }

@@ -40,6 +40,13 @@ impl Context {
     /// Quorum is lost: what waits behind something else to bring a resource up might begin minutes from now. The next plan asks for it
     /// again if it is still wanted.
     pub fn withdraw_beginnings(&mut self) {
+        self.withdraw_waiting();
+        for name in self.remotes.hosted() {
+            self.at_remote(&name, Context::withdraw_waiting);
+        }
+    }
+
+    fn withdraw_waiting(&mut self) {
         let mut busy = BTreeSet::new();
         let waiting = self.executor.ops.iter().filter(|op| !op.recurs() && !busy.insert(&op.result.resource));
         let beginnings = waiting.filter(|op| brings_up(&op.result.action));

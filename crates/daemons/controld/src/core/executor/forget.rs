@@ -11,29 +11,58 @@ use messages::execd::{Agent, Command, OpResult, Request};
 use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
 use xml::Element;
 
+/// The call id of a failure on a remote node without a connection, as in Pacemaker. The CIB may hold any call id of that node. The
+/// failure does not stay the newest entry for ever, because the history is erased when the connection is started again.
+const DISCONNECTED_CALL_ID: i32 = 999_999_999;
+
 impl Context {
-    pub(super) fn delete_resource(&mut self, id: &str, request: Option<Asked>, user: Option<&str>) {
-        let user = user.map(str::to_owned);
-        if !self.executor.registered.contains_key(id) {
+    pub(super) fn delete_resource(&mut self, id: &str, request: Option<Asked>) {
+        if self.must_stay_registered(id) {
+            self.forget_history(id);
+            self.tell_of_deletion(id, LegacyRc::OK, request);
+        } else if self.executor.registered.contains_key(id) {
+            self.log(Level::Info, format!("Removing resource {id} from executor"));
+            self.unregister(id, request);
+        } else {
             // Deleting what does not exist is a success.
-            self.deleted(id, LegacyRc::OK, request, user.as_deref());
-            return;
+            self.deleted(id, LegacyRc::OK, request);
         }
-        self.log(Level::Info, format!("Removing resource {id} from executor"));
+    }
+
+    /// Forgetting a remote connection never ends it: only its history goes, and the next probe finds it running.
+    fn must_stay_registered(&self, id: &str) -> bool {
+        !self.executor.site.is_remote() && self.remotes.is_connection_in_use(id)
+    }
+
+    fn unregister(&mut self, id: &str, request: Option<Asked>) {
         let unregister = Request::UnregisterResource { resource: id.to_owned() };
-        let purpose = Call::Unregister(Deletion { resource: id.to_owned(), request, user });
+        let purpose = Call::Unregister(Deletion { resource: id.to_owned(), request });
         self.executor_call(Command::new(unregister), purpose);
     }
 
-    pub(super) fn deleted(&mut self, id: &str, rc: LegacyRc, request: Option<Asked>, user: Option<&str>) {
+    pub(super) fn forget_history(&mut self, id: &str) {
+        self.set_aside(id);
+        self.erase_resource_history(id, &self.executor.site.name.clone());
+        self.recall_unseen();
+    }
+
+    pub(super) fn deleted(&mut self, id: &str, rc: LegacyRc, request: Option<Asked>) {
         if rc.is_ok() {
-            self.set_aside(id);
             self.executor.registered.remove(id);
             self.executor.ops.retain(|op| op.result.resource != id);
-            self.erase_resource_history(id, &self.executor.site.name.clone(), user);
-            self.recall_unseen();
+            self.forget_history(id);
         }
         self.tell_of_deletion(id, rc, request);
+    }
+
+    /// Answers a client's clean-up, refresh or fail request with an error, in the form of an operation's result.
+    pub fn tell_of_refusal(&mut self, request: &Envelope, rc: OcfCode, reason: &str) {
+        let action = request.payload.clone().unwrap_or_else(|| Element::new("rsc_op"));
+        let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
+        let operation = if request.task == "lrm_fail" { "asyncmon" } else { "delete" };
+        let mut refusal = self.construct(&action, resource, operation);
+        (refusal.status, refusal.rc, refusal.exit_reason) = (ExecStatus::Error, rc, Some(reason.to_owned()));
+        self.tell(request.src.as_deref(), &request.sys_from, &refusal);
     }
 
     pub(super) fn tell_of_deletion(&mut self, id: &str, rc: LegacyRc, request: Option<Asked>) {
@@ -47,6 +76,8 @@ impl Context {
             LegacyRc::EACCES => (ExecStatus::Error, OcfCode::INSUFFICIENT_PRIV),
             _ => (ExecStatus::Error, OcfCode::UNKNOWN_ERROR),
         };
+        done.exit_reason =
+            (!rc.is_ok()).then(|| format!("Could not remove {id} from the executor: {}", rc.text()));
         self.tell(asker.host.as_deref(), &asker.system, &done);
         if asker.system != "tengine" {
             self.trigger_refresh();
@@ -75,11 +106,11 @@ impl Context {
     }
 
     /// Removes a resource's history on a node from the CIB.
-    pub fn erase_resource_history(&mut self, id: &str, node: &str, user: Option<&str>) {
+    pub fn erase_resource_history(&mut self, id: &str, node: &str) {
         let (Some(resource), Some(node)) = (quotable(id), quotable(node)) else { return };
         let xpath = format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']");
         let what = format!("resource history for {id} on {node}");
-        self.cib_delete_xpath(&xpath, false, user, Purpose::Erase { what });
+        self.cib_delete_xpath(&xpath, false, None, Purpose::Erase { what });
     }
 
     /// Forgets a resource's last failure (of one operation, or of any).
@@ -107,30 +138,33 @@ impl Context {
 
     pub(super) fn reprobe(&mut self, request: &Envelope) {
         self.log(Level::Notice, "Forcing the status of all resources to be redetected");
-        let ids: Vec<String> = self.executor.registered.keys().cloned().collect();
-        for id in ids {
-            let unregister = Request::UnregisterResource { resource: id.clone() };
-            let purpose = Call::Unregister(Deletion { resource: id, request: None, user: None });
-            self.executor_call(Command::new(unregister), purpose);
+        // A request that names no node is for all, and remote nodes have no controller to receive it.
+        if request.payload.as_ref().is_none_or(|data| data.attr("on_node").is_none()) {
+            for name in self.remotes.hosted() {
+                self.at_remote(&name, Context::forget_all);
+            }
         }
-        for id in self.executor.history.keys().cloned().collect::<Vec<_>>() {
-            self.set_aside(&id);
-        }
-        self.erase_node_history(&self.executor.site.name.clone());
-        self.recall_unseen();
+        self.forget_all();
         if !matches!(request.sys_from.as_str(), "tengine" | "pengine") {
             let reply = request.reply(None);
             self.relay(reply);
         }
     }
 
-    pub(super) fn fail_resource(
-        &mut self,
-        asker: &Asker,
-        action: &Element,
-        agent: Option<(String, Agent)>,
-        user: Option<&str>,
-    ) {
+    fn forget_all(&mut self) {
+        for id in self.executor.registered.keys().cloned().collect::<Vec<_>>() {
+            if !self.must_stay_registered(&id) {
+                self.unregister(&id, None);
+            }
+        }
+        for id in self.executor.history.keys().cloned().collect::<Vec<_>>() {
+            self.set_aside(&id);
+        }
+        self.erase_node_history(&self.executor.site.name.clone());
+        self.recall_unseen();
+    }
+
+    pub(super) fn fail_resource(&mut self, asker: &Asker, action: &Element, agent: Option<(String, Agent)>) {
         let Some((id, agent)) = agent else {
             self.log(Level::Warning, "Cannot fail a resource without its definition");
             return;
@@ -138,18 +172,12 @@ impl Context {
         let mut op = self.construct(action, &id, "asyncmon");
         op.user_data = None;
         op.interval = Interval::ZERO;
-        if let Some(user) = user {
-            self.log(Level::Error, format!("{user} does not have permission to fail {id}"));
-            let reason = "Unprivileged user cannot fail resources";
-            self.fake(&mut op, ExecStatus::Error, OcfCode::INSUFFICIENT_PRIV, reason);
-        } else {
-            self.log(Level::Info, format!("Failing resource {id}..."));
-            self.register_resource(&id, &agent);
-            self.fake(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, "Simulated failure");
-            self.record_and_tell(&agent, op.clone());
-            // That it was failed is a success.
-            op.rc = OcfCode::OK;
-        }
+        self.log(Level::Info, format!("Failing resource {id}..."));
+        self.register_resource(&id, &agent);
+        self.fake(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, "Simulated failure");
+        self.record_and_tell(&agent, op.clone());
+        // That it was failed is a success.
+        op.rc = OcfCode::OK;
         self.tell(asker.host.as_deref(), &asker.system, &op);
     }
 
@@ -157,9 +185,10 @@ impl Context {
     pub(super) fn fake(&self, op: &mut OpResult, status: ExecStatus, rc: OcfCode, reason: &str) {
         let known = self.executor.history.get(&op.resource);
         // Later than anything the scheduler knows of the resource, but not than what is done about it, or it would be recovered
-        // for ever. Only of a remote node may the CIB know more than is remembered here.
-        let first = if self.executor.site.is_remote() { 999_999_999 } else { 1 };
-        op.call_id = known.map_or(first, |known| known.last_call_id.saturating_add(1).max(1));
+        // for ever. After a connection has migrated, the CIB has history that this controller does not.
+        let next = known.map(|known| known.last_call_id.saturating_add(1));
+        let unknown = if self.executor.is_disconnected_remote() { DISCONNECTED_CALL_ID } else { 1 };
+        op.call_id = next.unwrap_or(unknown).max(self.executor.first_call_id).max(1);
         op.run_time = WallTime::from_secs(self.now.wall.secs);
         op.rc_change_time = op.run_time;
         if op.action == "notify" {

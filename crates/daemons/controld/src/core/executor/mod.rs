@@ -6,6 +6,7 @@
 //! ([`super::history`]).
 
 mod cancel;
+mod disconnect;
 mod forget;
 mod outcome;
 mod reassert;
@@ -72,7 +73,6 @@ type Asked = (Asker, Element);
 struct Deletion {
     resource: String,
     request: Option<Asked>,
-    user: Option<String>,
 }
 
 /// What a call to the executor was for.
@@ -90,6 +90,8 @@ enum Call {
     /// If it comes too late, the operation ends as any other.
     Withdraw,
     Unregister(Deletion),
+    /// Asks for the agent of a resource that another controller has registered, to record this result.
+    Adopt(Box<OpResult>),
     Alert {
         id: String,
     },
@@ -104,7 +106,7 @@ pub(super) struct Site {
 
 impl Site {
     fn is_remote(&self) -> bool {
-        matches!(self.id, NodeId::Named(_))
+        matches!(self.id, NodeId::Named(_)) && !self.name.is_empty()
     }
 }
 
@@ -122,6 +124,9 @@ pub(super) struct Executor {
     pub connected: bool,
     /// The connection to it, if it is that of a remote node.
     pub remote: Option<EffectId>,
+    /// The call id of this controller's registration with a remote executor: greater than that of every operation requested
+    /// over an earlier connection, and less than that of every later one.
+    first_call_id: i32,
     pub history: NodeHistory,
     registered: BTreeMap<String, Agent>,
     ops: Vec<ActiveOp>,
@@ -134,6 +139,15 @@ pub(super) struct Executor {
 }
 
 impl Executor {
+    /// A remote executor that has just accepted this controller.
+    pub fn connected_by(connection: EffectId, first_call_id: i32) -> Executor {
+        Executor { connected: true, remote: Some(connection), first_call_id, ..Executor::default() }
+    }
+
+    fn is_disconnected_remote(&self) -> bool {
+        self.site.is_remote() && !self.connected
+    }
+
     /// Operations with an end that is still to come (recurring ones have none).
     pub fn pending(&self) -> usize {
         self.ops.iter().filter(|op| !op.recurs()).count()
@@ -164,6 +178,8 @@ impl Context {
                 self.remote_say(connection, call, command.to_xml());
                 call
             }
+            // The local executor must never get a request that is meant for a remote node.
+            None if self.executor.site.is_remote() => return self.next_call(),
             None => match self.ask_connection(&command) {
                 Some(call) => call,
                 None => self.call(Service::Execd, true, command.to_xml()),
@@ -201,7 +217,7 @@ impl Context {
     }
 
     /// Does what a request to `lrmd` says, on this node.
-    pub fn invoke_executor(&mut self, request: &Envelope, user: Option<&str>) {
+    pub fn invoke_executor(&mut self, request: &Envelope) {
         if request.sys_from == "tengine" {
             // A DC gives orders when it has everybody's history.
             self.reassert_results();
@@ -213,7 +229,16 @@ impl Context {
         let here = Arc::clone(&self.executor.site.name);
         if let Some(node) = action.attr("on_node").filter(|node| !node.eq_ignore_ascii_case(&here)) {
             // For a remote node that is reached through this one.
-            return self.at_remote(node, |cx| cx.invoke_executor(request, user));
+            return self.at_remote(node, |cx| cx.invoke_executor(request));
+        }
+        if request.sys_from != "tengine"
+            && request.task != "lrm_invoke"
+            && self.executor.is_disconnected_remote()
+        {
+            // Its history is the only record of what may still run there.
+            let reason = format!("No cluster connection to Pacemaker Remote node {here}");
+            self.log(Level::Warning, format!("Rejecting request '{}': {reason}", request.task));
+            return self.tell_of_refusal(request, OcfCode::UNKNOWN_ERROR, &reason);
         }
         let asker = Asker {
             system: request.sys_from.clone(),
@@ -232,7 +257,7 @@ impl Context {
         });
         match request.task.as_str() {
             "probe_again" => return self.reprobe(request),
-            "lrm_fail" => return self.fail_resource(&asker, &action, agent, user),
+            "lrm_fail" => return self.fail_resource(&asker, &action, agent),
             _ if operation == "probe_again" => return self.reprobe(request),
             _ => {}
         }
@@ -247,7 +272,7 @@ impl Context {
                     format!("Ignoring {operation} request {} that names no resource", request.reference);
                 self.log(Level::Error, text);
             }
-            ("delete", Some(id), _) => self.delete_resource(&id, Some((asker, action)), user),
+            ("delete", Some(id), _) => self.delete_resource(&id, Some((asker, action))),
             ("cancel", Some(id), _) => self.cancel_request(&id, asker, &action),
             (_, Some(id), None) => {
                 self.log(Level::Error, format!("Invalid resource definition for {id}"));
@@ -261,9 +286,7 @@ impl Context {
                 );
                 self.record_and_tell(&agent, failed);
             }
-            (operation, Some(id), Some((_, agent)))
-                if !self.executor.connected && self.executor.site.is_remote() =>
-            {
+            (operation, Some(id), Some((_, agent))) if self.executor.is_disconnected_remote() => {
                 let node = Arc::clone(&self.executor.site.name);
                 let text = format!("Failing {operation} of {id} because there is no connection to {node}");
                 self.log(Level::Warning, text);

@@ -9,7 +9,7 @@ use crate::core::node_state::Facets;
 use crate::core::state::Signal;
 use messages::controller::{Direction, Envelope};
 use messages::core::Level;
-use messages::execd::{self, Agent, OpResult};
+use messages::execd::{self, Agent, Command, OpResult, ReplyBody, Request};
 use model::{ExecStatus, LegacyRc, OcfCode, OpKey};
 use xml::Element;
 
@@ -57,19 +57,32 @@ impl Context {
                 self.log(Level::Error, format!("Could not execute alert {id}: {}", rc.text()));
             }
             Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw => {}
+            Call::Adopt(result) => self.adopt(*result, message),
             Call::Exec => self.exec_accepted(call, rc),
             Call::Cancel { op, request } => self.cancel_answered(op, rc, request),
-            Call::Unregister(deletion) => {
-                const EINPROGRESS: LegacyRc = LegacyRc::new(-115);
-                if rc == EINPROGRESS {
-                    self.executor.registered.remove(&deletion.resource);
-                    self.executor.deletions.push(deletion);
-                } else {
-                    let rc = if rc == LegacyRc::ENODEV { LegacyRc::OK } else { rc };
-                    let Deletion { resource, request, user } = deletion;
-                    self.deleted(&resource, rc, request, user.as_deref());
-                }
+            Call::Unregister(deletion) => self.unregistered(call, rc, deletion),
+        }
+    }
+
+    fn unregistered(&mut self, call: i32, rc: LegacyRc, deletion: Deletion) {
+        const EINPROGRESS: LegacyRc = LegacyRc::new(-115);
+        let id = &deletion.resource;
+        // After a refresh the DC's probe can be requested before a slow executor has answered. It must not be forgotten with the rest.
+        let registers = |open: &Call| matches!(open, Call::Resource { resource } if resource == id);
+        let is_back = self.executor.calls.range(call..).any(|(_, open)| registers(open));
+        if rc == EINPROGRESS {
+            if !is_back {
+                self.executor.registered.remove(id);
             }
+            return self.executor.deletions.push(deletion);
+        }
+        let rc = if rc == LegacyRc::ENODEV { LegacyRc::OK } else { rc };
+        if is_back && rc.is_ok() {
+            self.executor.ops.retain(|op| op.result.resource != *id || op.call > call);
+            self.forget_history(id);
+            self.tell_of_deletion(id, rc, deletion.request);
+        } else {
+            self.deleted(id, rc, deletion.request);
         }
     }
 
@@ -103,25 +116,28 @@ impl Context {
         }
     }
 
-    /// The connection to the executor is gone: what was under way there has no end that anybody will hear of.
-    pub fn fail_pending_operations(&mut self) {
-        for op in std::mem::take(&mut self.executor.ops).into_iter().filter(|op| !op.recurs()) {
-            let mut result = op.result;
-            let reason = "Action was pending when executor connection was dropped";
-            self.fake(&mut result, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, reason);
-            if let Some(agent) = self.executor.registered.get(&result.resource).cloned() {
-                self.record_and_tell(&agent, result);
-            }
+    /// Processes a result from a remote executor, whose monitors outlive the connection that requested them.
+    pub fn remote_operation_ended(&mut self, result: OpResult) {
+        let is_inherited = !result.interval.is_zero()
+            && result.status != ExecStatus::Cancelled
+            && !result.resource_deleted
+            && !self.executor.registered.contains_key(&result.resource);
+        if is_inherited {
+            let request = Request::ResourceInfo { resource: result.resource.clone() };
+            self.executor_call(Command::new(request), Call::Adopt(Box::new(result)));
+        } else {
+            self.operation_ended(result);
         }
     }
 
-    /// Nobody will hear how they end, as the connection to the node is about to be forgotten: the DC is not to wait for them. When
-    /// there is a connection again, it looks for everything on the node anew.
-    pub fn leave_pending_operations(&mut self) {
-        for op in std::mem::take(&mut self.executor.ops).into_iter().filter(|op| !op.recurs()) {
-            let result = OpResult { status: ExecStatus::Cancelled, rc: OcfCode::OK, ..op.result };
-            self.tell(None, "tengine", &result);
+    /// Records the result of an inherited monitor; without the agent it could only be acknowledged, and a failure would be lost.
+    fn adopt(&mut self, result: OpResult, reply: &Element) {
+        if let Ok(execd::Reply { body: ReplyBody::Resource { agent, .. }, .. }) =
+            execd::Reply::from_xml(reply)
+        {
+            self.executor.registered.entry(result.resource.clone()).or_insert(agent);
         }
+        self.operation_ended(result);
     }
 
     /// A monitor that is to begin much later would hold up every other plan until then: the DC is told that all is well.
@@ -212,13 +228,13 @@ impl Context {
         // Several operations may have to end, and meanwhile it may be in use again: what is known of it now is not to be deleted.
         let is_back = self.executor.registered.contains_key(id);
         if !is_back {
-            self.deleted(id, LegacyRc::OK, None, None);
+            self.deleted(id, LegacyRc::OK, None);
         }
-        for Deletion { resource, request, user } in done {
+        for Deletion { resource, request } in done {
             if is_back {
                 self.tell_of_deletion(&resource, LegacyRc::OK, request);
             } else {
-                self.deleted(&resource, LegacyRc::OK, request, user.as_deref());
+                self.deleted(&resource, LegacyRc::OK, request);
             }
         }
     }

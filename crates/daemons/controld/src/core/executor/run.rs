@@ -4,6 +4,7 @@
 use super::{ActiveOp, Call, Site, is_recordable, readable_action};
 use crate::core::cib_calls::Purpose;
 use crate::core::context::Context;
+use crate::core::remote::is_connection;
 use crate::core::{history, locks};
 use messages::core::Level;
 use messages::execd::{self, Agent, Command, Exec, OpResult, ParameterLists, Parameters, Request};
@@ -14,7 +15,10 @@ impl Context {
     pub(super) fn run_operation(&mut self, id: &str, agent: Agent, operation: &str, action: &Element) {
         let operation = if operation == "reload" { "reload-agent" } else { operation };
         let mut op = self.construct(action, id, operation);
-        if op.interval.is_zero() && !matches!(operation, "monitor" | "notify") {
+        // A connection's monitor must still notice a loss during the migration.
+        let keeps_monitors =
+            matches!(operation, "monitor" | "notify") || (operation == "migrate_to" && is_connection(&agent));
+        if op.interval.is_zero() && !keeps_monitors {
             // Its state will change: what watches the old state must not report that as a failure.
             self.cancel_recurring(|known| known.result.resource == id);
         }
@@ -67,7 +71,8 @@ impl Context {
     }
 
     pub(super) fn register_resource(&mut self, id: &str, agent: &Agent) {
-        if self.executor.registered.get(id) == Some(agent) {
+        let unregisters = |call: &Call| matches!(call, Call::Unregister(deletion) if deletion.resource == id);
+        if self.executor.registered.get(id) == Some(agent) && !self.executor.calls.values().any(unregisters) {
             return;
         }
         self.executor.registered.insert(id.to_owned(), agent.clone());

@@ -1,64 +1,71 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `ocf:pacemaker:remote`, the resource agent of connections to remote nodes, which is part of the controller: where it runs, the
-//! controller is connected.
+//! `ocf:pacemaker:remote`, the resource agent of remote connections, which is part of the controller: where the resource runs, the
+//! controller is connected. Pacemaker's is `daemons/controld/controld_remote_ra.c`.
 //!
-//! It is spoken to as the executor is, and answers so. Decides: when to try again, when a connection has failed, when one has
-//! moved to another cluster node.
+//! Takes executor requests and answers as an executor does. Decides: the order of a connection's operations, when to retry, what
+//! the end of a connection means. Leaves to others: monitors (`monitor`), the node's state in the CIB (`nodes`).
 
+use super::monitor::Monitor;
+use super::nodes::Registration;
 use super::{Line, Remote};
+use crate::core::cib_calls::{CibReply, Purpose};
 use crate::core::context::Context;
-use crate::core::executor::Executor;
+use crate::core::executor::{Executor, quotable};
 use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
-use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Reply, ReplyBody, Request};
+use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request};
 use model::{ExecStatus, Instant, Interval, LegacyRc, OcfCode, WallTime};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
 
-/// The pause before another try to connect.
-const PAUSE: Duration = Duration::from_secs(1);
-/// With less than that left there is no point in another.
-const TOO_LITTLE: Duration = Duration::from_secs(3);
+/// The pause between two attempts to connect, as in Pacemaker.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// No further attempt is made with less than this left of the start timeout, as in Pacemaker.
+const RETRY_TIME_MIN: Duration = Duration::from_secs(3);
 
-/// What the agents of connections say.
+const ACTIONS: [&str; 7] =
+    ["start", "stop", "monitor", "migrate_to", "migrate_from", "reload", "reload-agent"];
+
+/// Replies and results of the agent, not yet processed.
 #[derive(Clone, Debug)]
 pub(super) enum Said {
     Reply { call: i32, reply: Reply },
     Result(Box<OpResult>),
 }
 
-/// An operation that was asked for.
+/// A requested operation.
 #[derive(Clone, Debug)]
-struct Op {
-    exec: Exec,
+pub(super) struct Op {
+    pub exec: Exec,
     call_id: i32,
     started: WallTime,
+    /// The end of its `start-delay`.
+    pub not_before: Instant,
 }
 
-/// A monitor: it asks the executor there whether it is well.
-#[derive(Clone, Debug)]
-struct Monitor {
-    op: Op,
-    /// The question that is not answered yet, and until when that is waited for.
-    asked: Option<(i32, Instant)>,
-    /// When to ask (again).
-    at: Option<Instant>,
-    /// That all is well is news only once.
-    is_told: bool,
-}
-
-/// A start, or the second half of a migration.
+/// A start or `migrate_from` in progress.
 #[derive(Clone, Debug)]
 struct Start {
     op: Op,
     end: RemoteEnd,
     deadline: Instant,
-    /// When to try again.
-    retry_at: Option<Instant>,
+    stage: Stage,
 }
 
-/// Whether another controller takes this connection over.
+#[derive(Clone, Debug)]
+enum Stage {
+    Connecting,
+    RetryAt(Instant),
+    /// The remote executor has accepted this controller; `call` asks the CIB for the node's last state.
+    ReadingState {
+        call: i32,
+        registration: Registration,
+    },
+}
+
+/// The progress of a migration to another controller.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Takeover {
     #[default]
@@ -70,54 +77,73 @@ enum Takeover {
 /// One connection's agent.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Agent {
+    /// Operations that wait for a start or stop in progress, or for their `start-delay`.
+    queue: VecDeque<Op>,
     start: Option<Start>,
-    monitors: Vec<Monitor>,
-    /// A stop that gives another controller time to take over.
+    /// A stop that waits for another controller to take over, and its deadline.
     stop: Option<(Op, Instant)>,
+    pub monitors: Vec<Monitor>,
     takeover: Takeover,
-    is_active: bool,
+    /// Started, and neither stopped nor lost since.
+    pub is_active: bool,
+    /// Mirrors `node_in_maintenance` in the CIB while the connection is active.
     pub is_in_maintenance: bool,
 }
 
 impl Agent {
     pub fn next_timeout(&self) -> Option<Instant> {
-        let start = self.start.as_ref().map(|start| start.retry_at.unwrap_or(start.deadline));
-        let monitors = self.monitors.iter().filter_map(|monitor| match monitor.asked {
-            Some((_, until)) => Some(until),
-            None => monitor.at,
+        let start = self.start.as_ref().map(|start| match start.stage {
+            Stage::RetryAt(at) => at,
+            _ => start.deadline,
         });
-        monitors.chain(start).chain(self.stop.as_ref().map(|(_, until)| *until)).min()
+        let stop = self.stop.as_ref().map(|(_, until)| *until);
+        let queued = self.queue.front().filter(|_| !self.is_busy()).map(|op| op.not_before);
+        self.monitors.iter().map(Monitor::next_timeout).chain(start).chain(stop).chain(queued).min()
     }
 
     pub fn is_taken_over(&self) -> bool {
         self.takeover == Takeover::Done
     }
+
+    fn is_busy(&self) -> bool {
+        self.start.is_some() || self.stop.is_some()
+    }
+
+    /// Whether the connection is active, or has operations that still have to return a result.
+    pub fn is_in_use(&self) -> bool {
+        self.is_active || self.is_busy() || !self.queue.is_empty() || !self.monitors.is_empty()
+    }
+
+    /// Takes the next operation that may begin. Monitors wait out their delay without blocking the queue.
+    fn next_op(&mut self, now: Instant) -> Option<Op> {
+        let next = self.queue.front().filter(|_| !self.is_busy())?;
+        if next.not_before <= now || next.exec.action == "monitor" { self.queue.pop_front() } else { None }
+    }
 }
 
-/// Whether a resource is a connection, which no executor knows.
+/// Whether a resource is a remote connection, which no executor knows.
 pub(in crate::core) fn is_connection(agent: &execd::Agent) -> bool {
     agent.class == "ocf" && agent.provider.as_deref() == Some("pacemaker") && agent.kind == "remote"
 }
 
 impl Context {
-    /// Carries out a request to the executor if it is about a connection; gives the number of the call then.
+    /// Carries out an executor request if it concerns a connection, and returns the number of the call.
     pub fn ask_connection(&mut self, command: &Command) -> Option<i32> {
         if let Request::RegisterResource { resource, agent } = &command.request
             && is_connection(agent)
         {
             let name: Arc<str> = Arc::from(resource.as_str());
             let (line, agent, executor) = (Line::Down, Agent::default(), Executor::default());
-            let fresh = Remote { name, line, agent, executor };
-            self.remotes.known.entry(resource.to_ascii_lowercase()).or_insert(fresh);
+            let fresh = Remote { name: Arc::clone(&name), line, agent, executor };
+            self.remotes.known.entry(resource.to_ascii_lowercase()).or_insert(fresh).name = name;
         }
-        let name = command.request.resource()?;
-        let name = Arc::clone(&self.remotes.get_mut(name)?.name);
+        let name = Arc::clone(&self.remotes.of_resource(command.request.resource()?)?.name);
         let call = self.next_call();
         let rc = match &command.request {
             Request::Exec(exec) => self.connection_exec(&name, exec),
             Request::Cancel { action, interval, .. } => self.connection_cancel(&name, action, *interval),
+            // Never requested for a connection in use: see `is_connection_in_use`.
             Request::UnregisterResource { .. } => {
-                self.at_remote(&name, Context::leave_pending_operations);
                 self.hang_up(&name);
                 self.remotes.known.remove(&name.to_ascii_lowercase());
                 0
@@ -129,32 +155,45 @@ impl Context {
         Some(call)
     }
 
-    fn connection_exec(&mut self, name: &Arc<str>, exec: &Exec) -> i32 {
+    fn new_op(&mut self, exec: Exec) -> Op {
         self.remotes.last_call_id = self.remotes.last_call_id.checked_add(1).unwrap_or(1);
-        let call_id = self.remotes.last_call_id;
-        let op = Op { exec: exec.clone(), call_id, started: WallTime::from_secs(self.now.wall.secs) };
-        let (now, timeout) = (self.now.instant, Duration::from_millis(exec.timeout_ms));
+        let not_before = self.now.instant + Duration::from_millis(exec.start_delay_ms);
+        let started = WallTime::from_secs(self.now.wall.secs);
+        Op { exec, call_id: self.remotes.last_call_id, started, not_before }
+    }
+
+    fn connection_exec(&mut self, name: &Arc<str>, exec: &Exec) -> i32 {
+        if !ACTIONS.contains(&exec.action.as_str()) {
+            return LegacyRc::EOPNOTSUPP.value();
+        }
+        let op = self.new_op(exec.clone());
+        let call_id = op.call_id;
         let Some(remote) = self.remotes.get_mut(name) else { return LegacyRc::ENOTCONN.value() };
-        match exec.action.as_str() {
+        remote.agent.queue.push_back(op);
+        self.connection_tick(name);
+        call_id
+    }
+
+    fn begin_connection_op(&mut self, name: &str, op: Op) {
+        let (now, timeout) = (self.now.instant, Duration::from_millis(op.exec.timeout_ms));
+        let Some(remote) = self.remotes.get_mut(name) else { return };
+        match op.exec.action.as_str() {
             "start" | "migrate_from" => {
-                remote.agent.takeover = Takeover::No;
-                let parameter = |name: &str| exec.parameters.get(name).filter(|value| !value.is_empty());
+                let parameter = |name: &str| op.exec.parameters.get(name).filter(|value| !value.is_empty());
                 let host = parameter("addr").or_else(|| parameter("server"));
-                let host = host.cloned().unwrap_or_else(|| name.to_string());
+                let host = host.cloned().unwrap_or_else(|| name.to_owned());
                 let port =
-                    parameter("port").and_then(|port| port.trim().parse().ok()).unwrap_or(remote::PORT);
+                    parameter("port").and_then(|port| port.trim().parse().ok()).filter(|&port| port > 0);
                 let end = RemoteEnd::Executor { host, port };
-                remote.agent.start = Some(Start { op, end, deadline: now + timeout, retry_at: None });
-                self.hang_up(name);
+                remote.agent.start =
+                    Some(Start { op, end, deadline: now + timeout, stage: Stage::Connecting });
+                remote.agent.takeover = Takeover::No;
+                self.disconnect(name);
                 self.dial(name);
             }
-            "monitor" => {
-                let monitor = Monitor { op, asked: None, at: Some(now), is_told: false };
-                remote.agent.monitors.push(monitor);
-                self.connection_tick(name);
-            }
+            "monitor" => remote.agent.monitors.push(Monitor::new(op)),
+            // Without a takeover in that time the node counts as down, and is probed when it is connected again.
             "stop" if remote.agent.takeover == Takeover::Expected => {
-                // If nobody comes, its history is forgotten, and all is probed again.
                 remote.agent.stop = Some((op, now + timeout / 2));
             }
             "stop" => self.connection_stop(name, &op),
@@ -162,17 +201,21 @@ impl Context {
                 remote.agent.takeover = Takeover::Expected;
                 self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
             }
-            // Only what the scheduler reads can change without a restart.
-            "reload" | "reload-agent" => self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None),
-            _ => return LegacyRc::EOPNOTSUPP.value(),
+            // A reload: only the scheduler reads `reconnect_interval`, the one reloadable parameter.
+            _ => self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None),
         }
-        call_id
     }
 
-    fn connection_result(&mut self, op: &Op, rc: OcfCode, status: ExecStatus, reason: Option<String>) {
-        let Op { exec, call_id, started } = op.clone();
+    pub(super) fn connection_result(
+        &mut self,
+        op: &Op,
+        rc: OcfCode,
+        status: ExecStatus,
+        reason: Option<String>,
+    ) {
+        let Op { exec, call_id, started, .. } = op.clone();
         let is_well = rc == OcfCode::OK && status == ExecStatus::Done;
-        // What goes wrong later than it went well has to be seen as something new.
+        // A monitor's failure has the call id of its earlier success, so the scheduler orders the two by time.
         let now = WallTime::from_secs(self.now.wall.secs.max(started.secs + 1));
         self.remotes.said.push_back(Said::Result(Box::new(OpResult {
             call_id,
@@ -196,27 +239,26 @@ impl Context {
         })));
     }
 
+    /// Cancels a recurring monitor, or an operation that has not begun.
     fn connection_cancel(&mut self, name: &str, action: &str, interval: Interval) -> i32 {
-        let Some(remote) = self.remotes.get_mut(name) else { return LegacyRc::ENODEV.value() };
-        let is_it = |monitor: &Monitor| {
-            let exec = &monitor.op.exec;
-            exec.action == action && exec.interval == interval && !interval.is_zero()
+        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return LegacyRc::ENODEV.value() };
+        let matches = |op: &Op| op.exec.action == action && op.exec.interval == interval;
+        let op = match agent.monitors.iter().position(|monitor| matches(&monitor.op) && !interval.is_zero()) {
+            Some(place) => Some(agent.monitors.remove(place).op),
+            None => agent.queue.iter().position(matches).and_then(|place| agent.queue.remove(place)),
         };
-        let Some(place) = remote.agent.monitors.iter().position(is_it) else {
-            return LegacyRc::EOPNOTSUPP.value();
-        };
-        let monitor = remote.agent.monitors.remove(place);
-        self.connection_result(&monitor.op, OcfCode::OK, ExecStatus::Cancelled, None);
+        let Some(op) = op else { return LegacyRc::EOPNOTSUPP.value() };
+        self.connection_result(&op, OcfCode::OK, ExecStatus::Cancelled, None);
         0
     }
 
-    // --- coming and going ---------------------------------------------------------------------------------------
+    // --- connecting ---------------------------------------------------------------------------------------------
 
     fn dial(&mut self, name: &str) {
         let Some(start) = self.remotes.get_mut(name).and_then(|remote| remote.agent.start.as_mut()) else {
             return;
         };
-        start.retry_at = None;
+        start.stage = Stage::Connecting;
         let end = start.end.clone();
         let effect = self.open(end);
         if let Some(remote) = self.remotes.get_mut(name) {
@@ -224,18 +266,7 @@ impl Context {
         }
     }
 
-    /// Ends a connection; whatever comes by it is no longer heard.
-    fn hang_up(&mut self, name: &str) {
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        let effect = std::mem::take(&mut remote.line).effect();
-        (remote.executor.connected, remote.executor.remote) = (false, None);
-        if let Some(on) = effect {
-            self.end_conversations_by(on);
-            self.on_line(Effect::Close { on });
-        }
-    }
-
-    /// Somebody with the key answers: says who this is.
+    /// Registers with a remote executor once the TLS session is established.
     pub(super) fn introduce(&mut self, name: &str, effect: EffectId) {
         let register = Request::Register {
             client_name: "crmd".to_owned(),
@@ -249,60 +280,66 @@ impl Context {
         }
     }
 
-    /// Takes in an answer that is for a connection's agent, not for what runs there; says whether it was.
+    /// Processes a reply if it answers the agent's own request, and returns whether it did.
     pub(super) fn connection_answered(&mut self, name: &Arc<str>, call: i32, message: &Element) -> bool {
-        let now = self.now.instant;
         let Some(remote) = self.remotes.get_mut(name) else { return false };
-        if let Line::Introducing(effect, introduced) = remote.line
-            && introduced == call
-        {
-            match Reply::from_xml(message) {
-                Ok(reply) if reply.rc >= 0 => self.connection_up(name, effect, message),
-                refusal => {
-                    let rc = refusal.map_or(LegacyRc::EPROTO, |reply| LegacyRc::new(reply.rc));
-                    self.hang_up(name);
-                    self.start_failed(name, &format!("it refuses this cluster: {}", rc.text()), false);
-                }
+        let effect = match remote.line {
+            Line::Introducing(effect, introduced) if introduced == call => effect,
+            _ => return self.poke_answered(name, call),
+        };
+        match Reply::from_xml(message) {
+            Ok(reply) if reply.rc >= 0 => {
+                remote.line = Line::Up(effect);
+                remote.executor = Executor::connected_by(effect, reply.call_id);
+                self.read_node_state(name, Registration::of(message));
             }
-            return true;
-        }
-        let asked = |monitor: &&mut Monitor| monitor.asked.is_some_and(|(asked, _)| asked == call);
-        let Some(monitor) = remote.agent.monitors.iter_mut().find(asked) else { return false };
-        monitor.asked = None;
-        let interval = monitor.op.exec.interval;
-        monitor.at = (!interval.is_zero()).then(|| now + Duration::from(interval));
-        let first = (!std::mem::replace(&mut monitor.is_told, true)).then(|| monitor.op.clone());
-        remote.agent.monitors.retain(|monitor| monitor.asked.is_some() || monitor.at.is_some());
-        if let Some(op) = first {
-            self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
+            refusal => {
+                let rc = refusal.map_or(LegacyRc::EPROTO, |reply| LegacyRc::new(reply.rc));
+                self.hang_up(name);
+                self.start_failed(name, &format!("it refuses this cluster: {}", rc.text()), false);
+            }
         }
         true
     }
 
-    fn connection_up(&mut self, name: &Arc<str>, effect: EffectId, reply: &Element) {
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        remote.line = Line::Up(effect);
-        remote.agent.is_active = true;
-        let Some(start) = remote.agent.start.take() else { return };
-        remote.executor = Executor::default();
-        self.at_remote(name, |cx| (cx.executor.connected, cx.executor.remote) = (true, Some(effect)));
-        self.log_remote(Level::Info, name, "connected");
-        if start.op.exec.action == "start" {
-            self.remote_node_up(name, reply.attr("node_start_state"));
-        } else {
-            self.remote_node_moved_here(name);
+    /// Another controller may have hosted the connection until now, so only the CIB has the node's last state.
+    fn read_node_state(&mut self, name: &str, registration: Registration) {
+        let xpath = format!("/cib/status/node_state[@uname='{}']", quotable(name).unwrap_or_default());
+        let call = self.cib_query_xpath(&xpath, Purpose::RemoteState { node: name.to_owned() });
+        if let Some(start) = self.remotes.get_mut(name).and_then(|remote| remote.agent.start.as_mut()) {
+            start.stage = Stage::ReadingState { call, registration };
         }
-        self.connection_result(&start.op, OcfCode::OK, ExecStatus::Done, None);
     }
 
-    /// A try to connect has failed.
+    /// Completes a start or `migrate_from`. A node that was never connected has no state, which is not an error.
+    pub fn remote_state_read(&mut self, name: &str, reply: &CibReply) {
+        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
+        let awaits =
+            |start: &mut Start| matches!(start.stage, Stage::ReadingState { call, .. } if call == reply.call);
+        let Some(Start { op, stage: Stage::ReadingState { registration, .. }, .. }) =
+            agent.start.take_if(awaits)
+        else {
+            return;
+        };
+        let state = reply.data.as_ref().filter(|_| reply.rc.is_ok());
+        agent.is_active = true;
+        agent.is_in_maintenance = state.is_some_and(super::nodes::is_in_maintenance);
+        self.log_remote(Level::Info, name, "connected");
+        if op.exec.action == "start" {
+            self.remote_node_up(name, &registration, state);
+        } else {
+            self.remote_node_moved_here(name, state);
+        }
+        self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
+    }
+
+    /// Retries after a failed attempt to connect, or fails the start.
     fn start_failed(&mut self, name: &str, reason: &str, is_hopeless: bool) {
         let now = self.now.instant;
         let Some(remote) = self.remotes.get_mut(name) else { return };
         let Some(start) = &mut remote.agent.start else { return };
-        let left = start.deadline.since(now);
-        if !is_hopeless && left > TOO_LITTLE {
-            start.retry_at = Some(now + PAUSE);
+        if !is_hopeless && start.deadline.since(now) > RETRY_TIME_MIN {
+            start.stage = Stage::RetryAt(now + RETRY_INTERVAL);
             return self.log_remote(Level::Info, name, &format!("{reason} (will try again)"));
         }
         let op = start.op.clone();
@@ -315,51 +352,78 @@ impl Context {
         self.connection_result(&op, rc, status, Some(reason));
     }
 
-    fn connection_stop(&mut self, name: &str, op: &Op) {
-        self.hang_up(name);
+    // --- disconnecting ------------------------------------------------------------------------------------------
+
+    /// Closes the socket; anything still in transit is ignored. The caller settles the operations in flight.
+    pub(super) fn hang_up(&mut self, name: &str) {
         let Some(remote) = self.remotes.get_mut(name) else { return };
-        let is_elsewhere = remote.agent.is_taken_over();
-        remote.agent = Agent::default();
-        remote.executor = Executor::default();
-        if is_elsewhere {
+        let effect = std::mem::take(&mut remote.line).effect();
+        remote.agent.is_active = false;
+        (remote.executor.connected, remote.executor.remote) = (false, None);
+        if let Some(on) = effect {
+            self.end_conversations_by(on);
+            self.on_line(Effect::Close { on });
+        }
+    }
+
+    /// Ends a connection without a failure: its monitors, and the operations in flight on the node, count as cancelled.
+    fn disconnect(&mut self, name: &str) {
+        self.hang_up(name);
+        self.end_monitors(name, OcfCode::OK, ExecStatus::Cancelled, None);
+        self.at_remote(name, |cx| {
+            cx.cancel_pending_operations();
+            cx.executor = Executor::default();
+        });
+    }
+
+    fn connection_stop(&mut self, name: &str, op: &Op) {
+        self.disconnect(name);
+        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
+        if agent.is_taken_over() {
             self.remote_node_moved_away(name);
         } else {
+            agent.takeover = Takeover::No;
             self.remote_node_down(name, false);
         }
         self.connection_result(op, OcfCode::OK, ExecStatus::Done, None);
     }
 
-    /// A connection has ended by itself, or has never come about.
+    /// Handles a connection that has ended unexpectedly, or could not be established.
     pub(super) fn line_lost(&mut self, name: &Arc<str>, reason: &str, is_hopeless: bool) {
+        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
+        if agent.start.is_some() {
+            self.hang_up(name);
+            self.start_failed(name, reason, is_hopeless);
+        } else if agent.is_taken_over() {
+            self.disconnect(name);
+        } else if agent.is_in_maintenance {
+            self.log(Level::Notice, format!("Unmanaged Pacemaker Remote node {name} disconnected: {reason}"));
+            // Recorded as a stop. Otherwise the scheduler would assume a live connection when maintenance ends, find it failed,
+            // and fence the node instead of connecting again.
+            let stop = self.new_op(Exec {
+                resource: name.to_string(),
+                action: "stop".to_owned(),
+                interval: Interval::ZERO,
+                timeout_ms: 0,
+                start_delay_ms: 0,
+                user_data: None,
+                parameters: Parameters::new(),
+            });
+            self.connection_stop(name, &stop);
+        } else {
+            self.log(Level::Error, format!("Lost connection to Pacemaker Remote node {name}: {reason}"));
+            self.connection_failed(name, ExecStatus::Error, "Lost connection to remote executor");
+        }
+    }
+
+    /// Ends a connection, and fails its monitors and the operations in flight on the node.
+    pub(super) fn connection_failed(&mut self, name: &str, status: ExecStatus, reason: &str) {
         self.hang_up(name);
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        if remote.agent.start.is_some() {
-            return self.start_failed(name, reason, is_hopeless);
-        }
-        if !remote.agent.is_active || remote.agent.is_taken_over() {
-            return;
-        }
-        remote.agent.is_active = false;
-        if remote.agent.is_in_maintenance {
-            self.log_remote(Level::Notice, name, &format!("disconnected while it is not managed: {reason}"));
-            self.remote_node_down(name, false);
-            return;
-        }
-        self.log(Level::Error, format!("Lost connection to Pacemaker Remote node {name}: {reason}"));
-        self.fail_monitors(name, "Lost connection to remote executor");
+        self.end_monitors(name, OcfCode::UNKNOWN_ERROR, status, Some(reason));
         self.at_remote(name, Context::fail_pending_operations);
     }
 
-    /// The cluster is to see at once that a connection is of no use.
-    pub(super) fn fail_monitors(&mut self, name: &str, reason: &str) {
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        for monitor in std::mem::take(&mut remote.agent.monitors) {
-            let (rc, status) = (OcfCode::UNKNOWN_ERROR, ExecStatus::Error);
-            self.connection_result(&monitor.op, rc, status, Some(reason.to_owned()));
-        }
-    }
-
-    /// Another controller has connected to that executor.
+    /// Handles the notification that another client has connected to the remote executor.
     pub(super) fn another_controller(&mut self, name: &Arc<str>) {
         let Some(remote) = self.remotes.get_mut(name) else { return };
         match remote.agent.takeover {
@@ -369,7 +433,6 @@ impl Context {
                     self.connection_stop(name, &op);
                 }
             }
-            Takeover::Done => {}
             Takeover::No if matches!(remote.line, Line::Up(_)) => {
                 let text = format!(
                     "Disconnecting from Pacemaker Remote node {name} due to unexpected client takeover"
@@ -377,7 +440,7 @@ impl Context {
                 self.log(Level::Error, text);
                 self.line_lost(name, "another controller has connected to it", false);
             }
-            Takeover::No => {}
+            Takeover::No | Takeover::Done => {}
         }
     }
 
@@ -385,55 +448,21 @@ impl Context {
 
     pub(super) fn connection_tick(&mut self, name: &Arc<str>) {
         let now = self.now.instant;
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        if let Some((op, _)) = remote.agent.stop.take_if(|(_, until)| *until <= now) {
-            self.log_remote(Level::Info, name, "nobody has taken the connection over in time");
-            return self.connection_stop(name, &op);
-        }
-        if let Some(start) = &remote.agent.start {
-            if start.retry_at.is_some_and(|at| at <= now) {
-                return self.dial(name);
-            }
+        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
+        if let Some((op, _)) = agent.stop.take_if(|(_, until)| *until <= now) {
+            self.log_remote(Level::Info, name, "no controller has taken the connection over in time");
+            self.connection_stop(name, &op);
+        } else if let Some(start) = &agent.start {
             if start.deadline <= now {
                 self.hang_up(name);
-                return self.start_failed(name, "no answer", false);
+                self.start_failed(name, "no answer", false);
+            } else if matches!(start.stage, Stage::RetryAt(at) if at <= now) {
+                self.dial(name);
             }
         }
-        self.ask_if_well(name);
-    }
-
-    fn ask_if_well(&mut self, name: &Arc<str>) {
-        let now = self.now.instant;
-        let line = self.line_to(name);
-        let Some(remote) = self.remotes.get_mut(name) else { return };
-        let mut monitors = std::mem::take(&mut remote.agent.monitors);
-        if monitors.iter().any(|monitor| monitor.asked.is_some_and(|(_, until)| until <= now)) {
-            remote.agent.is_active = false;
-            self.hang_up(name);
-            self.log(Level::Info, format!("Timed out waiting for remote poke response from {name}"));
-            for monitor in monitors {
-                let text = Some("Remote executor did not respond".to_owned());
-                self.connection_result(&monitor.op, OcfCode::UNKNOWN_ERROR, ExecStatus::Timeout, text);
-            }
-            return self.at_remote(name, Context::fail_pending_operations);
+        while let Some(op) = self.remotes.get_mut(name).and_then(|remote| remote.agent.next_op(now)) {
+            self.begin_connection_op(name, op);
         }
-        monitors.retain_mut(|monitor| {
-            if monitor.asked.is_some() || monitor.at.is_none_or(|at| at > now) {
-                return true;
-            }
-            let Some(effect) = line else {
-                let text = Some("Remote connection inactive".to_owned());
-                self.connection_result(&monitor.op, OcfCode::NOT_RUNNING, ExecStatus::Done, text);
-                return false;
-            };
-            let call = self.next_call();
-            let patience = Duration::from_millis(monitor.op.exec.timeout_ms).max(Duration::from_secs(1));
-            (monitor.at, monitor.asked) = (None, Some((call, now + patience)));
-            self.remote_say(effect, call, Command::new(Request::Poke).to_xml());
-            true
-        });
-        if let Some(remote) = self.remotes.get_mut(name) {
-            remote.agent.monitors = monitors;
-        }
+        self.run_monitors(name);
     }
 }

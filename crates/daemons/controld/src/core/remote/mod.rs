@@ -7,6 +7,7 @@
 //! that want to talk to the cluster (`proxy`), what an operation is and how it is recorded (`executor`).
 
 mod agent;
+mod monitor;
 mod nodes;
 mod proxy;
 
@@ -14,6 +15,7 @@ use super::context::Context;
 use super::executor::{Executor, Site};
 use super::node_id::NodeId;
 use super::{Effect, Event, RemoteEnd};
+pub(super) use agent::is_connection;
 use agent::{Agent, Said};
 use messages::core::{EffectId, Level, Output};
 use messages::execd::{Notify, Proxied};
@@ -76,6 +78,23 @@ pub(super) struct Remotes {
 impl Remotes {
     fn get_mut(&mut self, name: &str) -> Option<&mut Remote> {
         self.known.get_mut(&name.to_ascii_lowercase())
+    }
+
+    /// The connection that a resource id names. Unlike node names, ids are case-sensitive.
+    fn of_resource(&self, id: &str) -> Option<&Remote> {
+        self.known.get(&id.to_ascii_lowercase()).filter(|remote| *remote.name == *id)
+    }
+
+    /// Whether a resource is a connection that must stay registered: unregistering it would disconnect its node.
+    pub fn is_connection_in_use(&self, id: &str) -> bool {
+        self.of_resource(id).is_some_and(|remote| remote.agent.is_in_use())
+    }
+
+    /// The remote nodes whose connection this controller hosts.
+    pub fn hosted(&self) -> Vec<Arc<str>> {
+        let hosted =
+            self.known.values().filter(|remote| remote.agent.is_active && !remote.agent.is_taken_over());
+        hosted.map(|remote| Arc::clone(&remote.name)).collect()
     }
 
     pub fn next_timeout(&self) -> Option<Instant> {
@@ -159,7 +178,7 @@ impl Context {
         match Notify::from_xml(message) {
             Some(Notify::Executed(result)) => {
                 if !self.remotes.get_mut(name).is_some_and(|remote| remote.agent.is_taken_over()) {
-                    self.at_remote(name, |cx| cx.operation_ended(*result));
+                    self.at_remote(name, |cx| cx.remote_operation_ended(*result));
                 }
             }
             Some(Notify::NewClient) => self.another_controller(name),

@@ -11,15 +11,71 @@ use crate::core::node_id::NodeId;
 use graph::Action;
 use messages::controller::Envelope;
 use messages::core::Level;
+use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
+/// Covers the rounding of times to seconds, and the delay between a connection and its announcement.
+const UPTIME_TOLERANCE_S: i64 = 2;
+
 #[derive(Clone, Debug)]
 struct Node {
     name: Arc<str>,
-    /// Since when somebody is connected to it, in seconds since the epoch; 0 if nobody is.
-    since: i64,
+    membership: Membership,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Membership {
+    Lost,
+    /// `since`: when a connection was last started, in seconds since the epoch; `None` if the CIB had only a boolean.
+    Member {
+        since: Option<i64>,
+    },
+}
+
+impl Membership {
+    /// Reads `in_ccm` of a `<node_state>`, which is a time or a boolean.
+    fn of(state: &Element) -> Membership {
+        let text = state.attr("in_ccm").unwrap_or_default();
+        match (model::parse_bool(text), text.parse::<i64>()) {
+            (Some(true), _) => Membership::Member { since: None },
+            (None, Ok(since)) if since > 0 => Membership::Member { since: Some(since) },
+            _ => Membership::Lost,
+        }
+    }
+
+    fn is_member(self) -> bool {
+        self != Membership::Lost
+    }
+
+    fn since(self) -> Option<i64> {
+        match self {
+            Membership::Member { since } => since,
+            Membership::Lost => None,
+        }
+    }
+}
+
+/// A remote executor's reply to the controller's registration.
+#[derive(Clone, Debug)]
+pub(super) struct Registration {
+    /// `None` if the daemon does not report it, as Pacemaker 2.1.5 does not.
+    uptime_s: Option<i64>,
+    /// Its `PCMK_node_start_state`.
+    start_state: Option<String>,
+}
+
+impl Registration {
+    pub fn of(reply: &Element) -> Registration {
+        let uptime_s = reply.attr("uptime").and_then(|text| text.parse().ok());
+        Registration { uptime_s, start_state: reply.attr("node_start_state").map(str::to_owned) }
+    }
+}
+
+/// Reads `node_in_maintenance` of a `<node_state>`, or of a node in the scheduler's `maintenance_nodes` action.
+pub(super) fn is_in_maintenance(node: &Element) -> bool {
+    node.attr("node_in_maintenance").and_then(model::parse_bool) == Some(true)
 }
 
 /// All remote nodes that this controller has heard of, by their names in lower case.
@@ -34,7 +90,9 @@ impl Nodes {
 
     /// The same, with whether anybody is connected to it.
     pub fn find(&self, name: &str) -> Option<(Arc<str>, bool)> {
-        self.0.get(&name.to_ascii_lowercase()).map(|node| (Arc::clone(&node.name), node.since > 0))
+        self.0
+            .get(&name.to_ascii_lowercase())
+            .map(|node| (Arc::clone(&node.name), node.membership.is_member()))
     }
 
     pub fn is_known(&self, name: &str) -> bool {
@@ -47,24 +105,27 @@ impl Nodes {
             |state: &&Element| state.attr("remote_node").and_then(model::parse_bool) == Some(true);
         for state in status.elements_named("node_state").filter(is_remote) {
             let Some(name) = state.attr("uname").or(state.id()) else { continue };
-            let since = match state.attr("in_ccm") {
-                Some("true") => 1,
-                moment => moment.and_then(|text| text.parse().ok()).unwrap_or(0),
-            };
-            let node = Node { name: Arc::from(name), since };
+            let node = Node { name: Arc::from(name), membership: Membership::of(state) };
             self.0.entry(name.to_ascii_lowercase()).or_insert(node);
         }
     }
 
-    /// Notes whether somebody is connected to it; says whether that is news.
-    fn update(&mut self, name: &str, is_member: bool, now: i64) -> bool {
+    /// Forgets a removed node, so that its name can be given to a cluster node.
+    pub fn forget(&mut self, name: &str) {
+        self.0.remove(&name.to_ascii_lowercase());
+    }
+
+    /// Sets a node's membership, and returns whether it has joined or left by that.
+    fn update(&mut self, name: &str, membership: Membership) -> bool {
         let node = self.0.entry(name.to_ascii_lowercase());
-        let node = node.or_insert_with(|| Node { name: Arc::from(name), since: 0 });
-        let is_news = (node.since > 0) != is_member;
-        if is_news {
-            node.since = if is_member { now.max(2) } else { 0 };
-        }
-        is_news
+        let node = node.or_insert_with(|| Node { name: Arc::from(name), membership: Membership::Lost });
+        std::mem::replace(&mut node.membership, membership).is_member() != membership.is_member()
+    }
+
+    /// When a node's connection was last started. The CIB's `state` serves a controller that has started since.
+    fn member_since(&self, name: &str, state: Option<&Element>) -> Option<i64> {
+        let known = self.0.get(&name.to_ascii_lowercase()).and_then(|node| node.membership.since());
+        known.max(state.and_then(|state| Membership::of(state).since()))
     }
 }
 
@@ -78,9 +139,10 @@ impl Context {
             .with_attr("uname", &*node.name);
         if with_membership {
             if self.states_are_times() {
-                state.set_attr("in_ccm", node.since);
+                let unknown = i64::from(node.membership.is_member());
+                state.set_attr("in_ccm", node.membership.since().unwrap_or(unknown));
             } else {
-                state.set_attr("in_ccm", node.since > 0);
+                state.set_attr("in_ccm", node.membership.is_member());
             }
         }
         state.set_attr("crm-debug-origin", origin);
@@ -88,7 +150,9 @@ impl Context {
     }
 
     fn note_remote(&mut self, name: &str, is_member: bool) -> bool {
-        let is_news = self.remotes.nodes.update(name, is_member, self.now.wall.secs);
+        let since = Some(self.now.wall.secs);
+        let membership = if is_member { Membership::Member { since } } else { Membership::Lost };
+        let is_news = self.remotes.nodes.update(name, membership);
         if is_news {
             let state = if is_member { "member" } else { "lost" };
             self.log(Level::Notice, format!("Remote node {name} is now {state}"));
@@ -97,15 +161,32 @@ impl Context {
         is_news
     }
 
-    /// This controller has connected to a remote node, of which nothing is known any more.
-    pub(super) fn remote_node_up(&mut self, name: &str, start_state: Option<&str>) {
+    /// Announces a node that this controller has connected to; `state` is its previous `<node_state>`.
+    pub(super) fn remote_node_up(
+        &mut self,
+        name: &str,
+        registration: &Registration,
+        state: Option<&Element>,
+    ) {
         self.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
+        // If only the hosting controller was lost, the node and its services have run on, and its attributes still hold.
+        let elapsed_s = self
+            .remotes
+            .nodes
+            .member_since(name, state)
+            .map(|since| self.now.wall.secs.saturating_sub(since));
+        let is_same_daemon = registration
+            .uptime_s
+            .zip(elapsed_s)
+            .is_some_and(|(uptime_s, elapsed_s)| uptime_s.saturating_add(UPTIME_TOLERANCE_S) >= elapsed_s);
+        if !is_same_daemon {
+            self.purge_attributes(name);
+        }
         self.note_remote(name, true);
-        self.purge_attributes(name);
         // By this attribute managers learn that it is a remote node.
         self.set_attributes(&[Attribute::unset_remote(name, "probe_complete")]);
         self.erase_outdated_history(name);
-        self.put_into_start_state(name, start_state);
+        self.put_into_start_state(name, registration.start_state.as_deref());
         self.tell_of_remote(name, true);
         if let Some(state) = self.remote_node_state(name, true, "remote_node_up") {
             // Whoever has it fenced will see by this whether that has happened yet.
@@ -128,8 +209,9 @@ impl Context {
     }
 
     /// Another controller was connected to it before, and all that is known of it still holds.
-    pub(super) fn remote_node_moved_here(&mut self, name: &str) {
-        self.remotes.nodes.update(name, true, self.now.wall.secs);
+    pub(super) fn remote_node_moved_here(&mut self, name: &str, state: Option<&Element>) {
+        let since = self.remotes.nodes.member_since(name, state);
+        self.remotes.nodes.update(name, Membership::Member { since });
     }
 
     pub(super) fn remote_node_moved_away(&mut self, name: &str) {
@@ -203,7 +285,8 @@ impl Context {
     pub fn remote_was_fenced(&mut self, name: &str) {
         if self.line_to(name).is_some() {
             self.log(Level::Info, format!("Failing monitors on Pacemaker Remote node {name}"));
-            self.fail_monitors(name, "Lost connection to remote executor");
+            let reason = Some("Lost connection to remote executor");
+            self.end_monitors(name, OcfCode::UNKNOWN_ERROR, ExecStatus::Error, reason);
         }
     }
 
@@ -225,11 +308,13 @@ impl Context {
     /// Takes in which remote nodes are in maintenance.
     fn maintain_remotes(&mut self, maintenance: &Element) {
         for node in maintenance.elements_named("node") {
-            let is_in_maintenance = matches!(node.attr("node_in_maintenance"), Some("1" | "true"));
-            let Some(id) = node.id().filter(|id| self.line_to(id).is_some()) else { continue };
-            if let Some(remote) = self.remotes.get_mut(id) {
-                remote.agent.is_in_maintenance = is_in_maintenance;
-            }
+            let is_in_maintenance = is_in_maintenance(node);
+            let Some(id) = node.id() else { continue };
+            // The scheduler repeats the action until the CIB agrees, so a connection that starts later still gets it.
+            let Some(remote) = self.remotes.get_mut(id).filter(|remote| remote.agent.is_active) else {
+                continue;
+            };
+            remote.agent.is_in_maintenance = is_in_maintenance;
             if let Some(state) = self.remote_node_state(id, false, "remote_ra_maintenance") {
                 let state = state.with_attr("node_in_maintenance", u8::from(is_in_maintenance));
                 self.cib_create("status", state, Purpose::NodeUpdate);
@@ -253,7 +338,10 @@ impl Controld {
             }
             Some(dc) => {
                 dc.pace.lose_node(self.cx.now.instant);
-                dc.lose_node(&mut self.cx, &name, &name);
+                if dc.down_event(&name).is_none() {
+                    dc.restart(&mut self.cx, "Node failure", Some(&name));
+                    dc.lose_node(&mut self.cx, &name, &name);
+                }
             }
             None => {}
         }

@@ -7,7 +7,9 @@
 
 use super::OURS;
 use crate::core::attributes::Attribute;
+use crate::core::authorization::is_privileged;
 use crate::core::context::Context;
+use crate::core::routing::Origin;
 use crate::core::{Controld, Effect, Event, RemoteEnd};
 use messages::controller::Envelope;
 use messages::core::{ClientId, Credentials, EffectId, Level, Output};
@@ -47,7 +49,7 @@ pub(super) struct Conversations {
     /// By the line to the daemon. One with this controller itself has none, but a number all the same.
     all: BTreeMap<EffectId, Conversation>,
     /// For this controller.
-    requests: VecDeque<(Envelope, Option<String>)>,
+    requests: VecDeque<Envelope>,
 }
 
 impl Conversations {
@@ -61,8 +63,14 @@ impl Conversations {
     }
 }
 
-fn is_root(user: &str) -> bool {
-    matches!(user, "root" | "hacluster")
+/// Names the user in a request, in place of any that the client has named itself.
+fn stamp_user(request: &mut Element, attribute: &'static str, user: &str) {
+    // Daemons prefer `acl_target`, and attrd's requests may name a user for each of their updates.
+    request.set_attr("acl_target", user);
+    request.set_attr(attribute, user);
+    for update in request.elements_mut().filter(|child| child.name() == "op") {
+        stamp_user(update, attribute, user);
+    }
 }
 
 impl Context {
@@ -126,10 +134,10 @@ impl Context {
         if talk.server == "crmd" {
             return self.program_asks_us(line, user, id, wants_response, message);
         }
-        if !is_root(user) {
+        if !is_privileged(user) {
             match DAEMONS.iter().find(|(name, _)| *name == talk.server).and_then(|(_, attribute)| *attribute)
             {
-                Some(attribute) => message.set_attr(attribute, user),
+                Some(attribute) => stamp_user(&mut message, attribute, user),
                 None => {
                     let text =
                         format!("Rejecting request of {user} on {node} to {}: not privileged", talk.server);
@@ -164,7 +172,7 @@ impl Context {
         let Some(talk) = self.remotes.conversations.all.get_mut(&line) else { return };
         let (client, node) = (ClientId(line.0), talk.node.clone());
         if !std::mem::replace(&mut talk.has_said_who, true) {
-            let privileged = is_root(user);
+            let privileged = is_privileged(user);
             let credentials =
                 Credentials { uid: u32::MAX, gid: u32::MAX, pid: 0, user: user.into(), privileged };
             self.client_connected(client, credentials);
@@ -274,8 +282,8 @@ impl Context {
 impl Controld {
     /// Takes in the next thing that came by way of a remote node or its connection's agent; false if there is none.
     pub(in crate::core) fn hear_remotes(&mut self) -> bool {
-        if let Some((request, user)) = self.cx.remotes.conversations.requests.pop_front() {
-            self.client_request(request, user.as_deref());
+        if let Some(request) = self.cx.remotes.conversations.requests.pop_front() {
+            self.admit(request, Origin::Client);
             return true;
         }
         self.cx.hear_connections()
