@@ -13,7 +13,7 @@ use crate::controller::{Controller, REPLY_TIMEOUT};
 use crate::failure::Failure;
 use crate::output::Output;
 use messages::attrd::{Body, ClearFailure};
-use model::{ExitCode, Profile};
+use model::{ExecStatus, ExitCode, OcfCode, Profile};
 use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;
 use xml::Element;
@@ -151,6 +151,20 @@ pub(super) fn resource_request(
         .with_child(parameters))
 }
 
+/// The error in a controller's reply, which has the form of an operation's result.
+fn refusal(payload: &Element) -> Option<Failure> {
+    let result = payload.descendants().find(|element| element.name() == "lrm_rsc_op")?;
+    let number = |name| result.attr(name)?.parse::<i32>().ok();
+    if ExecStatus::from_value(number("op-status")?) != ExecStatus::Error {
+        return None;
+    }
+    let is_denied = number("rc-code").map(OcfCode::new) == Some(OcfCode::INSUFFICIENT_PRIV);
+    let code = if is_denied { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::ERROR };
+    let reason = result.attr("exit-reason").filter(|reason| !reason.is_empty());
+    let reason = reason.map_or_else(|| code.to_string(), str::to_owned);
+    Some(Failure::new(code, format_args!("The controller refused the request: {reason}")))
+}
+
 /// Waits until every request has had its reply.
 pub(super) fn await_replies(controller: &mut Controller, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let count = controller.expected();
@@ -163,10 +177,13 @@ pub(super) fn await_replies(controller: &mut Controller, out: &mut Output<'_>) -
     let end = Instant::now() + REPLY_TIMEOUT;
     while controller.expected() > 0 {
         let left = end.saturating_duration_since(Instant::now());
-        if controller.reply(left)?.is_none() {
+        let Some(reply) = controller.reply(left)? else {
             let seconds = REPLY_TIMEOUT.as_secs();
             let text = format!("Aborting because no messages received in {seconds} seconds");
             return Err(Failure::new(ExitCode::TIMEOUT, text));
+        };
+        if let Some(refusal) = reply.payload.as_ref().and_then(refusal) {
+            return Err(refusal);
         }
         out.info(if controller.expected() == 0 { "... got reply (done)" } else { "... got reply" })?;
     }
