@@ -31,6 +31,8 @@ pub struct FenceDevices {
     pub attributes: Vec<(Arc<str>, Parameters)>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
+    /// `enable-acl`.
+    pub acls_are_enabled: bool,
     /// When all this may be otherwise for the time alone, in seconds since the epoch.
     pub recheck_by: Option<i64>,
 }
@@ -61,10 +63,8 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     for resource in cluster.top.clone() {
         cluster.collect_devices(resource, local, &mut found);
     }
-    let watchdog = cluster.option("fencing-watchdog-timeout");
-    // Below zero: as long as the watchdog itself takes.
-    let is_asked_for = watchdog.trim_start().starts_with('-') || interval_ms(Some(watchdog)) > 0;
-    found.watchdog_timeout = is_asked_for.then(|| watchdog.to_owned());
+    found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
+    found.acls_are_enabled = model::parse_bool(cluster.option("enable-acl")) == Some(true);
     found.attributes = cluster.nodes.iter().map(|n| (n.name.clone(), n.attributes.clone())).collect();
     let says_not_when = |section: &str| {
         let section = cluster.section(section);
@@ -77,7 +77,26 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     found
 }
 
+/// Returns the nodes that a device's parameters name as its targets, in lower case; `None` if the parameters do not limit them.
+pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option<BTreeSet<String>> {
+    let (list, map) = (parameter("pcmk_host_list"), parameter("pcmk_host_map"));
+    if parameter("pcmk_host_check").is_some_and(|check| check != "static-list") || list.or(map).is_none() {
+        return None;
+    }
+    let words = |text: Option<&'a str>| {
+        text.unwrap_or_default().split(|c: char| c.is_whitespace() || c == ',' || c == ';')
+    };
+    let mapped = words(map).filter_map(|pair| pair.split([':', '=']).next());
+    Some(words(list).chain(mapped).filter(|node| !node.is_empty()).map(str::to_lowercase).collect())
+}
+
 impl Cluster {
+    /// Returns `fencing-watchdog-timeout` if it enables watchdog fencing, as a negative value also does.
+    pub fn watchdog_timeout(&self) -> Option<&str> {
+        let value = self.option("fencing-watchdog-timeout");
+        (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
+    }
+
     fn collect_devices(&mut self, id: ResourceId, local: NodeId, found: &mut FenceDevices) {
         let resource = self.resource(id);
         let children = resource.children.clone();

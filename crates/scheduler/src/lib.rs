@@ -32,7 +32,7 @@ pub use cluster::{
     NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica, Resource, ResourceId,
     ResourceState, Ticket, Variant,
 };
-pub use devices::{FenceDevice, FenceDevices, fence_devices};
+pub use devices::{FenceDevice, FenceDevices, fence_devices, static_targets};
 pub use inspect::{Companionship, Traits, operations_of, order_of_operations};
 pub use issue::{About, ConfigIssue, Severity};
 pub use ledger::{
@@ -42,6 +42,7 @@ pub use schedule::{Options, Placement, Schedule};
 pub use score::{ScoreLine, UTILIZATION_BY};
 pub use stage::Stage;
 pub use summary::{NodeChange, Passage, ResourceChange, Summary};
+pub use unpack::watchdog::WATCHDOG_PROBLEM;
 pub use unsafe_actions::UnsafeAction;
 
 use model::WallTime;

@@ -32,7 +32,11 @@ impl View<'_> {
         if state.pending {
             words.push("it is still joining");
         }
-        if state.standby_on_fail {
+        let unverified = state.watchdog_problem.as_ref();
+        let unverified = unverified.map(|problem| format!("its only fencing is a watchdog, and {problem}"));
+        if let Some(why) = &unverified {
+            words.push(why);
+        } else if state.standby_on_fail {
             words.push("it is in standby because something failed there (on-fail=standby)");
         } else if state.standby {
             words.push("it is in standby");

@@ -70,6 +70,8 @@ pub struct NodeState {
     pub standby: bool,
     /// ... because of a failed operation with `on-fail=standby`.
     pub standby_on_fail: bool,
+    /// ... because its only fencing is a watchdog that may not fire, for this reason.
+    pub watchdog_problem: Option<Arc<str>>,
     /// It is in maintenance: nothing is started or stopped there.
     pub maintenance: bool,
     /// It has to be fenced before anything it may run can be run elsewhere.

@@ -20,6 +20,7 @@ mod outcome;
 mod remote;
 mod resources;
 mod status;
+pub(crate) mod watchdog;
 
 pub(crate) use failcount::FailCountScope;
 pub(crate) use history::{active_range, compare_operations, sorted_operations};

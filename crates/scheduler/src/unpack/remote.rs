@@ -307,6 +307,7 @@ impl Cluster {
         state.standby |= standby;
         state.maintenance |= maintenance;
         state.discovery_disabled |= !discovery && !ignored;
+        self.check_remote_watchdog(node);
     }
 
     /// Once all is known: connections of nodes that leave are closed, and those nodes judged that have no history.

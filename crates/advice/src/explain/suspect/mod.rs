@@ -150,7 +150,7 @@ impl Scene<'_> {
         };
         let mut found = Vec::new();
         let state = &node.state;
-        if state.standby && !state.standby_on_fail {
+        if state.standby && !state.standby_on_fail && state.watchdog_problem.is_none() {
             let lifetime =
                 |lifetime: &str| format!("crm_standby --node {word} --lifetime {lifetime} --delete");
             found.push(suspect(

@@ -107,23 +107,10 @@ fn no_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 /// The nodes a device says it can fence; none if it does not say.
 pub(in crate::lint) fn targets<'a>(facts: &Facts<'a>, device: &'a Element) -> Option<BTreeSet<String>> {
-    let mut targets = BTreeSet::new();
-    let list = facts.parameter(device, "pcmk_host_list");
-    let map = facts.parameter(device, "pcmk_host_map");
-    let check = facts.parameter(device, "pcmk_host_check");
-    if check == Some("none") {
+    if facts.parameter(device, "pcmk_host_check") == Some("none") {
         return Some(facts.node_names().into_iter().map(str::to_owned).collect());
     }
-    if check.is_some_and(|check| check != "static-list") || list.or(map).is_none() {
-        return None;
-    }
-    let separator = |c: char| c.is_whitespace() || c == ',' || c == ';';
-    let words = list.into_iter().flat_map(|list| list.split(separator));
-    targets.extend(words.filter(|word| !word.is_empty()).map(str::to_lowercase));
-    for pair in map.into_iter().flat_map(|map| map.split(separator)) {
-        targets.extend(pair.split([':', '=']).next().filter(|node| !node.is_empty()).map(str::to_lowercase));
-    }
-    Some(targets)
+    scheduler::static_targets(|name| facts.parameter(device, name))
 }
 
 fn node_without_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
