@@ -2,8 +2,9 @@
 //! Whether SBD watches over this node, and what its settings mean for Pacemaker's daemons.
 
 use crate::Paths;
+use messages::fencer::SbdState;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Its process, by the name that the kernel keeps of it.
@@ -45,6 +46,37 @@ pub fn watchdog_timeout() -> Duration {
     Duration::from_millis(ms.unwrap_or(0))
 }
 
+/// The file in which our SBD publishes its process ID and its [`SbdState`], separated by a space.
+pub fn state_file(paths: &Paths) -> PathBuf {
+    let folder = if paths.root.as_os_str().is_empty() { Path::new("/run") } else { &paths.run };
+    folder.join("sbd.state")
+}
+
+/// Returns the state of this node's SBD. ClusterLabs' sbd publishes none, so its settings stand in for it.
+pub fn state(paths: &Paths) -> SbdState {
+    let text = fs::read_to_string(state_file(paths)).unwrap_or_default();
+    match text.trim().split_once(' ') {
+        Some((pid, state)) if pid.parse().is_ok_and(is_sbd) => SbdState::parse(state),
+        _ if locate(paths).is_some() => state_by_settings(|name| std::env::var(name).unwrap_or_default()),
+        _ => SbdState::Absent,
+    }
+}
+
+/// Derives the state from the variables of `/etc/default/sbd`, with the defaults of sbd(8).
+fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
+    if setting("SBD_WATCHDOG_DEV").trim() == "/dev/null" {
+        SbdState::NoWatchdog
+    } else if model::parse_bool(setting("SBD_PACEMAKER").trim()) == Some(false) {
+        SbdState::IgnoresPacemaker
+    } else if !setting("SBD_DEVICE").trim().is_empty() {
+        SbdState::UsesDisks
+    } else {
+        let timeout_ms = model::lenient::timeout_ms(&setting("SBD_WATCHDOG_TIMEOUT"));
+        let timeout_s = timeout_ms.and_then(|ms| u32::try_from(ms / 1000).ok());
+        SbdState::Armed { timeout_s: timeout_s.filter(|seconds| *seconds > 0).unwrap_or(5) }
+    }
+}
+
 /// Whether Pacemaker and SBD start and stop in step (`SBD_SYNC_RESOURCE_STARTUP`). Debian's SBD expects that unless told
 /// otherwise, and would end the machine if Pacemaker just disappeared.
 pub fn syncs_startup() -> bool {
@@ -55,6 +87,27 @@ pub fn syncs_startup() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn settings_tell_whether_the_watchdog_must_fire() {
+        let with = |name: &str, value: &str| {
+            state_by_settings(|asked| if asked == name { value.to_owned() } else { String::new() })
+        };
+        assert_eq!(with("SBD_PACEMAKER", "yes"), SbdState::Armed { timeout_s: 5 });
+        assert_eq!(with("SBD_WATCHDOG_TIMEOUT", "20"), SbdState::Armed { timeout_s: 20 });
+        assert_eq!(with("SBD_PACEMAKER", "no"), SbdState::IgnoresPacemaker);
+        assert_eq!(with("SBD_DEVICE", "/dev/sdb"), SbdState::UsesDisks);
+        assert_eq!(with("SBD_WATCHDOG_DEV", "/dev/null"), SbdState::NoWatchdog);
+    }
+
+    #[test]
+    fn the_state_of_a_dead_sbd_is_ignored() {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = Paths::below(folder.path());
+        fs::create_dir_all(&paths.run).unwrap();
+        fs::write(state_file(&paths), format!("{} armed 5\n", std::process::id())).unwrap();
+        assert_eq!(state(&paths), SbdState::Absent);
+    }
 
     #[test]
     fn only_sbd_is_taken_for_it() {

@@ -9,5 +9,6 @@
 pub mod core;
 mod discretion;
 mod shell;
+mod watchdog_file;
 
 pub use shell::main;

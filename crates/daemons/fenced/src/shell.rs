@@ -3,14 +3,15 @@
 
 use crate::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use crate::discretion::masked;
+use crate::watchdog_file::WatchdogFile;
 use agents::option_list;
 use agents::secrets::Secrets;
 use agents::{Catalogue, Finder, Standard, Surroundings, fence, run};
 use messages::core::{EffectId, Service};
-use messages::fencer::ActionResult;
+use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
-use shell::{Daemon, Effects, Environment, Outcomes, command_line, flag};
+use shell::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
 use std::ffi::OsString;
 
 /// Runs the fencer to its end.
@@ -30,9 +31,11 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     // What agents write is not for everybody, as with all of Pacemaker's daemons.
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
     let mut core = Fencer::new(Config { pid: std::process::id() }, environment.now());
-    if shell::sbd::locate(&environment.paths).is_some() {
-        core = core.with_sbd(shell::sbd::watchdog_timeout());
+    let sbd = shell::sbd::state(&environment.paths);
+    if sbd != SbdState::Absent {
+        core = core.with_sbd(shell::sbd::watchdog_timeout(), sbd);
     }
+    core = core.with_saved_watchdogs(WatchdogFile::of(&environment.paths).read());
     let finder = Finder {
         ocf_root: environment.ocf_root.clone(),
         fence_path: environment.fence_path.clone(),
@@ -40,7 +43,14 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     };
     let log = &environment.log;
     let surroundings = Surroundings::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
-    shell::run(daemon, &environment, core, Agents { finder, surroundings, secrets: Secrets::of_this_node() })
+    let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node() };
+    shell::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
+}
+
+/// Carries out the core's effects.
+struct Machine {
+    agents: Agents,
+    paths: Paths,
 }
 
 /// Runs agents.
@@ -51,13 +61,19 @@ struct Agents {
     secrets: Secrets,
 }
 
-impl Effects<Fencer> for Agents {
+impl Effects<Fencer> for Machine {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
-        let (agents, outcomes) = (self.clone(), outcomes.clone());
+        let (agents, paths, outcomes) = (self.agents.clone(), self.paths.clone(), outcomes.clone());
         tokio::spawn(async move {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
                 Effect::Describe { agent } => Event::Described(describe(agents.finder, &agent).await),
+                Effect::InspectSbd => Event::SbdInspected(shell::sbd::state(&paths)),
+                Effect::SaveWatchdogs(list) => {
+                    let saved =
+                        tokio::task::spawn_blocking(move || WatchdogFile::of(&paths).write(&list)).await;
+                    Event::WatchdogsSaved(saved.unwrap_or_else(|error| Err(error.to_string())))
+                }
             };
             outcomes.send(id, event);
         });

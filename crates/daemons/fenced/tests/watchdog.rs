@@ -4,10 +4,8 @@
 
 mod world;
 
-use fenced::core::{Config, Fencer};
-use messages::fencer::{ActionResult, Device, Request};
+use messages::fencer::{ActionResult, Device, Request, SbdState};
 use model::{ExecStatus, ExitCode};
-use std::time::Duration;
 use world::{World, device, failed};
 use xml::Element;
 
@@ -21,11 +19,7 @@ fn configuration(timeout: &str, resources: &str, topology: &str) -> Element {
 
 /// Three nodes whose watchdogs wait five seconds.
 fn world(cib: Element) -> World {
-    let mut world = World::new(3, cib);
-    for node in world.nodes.values_mut() {
-        node.core = Fencer::new(Config { pid: 1 }, world.now).with_sbd(Duration::from_secs(5));
-    }
-    world.start()
+    World::new(3, cib).with_sbd(SbdState::Armed { timeout_s: 5 }).start()
 }
 
 #[test]

@@ -15,6 +15,32 @@ pub struct ClientStamp {
     pub node: Option<String>,
 }
 
+/// The version of a CIB's configuration. Pacemaker's fencers ignore it in requests.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ConfigVersion {
+    admin_epoch: u64,
+    epoch: u64,
+}
+
+impl ConfigVersion {
+    /// Reads it from a `<cib>`, or from the `<source>` or `<target>` of a patch.
+    pub fn of(cib: &Element) -> ConfigVersion {
+        let number = |name| cib.attr(name).and_then(|text| text.trim().parse().ok()).unwrap_or(0);
+        ConfigVersion { admin_epoch: number("admin_epoch"), epoch: number("epoch") }
+    }
+
+    fn parse(text: &str) -> Option<ConfigVersion> {
+        let (admin_epoch, epoch) = text.split_once('.')?;
+        Some(ConfigVersion { admin_epoch: admin_epoch.parse().ok()?, epoch: epoch.parse().ok()? })
+    }
+}
+
+impl std::fmt::Display for ConfigVersion {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}.{}", self.admin_epoch, self.epoch)
+    }
+}
+
 /// A request with what is common to all of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
@@ -34,6 +60,8 @@ pub struct Command {
     pub origin: Option<String>,
     /// The operation that this one takes the place of, because its target was its owner (between fencers).
     pub relay_of: Option<String>,
+    /// The configuration from which the scheduler planned this fencing; `None` if it was not the scheduler's.
+    pub planned_with: Option<ConfigVersion>,
 }
 
 /// A message to a fencer is not one.
@@ -70,6 +98,7 @@ impl Command {
             remote_op: None,
             origin: None,
             relay_of: None,
+            planned_with: None,
         }
     }
 
@@ -130,6 +159,7 @@ impl Command {
         message.set_attr_opt("st_remote_op", self.remote_op.as_ref());
         message.set_attr_opt("st_origin", self.origin.as_ref());
         message.set_attr_opt("st_remote_op_relay", self.relay_of.as_ref());
+        message.set_attr_opt("systole_config", self.planned_with);
         message
     }
 
@@ -160,6 +190,7 @@ impl Command {
             remote_op: text("st_remote_op"),
             origin: text("st_origin"),
             relay_of: text("st_remote_op_relay"),
+            planned_with: message.attr("systole_config").and_then(ConfigVersion::parse),
         })
     }
 }

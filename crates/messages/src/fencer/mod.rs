@@ -13,14 +13,16 @@ mod level;
 mod peer;
 mod request;
 mod result;
+mod watchdog;
 
-pub use command::{ClientStamp, Command, FencerMessageError};
+pub use command::{ClientStamp, Command, ConfigVersion, FencerMessageError};
 pub use event::{Event, FenceNotice, Reply, Topic, registered};
 pub use history::{HistoryEntry, OpState, history_from_xml, history_to_xml};
 pub use level::{Level, LevelTarget};
 pub use peer::{ActionLimits, FenceReply, PeerDevice, QueryReply, RemapLimits, SupportFlags};
 pub use request::{Device, Fence, Request};
 pub use result::ActionResult;
+pub use watchdog::{Announcement, Bulletin, RemoteReport, SbdState};
 
 /// The element that carries what a request or answer is about.
 pub(crate) const CALLDATA: &str = "st_calldata";

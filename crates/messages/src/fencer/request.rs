@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What is asked of a fencer, by clients and by other fencers.
 
-use super::{FencerMessageError, Level, Topic};
+use super::{Bulletin, FencerMessageError, Level, RemoteReport, Topic};
 use crate::execd::{Parameters, parameters_from_xml, parameters_to_xml};
 use xml::Element;
 
@@ -101,6 +101,15 @@ pub enum Request {
     },
     /// Another node says how long a client should wait (between fencers only).
     TimeoutUpdate,
+    /// The sender's knowledge of the nodes' watchdogs (between fencers only).
+    Watchdogs(Bulletin),
+    /// The controller's knowledge of a remote node's watchdog.
+    RemoteWatchdog {
+        /// The remote node.
+        node: String,
+        /// What has changed.
+        report: RemoteReport,
+    },
     /// Anything else; `op` is its name.
     Other {
         /// The name.
@@ -125,6 +134,8 @@ impl Request {
             Request::RemoveLevel(_) => "st_level_remove",
             Request::History { .. } => "st_fence_history",
             Request::TimeoutUpdate => "st_timeout_update",
+            Request::Watchdogs(_) => "poke",
+            Request::RemoteWatchdog { .. } => "systole_remote_watchdog",
             Request::Other { op } => op,
         }
     }
@@ -169,6 +180,8 @@ impl Request {
                 data.set_attr_opt("rsc_provides", device.provides.as_ref());
                 Some(data.with_child(parameters_to_xml(&device.parameters)))
             }
+            Request::Watchdogs(bulletin) => Some(bulletin.to_xml()),
+            Request::RemoteWatchdog { node, report } => Some(report.to_xml(node)),
             Request::RemoveDevice { id } => Some(Element::new("st_device_id").with_attr("id", id)),
             Request::AddLevel(level) | Request::RemoveLevel(level) => Some(level.to_xml()),
             Request::History { target, known } => {
@@ -286,6 +299,15 @@ impl Request {
                 known: message.descendants().find(|inner| inner.name() == "st_history").cloned(),
             },
             "st_timeout_update" => Request::TimeoutUpdate,
+            "poke" => match message.descend(&[super::CALLDATA, "watchdogs"]) {
+                Some(list) => Request::Watchdogs(Bulletin::from_xml(list)),
+                None => Request::Other { op: op.to_owned() },
+            },
+            "systole_remote_watchdog" => {
+                let data = with("node").ok_or_else(|| missing("node"))?;
+                let node = text(data, "node").unwrap_or_default();
+                Request::RemoteWatchdog { node, report: RemoteReport::from_xml(data) }
+            }
             other => Request::Other { op: other.to_owned() },
         })
     }

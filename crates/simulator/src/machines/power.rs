@@ -6,7 +6,7 @@ use super::{Due, Machines};
 use crate::AnyEvent;
 use ::agents::{Description, End, Outcome, fence, fence_lab};
 use fenced::core::{Capabilities, Effect, Event, Run};
-use messages::fencer::ActionResult;
+use messages::fencer::{ActionResult, SbdState};
 use model::{ExecStatus, Instant, Now};
 use std::time::Duration;
 
@@ -22,6 +22,9 @@ impl Machines {
                 vec![(AGENT, Box::new(Event::Described(known)))]
             }
             Effect::Run(run) => self.switch(now.instant, &run),
+            // Simulated machines have no SBD.
+            Effect::InspectSbd => vec![(AGENT, Box::new(Event::SbdInspected(SbdState::Absent)))],
+            Effect::SaveWatchdogs(_) => vec![(AGENT, Box::new(Event::WatchdogsSaved(Ok(()))))],
         }
     }
 

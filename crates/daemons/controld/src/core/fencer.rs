@@ -11,7 +11,9 @@ use super::peers::JoinPhase;
 use graph::Action;
 use graph::walk::{ActionId, Next};
 use messages::core::{Level, Service};
-use messages::fencer::{ActionResult, Command, Event, Fence, FenceNotice, Request, Topic, options};
+use messages::fencer::{
+    ActionResult, Command, ConfigVersion, Event, Fence, FenceNotice, Request, Topic, options,
+};
 use model::{ExecStatus, Instant, OcfCode, Score, TransitionKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -58,6 +60,8 @@ pub(super) struct Fencer {
     unsent: Vec<(i32, xml::Element)>,
     /// There is somebody to fence.
     pub missed: Missed,
+    /// The configuration of the scheduler's last input.
+    planned_with: Option<ConfigVersion>,
 }
 
 impl Fencer {
@@ -66,6 +70,11 @@ impl Fencer {
         for (call, _) in std::mem::take(&mut self.unsent) {
             self.calls.remove(&call);
         }
+    }
+
+    /// Records the scheduler's input. Fencers must not carry its plan out with an older configuration.
+    pub fn plan_with(&mut self, cib: &xml::Element) {
+        self.planned_with = Some(ConfigVersion::of(cib));
     }
 
     /// Another transition begins.
@@ -238,6 +247,7 @@ impl Context {
             failures: std::mem::take(&mut self.fencer.failures),
             cleanup: std::mem::take(&mut self.fencer.cleanup),
             unseen: std::mem::take(&mut self.fencer.unseen),
+            planned_with: self.fencer.planned_with,
             ..Fencer::default()
         };
         let Some(dc) = dc else { return };
@@ -357,8 +367,9 @@ impl Dc {
         let fence = Fence { target: node.name.clone(), action: how.to_owned(), delay_s, ..Fence::default() };
         let flags = if alone { options::ALLOW_SELF_FENCING } else { 0 };
         let timeout_s32 = u32::try_from(timeout_s).unwrap_or(u32::MAX);
-        let command =
+        let mut command =
             Command::new(Request::Fence(fence), call, flags | options::TIMEOUT_UPDATES, timeout_s32);
+        command.planned_with = cx.fencer.planned_with;
         // The fencer answers in time by itself, unless something is wrong with it. How long it really needs depends on
         // its devices and levels, which it may or may not tell.
         let delay = u64::try_from(delay_s).unwrap_or(0);

@@ -15,6 +15,24 @@ fn seconds(seconds: u32) -> Duration {
     Duration::from_secs(seconds.into())
 }
 
+impl Operation {
+    /// Records that this peer performs the next step, and returns the request for it.
+    fn assign(&mut self, host: &str, device: Option<String>, timeout_s: u32) -> Command {
+        self.state = OpState::Exec;
+        self.asked = Some(host.to_owned());
+        if let Some(peer) = self.peers.iter_mut().find(|peer| peer.host == host) {
+            peer.tried = true;
+        }
+        let (target, action) = (self.target.clone(), self.action().to_owned());
+        let fence = Fence { target, action, device, tolerance_s: 0, delay_s: self.delay_s };
+        let mut command = Command::new(Request::Fence(fence), self.call_id, self.options, timeout_s);
+        command.client = self.client.clone();
+        command.remote_op = Some(self.id.clone());
+        command.origin = Some(self.origin.clone());
+        command
+    }
+}
+
 impl Fencer {
     pub(super) fn ask_everybody(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
@@ -39,6 +57,7 @@ impl Fencer {
         query.remote_op = Some(operation.id.clone());
         query.origin = Some(operation.origin.clone());
         query.relay_of.clone_from(&operation.relay_of);
+        query.planned_with = operation.planned_with;
         let timeout_s = operation.base_timeout_s;
         let text = format!(
             "Requesting peer fencing ({}) targeting {} | id={} state=querying base_timeout={timeout_s}s",
@@ -95,6 +114,9 @@ impl Fencer {
         if operation.is_ending || (operation.state != OpState::Query && !operation.awaits_answers) {
             return;
         }
+        if operation.awaits_target(&self.peers) {
+            return;
+        }
         let is_clear = operation.all_have_replied(&self.peers)
             || operation.awaits_answers
             || if operation.has_levels() {
@@ -112,7 +134,9 @@ impl Fencer {
         if operation.state != OpState::Query && !operation.awaits_answers {
             return;
         }
-        if self.ends_by_itself(id) {
+        if operation.awaits_target(&self.peers) {
+            self.timed_out(id, "The target did not say in time which devices have to unfence it", now);
+        } else if self.ends_by_itself(id) {
             self.await_self_fencing(id, now);
         } else if operation.peers.is_empty() {
             self.timed_out(id, "No capable peers replied to device query within timeout", now);
@@ -135,6 +159,9 @@ impl Fencer {
                 continue;
             }
             let Some(operation) = self.operations.get_mut(id) else { return };
+            if operation.asked.is_none() {
+                operation.require_automatic_devices();
+            }
             let may_wait =
                 self.timers.is_set(&Timer::Query(id.to_owned())) && !operation.all_have_replied(&self.peers);
             // As long as all devices are there: the one that is chosen is none that is left.
@@ -143,7 +170,12 @@ impl Fencer {
             operation.awaits_answers = choice == Choice::Wait;
             match choice {
                 Choice::Peer(host) => {
-                    self.ask(id, &host, whole_s, now);
+                    let device = operation.devices.front().cloned().filter(|_| operation.has_levels());
+                    if self.fences_itself(id, &host, device.as_deref()) {
+                        self.ask_target_to_self_fence(id, &host, now);
+                    } else {
+                        self.ask(id, &host, device, whole_s, now);
+                    }
                     return;
                 }
                 Choice::Wait => return,
@@ -175,13 +207,7 @@ impl Fencer {
     }
 
     /// `whole_s`: how long the devices of all levels may take.
-    fn ask(&mut self, id: &str, host: &str, whole_s: u32, now: Now) {
-        let Some(operation) = self.operations.get_mut(id) else { return };
-        let mut device = operation.devices.front().cloned().filter(|_| operation.has_levels());
-        let by_watchdog = self.fences_itself(id, host, device.as_deref());
-        if by_watchdog {
-            device = Some(WATCHDOG_ID.to_owned());
-        }
+    fn ask(&mut self, id: &str, host: &str, device: Option<String>, whole_s: u32, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let first = operation.asked.is_none();
         if first || operation.total_timeout_s == 0 {
@@ -197,23 +223,7 @@ impl Fencer {
         };
         let delay_s = u32::try_from(operation.delay_s).unwrap_or(0);
         let one_s = with_margin(delay_s).saturating_add(with_margin(step_s));
-        operation.state = OpState::Exec;
-        operation.asked = Some(host.to_owned());
-        if let Some(peer) = operation.peers.iter_mut().find(|peer| peer.host == host) {
-            peer.tried = true;
-        }
-        let fence = Fence {
-            target: operation.target.clone(),
-            action: operation.action().to_owned(),
-            device: device.clone(),
-            tolerance_s: 0,
-            delay_s: operation.delay_s,
-        };
-        let mut command =
-            Command::new(Request::Fence(fence), operation.call_id, operation.options, timeout_s);
-        command.client = operation.client.clone();
-        command.remote_op = Some(operation.id.clone());
-        command.origin = Some(operation.origin.clone());
+        let command = operation.assign(host, device.clone(), timeout_s);
         let (action, target, client) = (operation.action(), &operation.target, operation.client_name());
         let using = device.map(|device| format!(" using {device}")).unwrap_or_default();
         let text = format!(
@@ -230,13 +240,24 @@ impl Fencer {
             self.tell_timeout(id, total_s);
         }
         self.log(Level::Notice, text);
-        if by_watchdog {
-            // Who does it cannot tell.
-            self.await_self_fencing(id, now);
-        } else {
-            self.timers.set(Timer::OnePeer(id.to_owned()), now.instant, seconds(one_s));
-        }
+        self.timers.set(Timer::OnePeer(id.to_owned()), now.instant, seconds(one_s));
         self.send(Some(host), command.to_peer_xml());
+    }
+
+    /// Asks the target to reset itself. It cannot report success, so the wait for its watchdog decides.
+    pub(super) fn ask_target_to_self_fence(&mut self, id: &str, target: &str, now: Now) {
+        if !self.await_self_fencing(id, now) {
+            return;
+        }
+        let Some(operation) = self.operations.get_mut(id) else { return };
+        let command = operation.assign(target, Some(WATCHDOG_ID.to_owned()), operation.base_timeout_s);
+        let text = format!(
+            "Requesting that {target} perform '{}' action targeting {target} using {WATCHDOG_ID} | for client {}",
+            operation.action(),
+            operation.client_name()
+        );
+        self.log(Level::Notice, text);
+        self.send(Some(target), command.to_peer_xml());
     }
 
     fn has_levels(&self, id: &str) -> bool {

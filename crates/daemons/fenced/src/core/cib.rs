@@ -6,6 +6,7 @@ use super::configuration::Configuration;
 use super::timers::Timer;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::core::{Level, Output, Service};
+use messages::fencer::ConfigVersion;
 use model::Now;
 use std::time::Duration;
 use xml::Element;
@@ -21,8 +22,32 @@ const RETRY: Duration = Duration::from_secs(2);
 pub(super) struct Link {
     up: bool,
     last_call: i32,
-    /// The query whose answer counts: the last.
-    query: Option<i32>,
+    /// The read of the configuration that is under way; only the last one counts.
+    read: Option<Read>,
+    /// The last query for the whole CIB.
+    status_query: Option<i32>,
+    /// The version of the configuration in use; `None` before the first read.
+    version: Option<ConfigVersion>,
+    /// The CIB manager has notified a change that no read under way covers.
+    has_changed: bool,
+}
+
+/// Two queries, which the CIB manager answers in order: so the configuration is at least as new as the version.
+#[derive(Debug)]
+struct Read {
+    version_call: i32,
+    configuration_call: i32,
+    version: ConfigVersion,
+}
+
+impl Link {
+    /// Whether the configuration in use is as new as the plan's, or without a plan, as the last known change.
+    pub fn is_current(&self, planned_with: Option<ConfigVersion>) -> bool {
+        match planned_with {
+            Some(_) => self.version >= planned_with,
+            None => !self.up || (self.read.is_none() && !self.has_changed),
+        }
+    }
 }
 
 impl Fencer {
@@ -44,7 +69,7 @@ impl Fencer {
     pub(super) fn cib_down(&mut self) {
         // The devices stay: a node may have to be fenced just now.
         self.cib.up = false;
-        self.cib.query = None;
+        self.cib.read = None;
     }
 
     /// Which devices are for this node can only be said when this node knows its name.
@@ -54,36 +79,79 @@ impl Fencer {
         }
     }
 
+    fn query_cib(&mut self, section: Option<&str>, options: u32) -> i32 {
+        self.call_cib(|call| {
+            let query = Command::new("cib_query", call, option::SYNC | option::SCOPE_LOCAL | options);
+            Command { section: section.map(str::to_owned), ..query }.to_xml()
+        })
+    }
+
     pub(super) fn read_cib(&mut self) {
         if !self.cib.up || self.local.is_none() {
             return;
         }
-        let query = |call| {
-            Command::new("cib_query", call, option::SYNC | option::SCOPE_LOCAL)
-                .section("configuration")
-                .to_xml()
-        };
-        let call = self.call_cib(query);
-        self.cib.query = Some(call);
+        let version_call = self.query_cib(None, option::NO_CHILDREN);
+        let configuration_call = self.query_cib(Some("configuration"), option::NONE);
+        self.cib.read = Some(Read { version_call, configuration_call, version: ConfigVersion::default() });
+        self.cib.has_changed = false;
+    }
+
+    /// Reads the configuration for a request that waits for it.
+    pub(super) fn read_cib_now(&mut self) {
+        if self.cib.read.is_none() {
+            self.timers.clear(&Timer::ReadCib);
+            self.read_cib();
+        }
+    }
+
+    /// Asks for the whole CIB. Returns false if the CIB manager is not connected.
+    pub(super) fn read_status(&mut self) -> bool {
+        self.cib.status_query = self.cib.up.then(|| self.query_cib(None, option::NONE));
+        self.cib.up
+    }
+
+    /// Has the CIB manager try a change of a `node_state` as this user, without making it. Returns the call.
+    pub(super) fn try_status_change(&mut self, user: &str, state: Element) -> i32 {
+        let (user, local) = (user.to_owned(), self.local_name().to_owned());
+        self.call_cib(|call| {
+            let options = option::SYNC | option::SCOPE_LOCAL | option::DRY_RUN;
+            let change = Command::new("cib_modify", call, options).section("status").host(&local);
+            Command { user: Some(user), ..change.data(Element::new("status").with_child(state)) }.to_xml()
+        })
     }
 
     pub(super) fn cib_response(&mut self, call: i32, message: &Element, now: Now) {
-        if self.cib.query != Some(call) {
-            return;
-        }
-        self.cib.query = None;
         let reply = Reply::from_xml(message).map_err(|error| error.to_string());
-        let configuration = reply.and_then(|reply| match reply.data {
-            Some(data) if reply.rc.is_ok() => Ok(data),
-            _ => Err(reply.rc.text()),
-        });
+        let data =
+            reply.and_then(|reply| if reply.rc.is_ok() { Ok(reply.data) } else { Err(reply.rc.text()) });
+        if let Some(read) = self.cib.read.as_mut().filter(|read| read.version_call == call) {
+            read.version = data.ok().flatten().as_ref().map(ConfigVersion::of).unwrap_or_default();
+        } else if let Some(read) = self.cib.read.take_if(|read| read.configuration_call == call) {
+            let configuration = data.and_then(|data| data.ok_or_else(|| "empty reply".to_owned()));
+            self.configuration_read(configuration, read.version, now);
+        } else if self.cib.status_query.take_if(|query| *query == call).is_some() {
+            self.status_read(data.ok().flatten().as_ref(), now);
+        } else {
+            self.acls_checked(call, data.map(drop), now);
+        }
+    }
+
+    fn configuration_read(
+        &mut self,
+        configuration: Result<Element, String>,
+        version: ConfigVersion,
+        now: Now,
+    ) {
         match configuration {
             Ok(configuration) => {
                 let found = Configuration::read(&configuration, self.local_name(), now.wall);
+                self.cib.version = Some(version);
                 self.configure(found, now);
+                self.admit_waiting(now);
             }
             Err(reason) => {
                 self.log(Level::Error, format!("Couldn't retrieve the CIB: {reason}"));
+                self.cib.has_changed = true;
                 self.timers.set(Timer::ReadCib, now.instant, RETRY);
             }
         }
@@ -91,18 +159,19 @@ impl Fencer {
 
     pub(super) fn cib_event(&mut self, message: &Element, now: Now) {
         let Ok(notification) = Notification::from_xml(message) else { return };
-        if notification.rc.is_ok()
-            && touches_configuration(&notification.patch)
-            && !self.timers.is_set(&Timer::ReadCib)
-        {
-            self.timers.set(Timer::ReadCib, now.instant, QUIET);
+        if notification.rc.is_ok() && touches_configuration(&notification.patch) {
+            self.cib.has_changed = true;
+            if !self.timers.is_set(&Timer::ReadCib) {
+                self.timers.set(Timer::ReadCib, now.instant, QUIET);
+            }
         }
     }
 }
 
-/// Whether a patch changes more than the status section and the versions. One that cannot be understood may.
+/// Whether a patch changes the configuration or its version. One that cannot be understood may.
 fn touches_configuration(patch: &Element) -> bool {
-    if patch.attr("format") != Some("2") {
+    let version = |end| patch.descend(&["version", end]).map(ConfigVersion::of);
+    if patch.attr("format") != Some("2") || version("source") != version("target") {
         return true;
     }
     patch.elements_named("change").any(|change| {
@@ -131,6 +200,7 @@ mod tests {
                 true,
             ),
             ("<diff format='2'><change operation='delete' path='/cib/configuration/nodes'/></diff>", true),
+            ("<diff format='2'><version><source epoch='1'/><target epoch='2'/></version></diff>", true),
             ("<diff format='1'/>", true),
             ("<diff format='2'/>", false),
         ] {

@@ -20,7 +20,8 @@ pub(super) struct Client {
     /// What it calls itself, and its process.
     name: String,
     pid: u32,
-    privileged: bool,
+    /// The user whose ACLs apply; `None` for a privileged client.
+    user: Option<String>,
     topics: BTreeSet<Topic>,
     /// Requests for which it waits, by its number of the call.
     waiting: BTreeMap<i32, i32>,
@@ -32,7 +33,7 @@ impl Fencer {
             id: self.ids.next(now.wall),
             name: format!("unknown.{}", credentials.pid),
             pid: credentials.pid,
-            privileged: credentials.privileged,
+            user: (!credentials.privileged).then(|| credentials.user.to_string()),
             topics: BTreeSet::new(),
             waiting: BTreeMap::new(),
         };
@@ -132,13 +133,13 @@ impl Fencer {
                 if wants {
                     known.waiting.insert(command.call_id, request);
                 }
-                let privileged = known.privileged;
-                self.carry_out(client, privileged, command, now);
+                let user = known.user.clone();
+                self.admit_client(client, user, command, now);
             }
         }
     }
 
-    fn carry_out(&mut self, client: ClientId, privileged: bool, command: Command, now: Now) {
+    pub(super) fn carry_out(&mut self, client: ClientId, privileged: bool, command: Command, now: Now) {
         let asker = Asker::Client(client);
         match command.request.clone() {
             Request::Fence(fence) => self.fence_for_client(client, command, fence, now),
@@ -195,6 +196,15 @@ impl Fencer {
                 };
                 self.configured(&asker, &command, topic, what, result);
             }
+            Request::RemoteWatchdog { node, report } => {
+                let result = if privileged {
+                    self.remote_reported(&node, report, now);
+                    ActionResult::ok()
+                } else {
+                    ActionResult::not_permitted("Only the controller reports the watchdogs of remote nodes")
+                };
+                self.reply(&asker, &command, result);
+            }
             // Nothing is kept of nodes that the cluster layer does not report any more.
             Request::Other { op } if op == "rm_node_cache" => {
                 self.reply(&asker, &command, ActionResult::ok());
@@ -203,6 +213,7 @@ impl Fencer {
             | Request::Subscribe { .. }
             | Request::Relay(_)
             | Request::TimeoutUpdate
+            | Request::Watchdogs(_)
             | Request::Other { .. } => {
                 let op = command.request.op().to_owned();
                 let name = command.client.name.clone().unwrap_or_default();

@@ -23,6 +23,8 @@ pub(super) struct Configuration {
     pub names: BTreeMap<u32, String>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
+    /// `enable-acl`.
+    pub acls_are_enabled: bool,
     /// What could not be understood.
     pub issues: Vec<String>,
     /// When it has to be read again though it has not changed, in seconds since the epoch: rules may ask for the time.
@@ -50,6 +52,7 @@ impl Configuration {
                 .map(|(node, own)| (node.to_string(), texts(&own)))
                 .collect(),
             watchdog_timeout: found.watchdog_timeout,
+            acls_are_enabled: found.acls_are_enabled,
             issues,
             recheck_by: found.recheck_by,
         }

@@ -139,6 +139,7 @@ impl Fencer {
             device.stale = device.flags.has(SupportFlags::CIB_REGISTERED);
         }
         self.configured_names = configuration.names;
+        self.acls_are_enabled = configuration.acls_are_enabled;
         self.heed_watchdog(configuration.watchdog_timeout.as_deref());
         for device in configuration.devices {
             // If it is refused, that has been told.

@@ -5,10 +5,12 @@
 //! `parameters`, `devices`, their `agent`s) from the CIB (`configuration`, `cib`) and from clients; what is done with them here (`jobs`,
 //! `queue`, `replies`), which of them can fence somebody (`search`, `probing`); operations of the whole cluster, from the
 //! request to the broadcast of their outcome (`operation`, `fencing`, `relay`, `asking`, `progress`, `outcome`, `returned` targets), with levels
-//! (`levels::Topology`), peers (`peer`) and `timeouts`; what was fenced (`history`).
+//! (`levels::Topology`), peers (`peer`) and `timeouts`; what was fenced (`history`). Requests pass `admission` first; `watchdog`
+//! fences without a device.
 //!
 //! Everything between fencers goes through the cluster's messages, to this node itself, too: so all nodes record the same.
 
+mod admission;
 mod agent;
 mod asking;
 mod cib;
@@ -45,7 +47,7 @@ use job::Job;
 use levels::Topology;
 use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::Parameters;
-use messages::fencer::ActionResult;
+use messages::fencer::{ActionResult, SbdState};
 use messages::ids::Ids;
 use model::{ExecStatus, ExitCode, Instant, MachineState, Now};
 use operation::Operation;
@@ -73,6 +75,10 @@ pub enum Effect {
         /// Which.
         agent: String,
     },
+    /// Read the state of the local SBD. One [`Event::SbdInspected`] follows.
+    InspectSbd,
+    /// Replace the saved watchdog announcements, durably. One [`Event::WatchdogsSaved`] follows.
+    SaveWatchdogs(Element),
 }
 
 /// What is to be run.
@@ -108,6 +114,10 @@ pub enum Event {
     },
     /// The agent has said what it can do, or why it cannot be asked.
     Described(Result<Capabilities, String>),
+    /// The state of the local SBD.
+    SbdInspected(SbdState),
+    /// The announcements are on disk, or could not be written.
+    WatchdogsSaved(Result<(), String>),
 }
 
 /// The fencer.
@@ -121,7 +131,11 @@ pub struct Fencer {
     /// Names of nodes that the cluster layer has seen, by number, and of those in the CIB.
     names: BTreeMap<u32, String>,
     configured_names: BTreeMap<u32, String>,
+    is_quorate: bool,
     clients: BTreeMap<ClientId, Client>,
+    admission: admission::Admission,
+    /// `enable-acl`; assumed until the configuration has been read.
+    acls_are_enabled: bool,
     devices: BTreeMap<String, Device>,
     agents: BTreeMap<String, devices::Agent>,
     topology: Topology,
@@ -147,14 +161,15 @@ pub struct Fencer {
 enum Purpose {
     Job(u64),
     Describe(String),
+    Watchdog,
 }
 
 /// "node" of whatever must not end up there before the cluster has told.
 const NOBODY: &str = "";
 
 impl Fencer {
-    /// With no cluster, devices or clients yet. Nothing in it depends on when it begins.
-    pub fn new(config: Config, _now: Now) -> Fencer {
+    /// With no cluster, devices or clients yet.
+    pub fn new(config: Config, now: Now) -> Fencer {
         Fencer {
             config,
             ids: Ids::new("fenced", NOBODY),
@@ -162,11 +177,14 @@ impl Fencer {
             peers: BTreeSet::new(),
             names: BTreeMap::new(),
             configured_names: BTreeMap::new(),
+            is_quorate: false,
             clients: BTreeMap::new(),
+            admission: admission::Admission::default(),
+            acls_are_enabled: true,
             devices: BTreeMap::new(),
             agents: BTreeMap::new(),
             topology: Topology::default(),
-            watchdog: watchdog::Watchdog::default(),
+            watchdog: watchdog::Watchdog::new(now.instant),
             jobs: BTreeMap::new(),
             searches: BTreeMap::new(),
             operations: BTreeMap::new(),
@@ -222,6 +240,8 @@ impl Fencer {
             (Some(Purpose::Describe(agent)), Event::Described(described)) => {
                 self.agent_described(&agent, described, now);
             }
+            (Some(Purpose::Watchdog), Event::SbdInspected(state)) => self.sbd_inspected(state, now),
+            (Some(Purpose::Watchdog), Event::WatchdogsSaved(result)) => self.evidence_saved(result, now),
             _ => {}
         }
     }
@@ -238,6 +258,10 @@ impl Fencer {
             Timer::Rehearsal(id) => self.rehearsal_timed_out(&id),
             Timer::SelfFencing(id) => self.self_fenced(&id, now),
             Timer::Total(id) => self.operation_timed_out(&id, now),
+            Timer::Admission(number) => self.admission_timed_out(number, now),
+            Timer::InspectSbd => self.inspect_sbd(),
+            Timer::Bulletin(peer) => self.bulletin_timed_out(&peer, now),
+            Timer::Withdrawal => self.withdrawal_timed_out(now),
         }
     }
 }
@@ -273,6 +297,7 @@ impl Core for Fencer {
                 self.ids = Ids::new("fenced", &local.name);
                 self.local = Some(local);
                 self.cib_may_be_read();
+                self.inspect_sbd();
             }
             Input::ClusterNamed { .. } | Input::QuorumUnknown => {}
             Input::Membership(membership) => self.membership(&membership, now),
@@ -284,7 +309,7 @@ impl Core for Fencer {
             Input::Done { effect, event } => self.done(effect, event, now),
             Input::Shutdown => {
                 self.log(Level::Info, format!("Terminating with {} clients", self.clients.len()));
-                self.outputs.push_back(Output::Exit { code: ExitCode::OK });
+                self.stop(ExitCode::OK, now);
             }
             Input::Tick
             | Input::ServiceUp { .. }

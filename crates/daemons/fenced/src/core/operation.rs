@@ -3,7 +3,9 @@
 
 use super::peer::Peer;
 use levels::Topology;
-use messages::fencer::{ActionResult, ClientStamp, Command, FenceNotice, HistoryEntry, OpState, options};
+use messages::fencer::{
+    ActionResult, ClientStamp, Command, ConfigVersion, FenceNotice, HistoryEntry, OpState, options,
+};
 use model::{Instant, MachineState, Now, WallTime};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -33,6 +35,7 @@ pub(super) struct Operation {
     pub base_timeout_s: u32,
     pub delay_s: i32,
     pub relay_of: Option<String>,
+    pub planned_with: Option<ConfigVersion>,
     pub state: OpState,
     pub delegate: Option<String>,
     created: Instant,
@@ -90,6 +93,7 @@ impl Operation {
             base_timeout_s: command.timeout_s,
             delay_s: 0,
             relay_of: None,
+            planned_with: command.planned_with,
             state: OpState::Query,
             delegate: None,
             created: now.instant,
@@ -201,6 +205,30 @@ impl Operation {
     /// Everybody has answered who was there at the beginning and still is.
     pub fn all_have_replied(&self, active: &BTreeSet<String>) -> bool {
         self.expected.intersection(active).all(|peer| self.replied.contains(peer))
+    }
+
+    pub fn target_has_replied(&self) -> bool {
+        self.replied.iter().any(|peer| peer.eq_ignore_ascii_case(&self.target))
+    }
+
+    /// Whether this is an unfencing that lacks the reply of its active target. Only the target reports the devices that have to
+    /// run there.
+    pub fn awaits_target(&self, active: &BTreeSet<String>) -> bool {
+        let mut expected = self.expected.intersection(active);
+        self.requested == "on"
+            && expected.any(|peer| peer.eq_ignore_ascii_case(&self.target))
+            && !self.target_has_replied()
+    }
+
+    /// Treats the devices that have to unfence as one level, unless every peer that might be asked has all of them.
+    pub fn require_automatic_devices(&mut self) {
+        let has_all = |peer: &Peer| {
+            self.automatic.iter().all(|id| peer.devices.iter().any(|usable| usable.device.id == *id))
+        };
+        if self.requested == "on" && !self.has_levels() && !self.peers.iter().all(has_all) {
+            self.options |= options::TOPOLOGY;
+            self.devices = self.automatic.iter().cloned().collect();
+        }
     }
 
     pub fn age(&self, now: Now) -> Duration {

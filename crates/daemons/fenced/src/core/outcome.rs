@@ -10,6 +10,7 @@ use super::timers::Timer;
 use messages::core::{ClientId, Level};
 use messages::fencer::{
     ActionResult, Command, Event as News, Fence, FenceNotice, FenceReply, OpState, Reply, Request, Topic,
+    is_fencing_action,
 };
 use model::{ExecStatus, Flaw, Now, flaw};
 use std::collections::BTreeSet;
@@ -31,6 +32,9 @@ impl Fencer {
         operation.state = if result.is_ok() { OpState::Done } else { OpState::Failed };
         operation.result = result;
         let notice = operation.notice(now);
+        if notice.result.is_ok() && is_fencing_action(&notice.action) {
+            self.record_fenced(&notice.target, now);
+        }
         self.broadcasts += 1;
         let message = notice.to_broadcast(self.broadcasts, false);
         self.send(None, message);

@@ -33,15 +33,16 @@ impl Fencer {
         };
         let asker = Asker::Peer(from.name.to_string());
         match command.request.clone() {
-            Request::Query { target, action } => {
+            Request::Query { .. } => {
                 self.record_query(&command, &from.name, now);
-                self.query(asker, command, target, action, now);
+                self.admit(asker, None, command, now);
             }
             Request::Fence(fence) => {
                 command.origin.get_or_insert_with(|| from.name.to_string());
                 self.fence_here(asker, command, fence, now);
             }
-            Request::Relay(fence) => self.relayed(&from.name, command, fence, now),
+            Request::Relay(_) => self.admit(asker, None, command, now),
+            Request::Watchdogs(bulletin) => self.bulletin_received(&from.name, bulletin, now),
             Request::History { target, known } => {
                 let is_self = self.is_local(&from.name);
                 self.history_from_peer(is_self, &command, target.as_deref(), known.as_ref(), now);
@@ -55,12 +56,20 @@ impl Fencer {
     pub(super) fn membership(&mut self, membership: &Membership, now: Now) {
         let peers: BTreeSet<String> = membership.peers().map(|node| node.name.to_string()).collect();
         let before = std::mem::replace(&mut self.peers, peers);
-        self.names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
+        let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
+        let listed_before = std::mem::replace(&mut self.names, names);
+        self.is_quorate = membership.quorate;
         if self.local.is_none() {
             return;
         }
         self.peers_left(&before, now);
         self.targets_returned(&before, now);
         self.share_history_with_new_peers(&before);
+        self.exchange_with_new_peers(&before, now);
+        for node in listed_before.values() {
+            if !self.names.values().any(|listed| listed.eq_ignore_ascii_case(node)) {
+                self.forget_watchdog(node, now);
+            }
+        }
     }
 }

@@ -12,7 +12,7 @@ use model::{ExecStatus, Now};
 use std::time::Duration;
 
 /// What only looks.
-const HARMLESS: [&str; 3] = ["status", "monitor", "list"];
+pub(super) const HARMLESS: [&str; 3] = ["status", "monitor", "list"];
 /// How long a client waits that does not say, in seconds.
 const TIMEOUT_S: u32 = 60;
 /// The answer has to travel.

@@ -30,6 +30,14 @@ pub(super) enum Timer {
     SelfFencing(String),
     /// The operation has taken too long.
     Total(String),
+    /// A request has waited too long for the CIB manager.
+    Admission(u64),
+    /// The local SBD's state is read again.
+    InspectSbd,
+    /// A peer that has joined should have sent a bulletin.
+    Bulletin(String),
+    /// The fencer's stop has waited too long for the CIB or for receipts.
+    Withdrawal,
 }
 
 #[derive(Debug, Default)]

@@ -7,8 +7,8 @@ use fenced::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use messages::cib;
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Member, Membership, Output, Service};
 use messages::fencer::{
-    ActionResult, Command, Event as News, Fence, FenceNotice, HistoryEntry, Reply, Request, SupportFlags,
-    Topic, history_from_xml, options,
+    ActionResult, Announcement, Command, Event as News, Fence, FenceNotice, HistoryEntry, Reply, Request,
+    SbdState, SupportFlags, Topic, history_from_xml, options,
 };
 use model::{ExitCode, Instant, LegacyRc, Now, WallTime};
 use std::collections::BTreeMap;
@@ -26,10 +26,29 @@ pub struct Node {
     responses: BTreeMap<i32, Element>,
 }
 
+/// What survives the restart of a node's fencer.
+#[derive(Default)]
+pub struct Machine {
+    /// The state of its SBD, if that runs. `SBD_WATCHDOG_TIMEOUT` is five seconds.
+    pub sbd: Option<SbdState>,
+    saved_watchdogs: Vec<Announcement>,
+    /// The configuration and epoch at which its CIB manager is stuck.
+    pub stale_cib: Option<(Element, u32)>,
+    /// It runs a release that ignores watchdog announcements and sends none.
+    pub is_legacy: bool,
+    /// Its network is cut.
+    is_cut: bool,
+}
+
 pub struct World {
     pub nodes: BTreeMap<String, Node>,
     pub now: Now,
+    pub machines: BTreeMap<String, Machine>,
     pub cib: Element,
+    pub epoch: u32,
+    pub status: Element,
+    /// Users whose ACLs allow changes of the status.
+    pub writers: Vec<&'static str>,
     pub agents: AgentsPlay,
     /// Nodes and what their agents were told to do, in order.
     pub runs: Vec<(u64, String, Run)>,
@@ -87,7 +106,11 @@ impl World {
         let mut world = World {
             nodes: BTreeMap::new(),
             now: Now { wall: WallTime::from_secs(100_000), ..Now::default() },
+            machines: BTreeMap::new(),
             cib,
+            epoch: 1,
+            status: Element::new("status"),
+            writers: Vec::new(),
             agents: Box::new(|_, _| (1_000, ActionResult::ok())),
             runs: Vec::new(),
             capabilities: Ok(all_but(&[])),
@@ -105,6 +128,51 @@ impl World {
             world.nodes.insert(format!("n{id}"), node);
         }
         world
+    }
+
+    pub fn machine(&mut self, name: &str) -> &mut Machine {
+        self.machines.entry(name.to_owned()).or_default()
+    }
+
+    /// Gives every node an SBD in this state, before the start.
+    pub fn with_sbd(mut self, state: SbdState) -> World {
+        for name in self.names() {
+            self.machine(&name).sbd = Some(state);
+            self.nodes.get_mut(&name).unwrap().core = self.new_fencer(&name);
+        }
+        self
+    }
+
+    fn new_fencer(&mut self, name: &str) -> Fencer {
+        let core = Fencer::new(Config { pid: 77 }, self.now);
+        let machine = self.machine(name);
+        let core = core.with_saved_watchdogs(Ok(machine.saved_watchdogs.clone()));
+        match machine.sbd {
+            Some(state) => core.with_sbd(Duration::from_secs(5), state),
+            None => core,
+        }
+    }
+
+    fn reaches(&self, from: &str, to: &str) -> bool {
+        from == to
+            || [from, to].iter().all(|name| self.machines.get(*name).is_none_or(|machine| !machine.is_cut))
+    }
+
+    /// Cuts a node's network, or restores it. A node that is cut off has no quorum.
+    pub fn set_cut(&mut self, name: &str, is_cut: bool) {
+        self.machine(name).is_cut = is_cut;
+        self.members_changed();
+        self.pass(0);
+    }
+
+    /// Stops a fencer cleanly, and returns its exit code.
+    pub fn stop(&mut self, name: &str) -> ExitCode {
+        self.feed(name, Input::Shutdown);
+        self.pass(100);
+        let (stopped, code) = self.ends.pop().expect("an exit");
+        assert_eq!(stopped, name);
+        self.kill(name);
+        code
     }
 
     /// All join the cluster and read the CIB.
@@ -125,9 +193,15 @@ impl World {
     }
 
     fn members_changed(&mut self) {
-        let membership = self.members_without(None);
+        let all = self.members_without(None);
         for name in self.names() {
-            self.feed(&name, Input::Membership(membership.clone()));
+            let mut membership = all.clone();
+            membership.quorate = !self.machine(&name).is_cut;
+            for member in membership.nodes.iter_mut().filter(|member| !self.reaches(&name, &member.node.name))
+            {
+                *member = Member::new(member.node.clone(), false, false);
+            }
+            self.feed(&name, Input::Membership(membership));
         }
     }
 
@@ -158,7 +232,7 @@ impl World {
 
     /// A node comes (back), knowing nothing.
     pub fn join(&mut self, name: &str) {
-        let core = Fencer::new(Config { pid: 77 }, self.now);
+        let core = self.new_fencer(name);
         let fresh = Node { core, up: true, told: Vec::new(), responses: BTreeMap::new() };
         self.nodes.insert(name.to_owned(), fresh);
         self.feed(name, Input::ClusterJoined { local: node(name) });
@@ -197,7 +271,10 @@ impl World {
                 // Through the wire, so that nothing is relied on but what is written.
                 let message = xml::parse(&message.to_string()).unwrap();
                 for other in self.names() {
-                    if to.as_ref().is_none_or(|to| **to == *other) {
+                    let is_legacy = self.machine(name).is_legacy || self.machine(&other).is_legacy;
+                    let is_lost =
+                        !self.reaches(name, &other) || (is_legacy && message.attr("st_op") == Some("poke"));
+                    if !is_lost && to.as_ref().is_none_or(|to| **to == *other) {
                         let (from, message) = (node(name), message.clone());
                         self.soon(0, &other, Input::ClusterMessage { from, message });
                     }
@@ -213,6 +290,14 @@ impl World {
                 self.runs.push((at, name.to_owned(), run));
                 self.soon(ms, name, Input::Done { effect, event: Event::Exited { pid: Some(9), result } });
             }
+            Output::Effect { id: effect, effect: Effect::InspectSbd } => {
+                let event = Event::SbdInspected(self.machine(name).sbd.unwrap_or(SbdState::Absent));
+                self.soon(0, name, Input::Done { effect, event });
+            }
+            Output::Effect { id: effect, effect: Effect::SaveWatchdogs(list) } => {
+                self.machine(name).saved_watchdogs = Announcement::list_from_xml(&list);
+                self.soon(0, name, Input::Done { effect, event: Event::WatchdogsSaved(Ok(())) });
+            }
             Output::Call { service: Service::Based, call, message, .. } => {
                 self.cib_answers(name, call, &message)
             }
@@ -226,16 +311,23 @@ impl World {
     }
 
     fn cib_answers(&mut self, name: &str, call: i32, message: &Element) {
-        let answer = match message.attr("cib_op") {
-            Some("cib_query") => cib::Reply {
-                op: "cib_query".into(),
-                call_id: call,
-                client_id: None,
-                options: 0,
-                rc: LegacyRc::OK,
-                data: Some(self.cib.clone()),
+        let (configuration, epoch) =
+            self.machine(name).stale_cib.clone().unwrap_or((self.cib.clone(), self.epoch));
+        let op = message.attr("cib_op").unwrap();
+        let reply =
+            |rc, data| cib::Reply { op: op.into(), call_id: call, client_id: None, options: 0, rc, data };
+        let answer = match (op, message.attr("cib_section")) {
+            ("cib_query", Some("configuration")) => reply(LegacyRc::OK, Some(configuration)).to_xml(),
+            ("cib_query", _) => {
+                let whole = Element::new("cib").with_attr("epoch", epoch).with_attr("have-quorum", 1);
+                reply(LegacyRc::OK, Some(whole.with_children([configuration, self.status.clone()]))).to_xml()
             }
-            .to_xml(),
+            ("cib_modify", _) => {
+                let options: u32 = message.attr("cib_callopt").unwrap().parse().unwrap();
+                assert_ne!(options & cib::option::DRY_RUN, 0, "the fencer never changes the CIB");
+                let may = self.writers.contains(&message.attr("cib_user").unwrap());
+                reply(if may { LegacyRc::OK } else { LegacyRc::EACCES }, None).to_xml()
+            }
             _ => cib::ack(ExitCode::OK),
         };
         self.soon(0, name, Input::ServiceResponse { service: Service::Based, call, message: answer });
@@ -243,7 +335,13 @@ impl World {
 
     /// The configuration changes, and everybody is told.
     pub fn change_cib(&mut self, cib: Element) {
-        self.cib = cib;
+        self.begin_cib_change(cib);
+        self.pass(1_000);
+    }
+
+    /// The same, before any fencer has read it.
+    pub fn begin_cib_change(&mut self, cib: Element) {
+        (self.cib, self.epoch) = (cib, self.epoch + 1);
         let patch =
             "<diff format='2'><change operation='modify' path='/cib/configuration/resources'/></diff>";
         let notification = cib::Notification {
@@ -259,7 +357,6 @@ impl World {
             let message = notification.to_xml();
             self.feed(&name, Input::ServiceEvent { service: Service::Based, message });
         }
-        self.pass(1_000);
     }
 
     /// Lets time pass.
@@ -300,10 +397,21 @@ impl World {
 
     /// A client connects to a node's fencer, registers and subscribes to outcomes.
     pub fn connect(&mut self, name: &str, client: u64, privileged: bool) -> ClientId {
+        self.connect_as(
+            name,
+            client,
+            if privileged { "root" } else { "guest" },
+            &format!("client{client}@{name}"),
+        )
+    }
+
+    /// The same for this user and program.
+    pub fn connect_as(&mut self, name: &str, client: u64, user: &str, program: &str) -> ClientId {
         let client = ClientId(client);
-        let credentials = Credentials { uid: 0, gid: 0, pid: 1, user: "root".into(), privileged };
+        let credentials =
+            Credentials { uid: 0, gid: 0, pid: 1, user: user.into(), privileged: user == "root" };
         self.feed(name, Input::ClientConnected { client, channel: "stonith-ng", credentials });
-        let hello = Request::Register { client_name: format!("client{}@{name}", client.0) };
+        let hello = Request::Register { client_name: program.to_owned() };
         let answer = self.call(name, client, Command::new(hello, 0, options::SYNC, 0)).expect("a response");
         assert_eq!(answer.attr("st_op"), Some("register"));
         let subscribe = Request::Subscribe { topic: Topic::Fence, activate: true };

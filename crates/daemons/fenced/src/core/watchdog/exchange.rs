@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Keeps the [`Evidence`] equal on all fencers, and on disk.
+//!
+//! A fencer announces its own node's state, and that of the remote nodes whose connections its controller hosts. It broadcasts
+//! all it knows when a peer joins. A cluster without SBD and without remote nodes exchanges nothing.
+
+use super::evidence::Evidence;
+use crate::core::timers::Timer;
+use crate::core::{Effect, Fencer, Purpose};
+use messages::core::Level;
+use messages::fencer::{Announcement, Bulletin, Command, RemoteReport, Request, SbdState, options};
+use model::{Instant, Now};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How often the local SBD's state is read. Equal to SBD's loop timeout, so that arming is announced about as soon as it happens.
+const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A peer that has sent no bulletin this long after it joined is treated as a Pacemaker node. Ours send one at once.
+const BULLETIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Progress of writing the evidence to disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Saving {
+    #[default]
+    Done,
+    Running,
+    /// The evidence has changed since the running write began.
+    Outdated,
+}
+
+/// The state of the exchange.
+#[derive(Debug, Default)]
+pub(super) struct Exchange {
+    pub evidence: Evidence,
+    started_at: Instant,
+    /// Active peers that have sent a bulletin.
+    announcers: BTreeSet<String>,
+    /// Peers that get a receipt when the evidence is on disk.
+    owed_receipts: BTreeSet<String>,
+    saving: Saving,
+    /// Whether the previous life of this node left resources active; `None` until this life has superseded its announcement.
+    inherited_resources: Option<bool>,
+}
+
+impl Exchange {
+    pub fn new(now: Instant) -> Exchange {
+        Exchange { started_at: now, ..Exchange::default() }
+    }
+
+    pub fn announcers(&self) -> &BTreeSet<String> {
+        &self.announcers
+    }
+
+    pub fn is_saved(&self) -> bool {
+        self.saving == Saving::Done
+    }
+
+    /// Whether resources were left active when the cluster software last stopped on the local node.
+    pub fn inherited_resources(&mut self, local: &str) -> bool {
+        let last = self.evidence.get(local);
+        let were_left = last.is_some_and(|last| last.state == SbdState::Stopped && !last.is_idle);
+        *self.inherited_resources.get_or_insert(were_left)
+    }
+}
+
+impl Fencer {
+    /// Starts with the announcements that an earlier fencer has saved, or the reason why they cannot be read.
+    pub fn with_saved_watchdogs(mut self, saved: Result<Vec<Announcement>, String>) -> Fencer {
+        if let Err(problem) = &saved {
+            let text =
+                format!("Ignoring the saved watchdog states, which the other nodes will send: {problem}");
+            self.log(Level::Error, text);
+        }
+        for announcement in saved.unwrap_or_default() {
+            self.watchdog.exchange.evidence.merge(announcement);
+        }
+        self
+    }
+
+    /// Whether other fencers need to know the state of the local SBD.
+    pub(super) fn announces_itself(&self) -> bool {
+        let local = self.local_name();
+        let is_known = self.watchdog.exchange.evidence.get(local).is_some();
+        self.local.is_some()
+            && (self.watchdog.sbd != SbdState::Absent || self.watchdog.is_for(local) || is_known)
+    }
+
+    /// Announces the local state, unless the evidence has it already. A running node overrides what others say about it.
+    pub(in crate::core) fn announce_local(&mut self, now: Now) {
+        let (state, is_idle) = self.watchdog.withdrawal.announced().unwrap_or((self.watchdog.sbd, false));
+        // A node starts no resource before it is online, so its last announcement still holds.
+        if self.announces_itself() && state != SbdState::Starting {
+            let local = self.local_name().to_owned();
+            self.watchdog.exchange.inherited_resources(&local);
+            self.announce(&local, state, is_idle, now);
+        }
+    }
+
+    pub(super) fn announce(&mut self, node: &str, state: SbdState, is_idle: bool, now: Now) {
+        let Some(new) = self.watchdog.exchange.evidence.announce(node, state, is_idle) else { return };
+        self.log(Level::Info, format!("Announcing the SBD state of {node}: {state} | idle={is_idle}"));
+        self.send_bulletin(None, Bulletin { announcements: vec![new], ..Bulletin::default() }, now);
+        self.save_evidence();
+    }
+
+    pub(super) fn send_bulletin(&mut self, to: Option<&str>, mut bulletin: Bulletin, now: Now) {
+        let uptime = now.instant.since(self.watchdog.exchange.started_at);
+        bulletin.uptime_ms = u64::try_from(uptime.as_millis()).unwrap_or(u64::MAX);
+        self.send(to, Command::new(Request::Watchdogs(bulletin), 0, options::DISCARD_REPLY, 0).to_xml());
+    }
+
+    pub(super) fn broadcast_evidence(&mut self, wants_receipt: bool, now: Now) {
+        let announcements = self.watchdog.exchange.evidence.all().cloned().collect();
+        self.send_bulletin(None, Bulletin { announcements, wants_receipt, ..Bulletin::default() }, now);
+    }
+
+    /// Handles a change of the set of active fencers.
+    pub(in crate::core) fn exchange_with_new_peers(&mut self, before: &BTreeSet<String>, now: Now) {
+        self.watchdog.exchange.announcers.retain(|peer| self.peers.contains(peer));
+        let new: Vec<String> = self.peers.difference(before).cloned().collect();
+        if !new.is_empty() && (self.announces_itself() || !self.watchdog.exchange.evidence.is_empty()) {
+            self.announce_local(now);
+            self.broadcast_evidence(false, now);
+            for peer in new {
+                self.timers.set(Timer::Bulletin(peer), now.instant, BULLETIN_TIMEOUT);
+            }
+        }
+        self.continue_withdrawal();
+    }
+
+    pub(in crate::core) fn bulletin_received(&mut self, from: &str, bulletin: Bulletin, now: Now) {
+        self.watchdog.exchange.announcers.insert(from.to_owned());
+        if self.is_local(from) {
+            return;
+        }
+        let mut is_changed = false;
+        for announcement in bulletin.announcements {
+            if !self.watchdog.withdrawal.ignores(&announcement) {
+                is_changed |= self.watchdog.exchange.evidence.merge(announcement);
+            }
+        }
+        if is_changed {
+            self.save_evidence();
+            self.announce_local(now);
+        }
+        if bulletin.wants_receipt {
+            self.watchdog.exchange.owed_receipts.insert(from.to_owned());
+            self.send_receipts(now);
+        }
+        if bulletin.is_receipt {
+            self.receipt_received(from);
+        }
+        self.reset_survivor(from, Duration::from_millis(bulletin.uptime_ms), now);
+    }
+
+    /// Discards the announcement of a node that has gone back to software that announces nothing.
+    pub(in crate::core) fn bulletin_timed_out(&mut self, peer: &str, now: Now) {
+        if self.is_active(peer) && !self.watchdog.exchange.announcers.contains(peer) {
+            self.announce(peer, SbdState::Unannounced, false, now);
+        }
+    }
+
+    /// Discards the announcement of a node that was removed from the cluster.
+    pub(in crate::core) fn forget_watchdog(&mut self, node: &str, now: Now) {
+        if !self.is_active(node) {
+            self.announce(node, SbdState::Unannounced, false, now);
+        }
+    }
+
+    /// Records that a device or an administrator has ended whatever an unarmed node had left active.
+    pub(in crate::core) fn record_fenced(&mut self, node: &str, now: Now) {
+        let state = self.watchdog.exchange.evidence.get(node).map(|last| last.state);
+        if let Some(state @ (SbdState::Stopped | SbdState::Unobserved)) = state {
+            self.announce(node, state, true, now);
+        }
+    }
+
+    pub(in crate::core) fn remote_reported(&mut self, node: &str, report: RemoteReport, now: Now) {
+        match report {
+            RemoteReport::State(state) => self.announce(node, state, false, now),
+            RemoteReport::Stopped => self.withdraw_remote(node, true),
+            RemoteReport::Lost => self.withdraw_remote(node, false),
+        }
+    }
+
+    pub(in crate::core) fn inspect_sbd(&mut self) {
+        if self.watchdog.sbd != SbdState::Absent {
+            self.start_effect(Purpose::Watchdog, Effect::InspectSbd);
+        }
+    }
+
+    pub(in crate::core) fn sbd_inspected(&mut self, state: SbdState, now: Now) {
+        self.watchdog.sbd = state;
+        self.announce_local(now);
+        self.timers.set(Timer::InspectSbd, now.instant, INSPECTION_INTERVAL);
+    }
+
+    fn save_evidence(&mut self) {
+        let exchange = &mut self.watchdog.exchange;
+        if !exchange.is_saved() {
+            exchange.saving = Saving::Outdated;
+            return;
+        }
+        exchange.saving = Saving::Running;
+        let saved = exchange.evidence.to_xml();
+        self.start_effect(Purpose::Watchdog, Effect::SaveWatchdogs(saved));
+    }
+
+    pub(in crate::core) fn evidence_saved(&mut self, result: Result<(), String>, now: Now) {
+        if let Err(problem) = result {
+            self.log(Level::Error, format!("Could not save the nodes' watchdog states: {problem}"));
+        }
+        if std::mem::take(&mut self.watchdog.exchange.saving) == Saving::Outdated {
+            self.save_evidence();
+        }
+        self.send_receipts(now);
+        self.continue_withdrawal();
+    }
+
+    fn send_receipts(&mut self, now: Now) {
+        if self.watchdog.exchange.is_saved() {
+            for peer in std::mem::take(&mut self.watchdog.exchange.owed_receipts) {
+                self.send_bulletin(Some(&peer), Bulletin { is_receipt: true, ..Bulletin::default() }, now);
+            }
+        }
+    }
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Withdraws the evidence of nodes that stop cleanly, which disarms their SBD.
+//!
+//! The fencer stops after the controller and before the CIB manager, so the CIB's status shows what the node leaves active.
+//! Three rules keep a withdrawal from going unnoticed:
+//!
+//! 1. The fencer exits only when its peers have stored the withdrawal.
+//! 2. A node that leaves resources active, and has lost quorum and a peer, cannot inform that peer. It resets itself.
+//! 3. A stopping fencer misses later withdrawals. It marks the peers that have unmanaged resources as unobserved; they announce
+//!    themselves again to the fencers that remain.
+
+use crate::core::Fencer;
+use crate::core::timers::Timer;
+use messages::core::{Level, Output};
+use messages::fencer::{Announcement, SbdState};
+use model::{ExitCode, Now};
+use scheduler::Cluster;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use xml::Element;
+
+/// How long a stop waits for the CIB, and for receipts if the node leaves nothing active.
+const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a node that leaves resources active waits for receipts. Corosync reports a lost peer much sooner, and pacemakerd
+/// kills a daemon only after three minutes.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Progress of the fencer's own stop.
+#[derive(Debug, Default)]
+enum Stop {
+    #[default]
+    NotRequested,
+    ReadingStatus(ExitCode),
+    Announced {
+        code: ExitCode,
+        state: SbdState,
+        is_idle: bool,
+        /// Peers whose receipt is missing.
+        awaited: BTreeSet<String>,
+        /// Peers that were marked as unobserved, in lower case.
+        unobserved: BTreeSet<String>,
+    },
+}
+
+/// Withdrawals in progress.
+#[derive(Debug, Default)]
+pub(super) struct Withdrawal {
+    stop: Stop,
+    /// Remote nodes whose connections have ended, with the sequence number of their announcement at that time.
+    remotes: BTreeMap<String, u64>,
+}
+
+impl Withdrawal {
+    /// Returns the state that the local node has announced for its stop, and whether it is idle.
+    pub fn announced(&self) -> Option<(SbdState, bool)> {
+        match self.stop {
+            Stop::Announced { state, is_idle, .. } => Some((state, is_idle)),
+            Stop::NotRequested | Stop::ReadingStatus(_) => None,
+        }
+    }
+
+    /// Whether the announcement would undo rule 3.
+    pub fn ignores(&self, announcement: &Announcement) -> bool {
+        matches!(announcement.state, SbdState::Armed { .. })
+            && matches!(&self.stop, Stop::Announced { unobserved, .. } if unobserved.contains(&announcement.node))
+    }
+}
+
+/// The resources that the CIB's status shows as active.
+struct Activity<'a> {
+    cib: &'a Element,
+    cluster: Cluster,
+}
+
+impl Activity<'_> {
+    /// Whether any is active on the node; `None` if the status has no history of it.
+    fn any_on(&self, node: &str) -> Option<bool> {
+        let is_of_node =
+            |state: &&Element| state.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node));
+        self.cib.child("status")?.elements_named("node_state").find(is_of_node)?.child("lrm")?;
+        Some(!self.cluster.node(self.cluster.node_named(node)?).state.running.is_empty())
+    }
+
+    fn any_unmanaged_on(&self, node: &str) -> bool {
+        let Some(state) = self.cluster.node_named(node).map(|id| &self.cluster.node(id).state) else {
+            return false;
+        };
+        state.running.iter().any(|id| state.maintenance || !self.cluster.resource(*id).state.managed)
+    }
+}
+
+impl Fencer {
+    /// Exits with this code, after the withdrawal if there is anything to withdraw.
+    pub(in crate::core) fn stop(&mut self, code: ExitCode, now: Now) {
+        if !self.announces_itself() {
+            return self.outputs.push_back(Output::Exit { code });
+        }
+        if !matches!(self.watchdog.withdrawal.stop, Stop::NotRequested) {
+            return;
+        }
+        self.watchdog.withdrawal.stop = Stop::ReadingStatus(code);
+        self.timers.set(Timer::Withdrawal, now.instant, STEP_TIMEOUT);
+        if !self.read_status() {
+            self.status_read(None, now);
+        }
+    }
+
+    /// Handles the end of a remote node's connection. An armed node whose connection has failed is about to be reset.
+    pub(super) fn withdraw_remote(&mut self, node: &str, was_stopped: bool) {
+        let Some(last) = self.watchdog.exchange.evidence.get(node) else { return };
+        let is_armed = self.watchdog.exchange.evidence.is_armed(node);
+        if last.state != SbdState::Unannounced && (was_stopped || !is_armed) {
+            self.watchdog.withdrawal.remotes.insert(last.node.clone(), last.sequence);
+            self.read_status();
+        }
+    }
+
+    /// Continues with the whole CIB; `None` if it cannot be read.
+    pub(in crate::core) fn status_read(&mut self, cib: Option<&Element>, now: Now) {
+        let activity = cib.map(|cib| Activity { cib, cluster: scheduler::unpack(cib, now.wall).0 });
+        for (node, sequence) in std::mem::take(&mut self.watchdog.withdrawal.remotes) {
+            let is_idle = activity.as_ref().is_some_and(|activity| activity.any_on(&node) != Some(true));
+            let unchanged =
+                self.watchdog.exchange.evidence.get(&node).filter(|last| last.sequence == sequence);
+            if let Some(state) = unchanged.map(|last| after_stop(last.state)).filter(|_| is_idle) {
+                self.announce(&node, state, true, now);
+            }
+        }
+        if let Stop::ReadingStatus(code) = self.watchdog.withdrawal.stop {
+            self.announce_stop(code, activity.as_ref(), now);
+        }
+    }
+
+    fn announce_stop(&mut self, code: ExitCode, activity: Option<&Activity<'_>>, now: Now) {
+        let local = self.local_name().to_owned();
+        let inherited = self.watchdog.exchange.inherited_resources(&local);
+        let is_idle = activity.is_some_and(|activity| !activity.any_on(&local).unwrap_or(inherited));
+        let mut awaited = self.watchdog.exchange.announcers().clone();
+        awaited.remove(&local);
+        let may_leave_resources = |peer: &&String| {
+            self.watchdog.exchange.evidence.is_armed(peer)
+                && activity.is_some_and(|activity| activity.any_unmanaged_on(peer))
+        };
+        let unobserved: BTreeSet<String> =
+            awaited.iter().filter(may_leave_resources).map(|peer| peer.to_ascii_lowercase()).collect();
+        for peer in &unobserved {
+            self.announce(peer, SbdState::Unobserved, false, now);
+        }
+        let state = if self.watchdog.sbd == SbdState::Absent { SbdState::Absent } else { SbdState::Stopped };
+        self.watchdog.withdrawal.stop = Stop::Announced { code, state, is_idle, awaited, unobserved };
+        self.announce_local(now);
+        self.broadcast_evidence(true, now);
+        self.timers.set(Timer::Withdrawal, now.instant, if is_idle { STEP_TIMEOUT } else { RECEIPT_TIMEOUT });
+        self.continue_withdrawal();
+    }
+
+    pub(super) fn receipt_received(&mut self, from: &str) {
+        if let Stop::Announced { awaited, .. } = &mut self.watchdog.withdrawal.stop {
+            awaited.remove(from);
+        }
+        self.continue_withdrawal();
+    }
+
+    /// Exits if the withdrawal is stored here and on all peers that are still active.
+    pub(super) fn continue_withdrawal(&mut self) {
+        let Stop::Announced { awaited, .. } = &self.watchdog.withdrawal.stop else { return };
+        if self.watchdog.exchange.is_saved() && awaited.is_disjoint(&self.peers) {
+            self.finish_withdrawal();
+        }
+    }
+
+    pub(in crate::core) fn withdrawal_timed_out(&mut self, now: Now) {
+        match self.watchdog.withdrawal.stop {
+            Stop::ReadingStatus(_) => self.status_read(None, now),
+            Stop::Announced { .. } | Stop::NotRequested => self.finish_withdrawal(),
+        }
+    }
+
+    fn finish_withdrawal(&mut self) {
+        let Stop::Announced { mut code, is_idle, .. } = self.watchdog.withdrawal.stop else { return };
+        let is_relied_on =
+            matches!(self.watchdog.sbd, SbdState::Armed { .. }) && self.watchdog.is_for(self.local_name());
+        if let Some(peer) = self.lost_peer().filter(|_| is_relied_on && !is_idle && !self.is_quorate) {
+            let text = format!(
+                "Resetting this node: it leaves resources active without quorum, and {peer} may count on its watchdog"
+            );
+            self.log(Level::Critical, text);
+            code = ExitCode::PANIC;
+        }
+        self.outputs.push_back(Output::Exit { code });
+    }
+
+    /// Finds a cluster node that has gone without a withdrawal.
+    fn lost_peer(&self) -> Option<&String> {
+        let was_running = |last: &Announcement| {
+            !last.is_idle && !matches!(last.state, SbdState::Stopped | SbdState::Unannounced)
+        };
+        let mut gone = self.names.values().filter(|node| !self.is_active(node));
+        gone.find(|node| self.watchdog.exchange.evidence.get(node).is_some_and(was_running))
+    }
+}
+
+/// Returns the state of a remote node whose connection has ended with nothing active.
+const fn after_stop(state: SbdState) -> SbdState {
+    if matches!(state, SbdState::Armed { .. }) { SbdState::Stopped } else { state }
+}

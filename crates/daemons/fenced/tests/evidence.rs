@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A timeout counts as fencing only with evidence that the target's watchdog must fire.
+#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
+
+mod world;
+
+use messages::fencer::{ActionResult, Command, Fence, RemoteReport, Request, SbdState, options};
+use model::ExitCode;
+use world::World;
+
+const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
+
+/// Three nodes and the remote node `r1` in maintenance mode. The resource `db` is active on this node.
+fn world(active_on: &str) -> World {
+    let configuration = "<configuration><crm_config><cluster_property_set id='o'>
+        <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/><nvpair id='m' name='maintenance-mode' value='true'/>
+        </cluster_property_set></crm_config>
+        <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>
+        <resources><primitive id='db' class='ocf' provider='p' type='t'/>
+        <primitive id='r1' class='ocf' provider='pacemaker' type='remote'/></resources><constraints/></configuration>";
+    let state = |(id, name): (&str, &str)| {
+        let (rc, is_remote) = (if name == active_on { 0 } else { 7 }, id == name);
+        format!(
+            "<node_state id='{id}' uname='{name}' remote_node='{is_remote}' in_ccm='true' crmd='online' join='member'
+             expected='member'><lrm id='{id}'><lrm_resources><lrm_resource id='db' class='ocf' provider='p' type='t'>
+             <lrm_rsc_op id='db_last_0' operation='monitor' operation_key='db_monitor_0' call-id='3' rc-code='{rc}'
+             op-status='0' interval='0' transition-magic='0:{rc};1:1:7:u' transition-key='1:1:7:u'/>
+             </lrm_resource></lrm_resources></lrm></node_state>"
+        )
+    };
+    let states: String = [("1", "n1"), ("2", "n2"), ("3", "n3"), ("r1", "r1")].map(state).concat();
+    let mut world = World::new(3, xml::parse(configuration).unwrap()).with_sbd(ARMED);
+    world.status = xml::parse(&format!("<status>{states}</status>")).unwrap();
+    world.start()
+}
+
+/// Has this program on n1 request fencing, and returns the result.
+fn fence_as(world: &mut World, program: &str, target: &str) -> ActionResult {
+    let client = world.connect_as("n1", 1, "root", program);
+    let call = world.fence("n1", client, target, "reboot");
+    world.pass(20_000);
+    world.answer("n1", client, call).unwrap()
+}
+
+fn fence(world: &mut World, target: &str) -> ActionResult {
+    fence_as(world, "pacemaker-controld", target)
+}
+
+#[track_caller]
+fn assert_refused(result: &ActionResult, why: &str) {
+    assert!(!result.is_ok() && result.reason.as_ref().unwrap().contains(why), "{result:?}");
+}
+
+/// n1 and n2 lose their power and start again, without a status.
+fn restart_the_others(world: &mut World) {
+    ["n1", "n2"].into_iter().for_each(|name| world.kill(name));
+    world.status = xml::Element::new("status");
+    ["n1", "n2"].into_iter().for_each(|name| world.join(name));
+}
+
+fn report(world: &mut World, report: RemoteReport) {
+    let controller = world.connect("n2", 9, true);
+    assert!(
+        world.ask("n2", controller, Request::RemoteWatchdog { node: "r1".into(), report }).result.is_ok()
+    );
+    world.pass(100);
+}
+
+#[test]
+fn a_node_that_left_resources_active_is_not_fenced_by_waiting() {
+    let mut world = world("n3");
+    assert_eq!(world.stop("n3"), ExitCode::OK);
+    assert_refused(&fence(&mut world, "n3"), "stopped cleanly");
+    restart_the_others(&mut world);
+    assert_refused(&fence(&mut world, "n3"), "stopped cleanly");
+    world.join("n3");
+    world.kill("n3");
+    assert!(fence(&mut world, "n3").is_ok(), "it has armed again");
+}
+
+#[test]
+fn a_start_that_never_joins_keeps_the_knowledge_of_active_resources() {
+    let mut world = world("n3");
+    world.stop("n3");
+    restart_the_others(&mut world);
+    world.machine("n3").sbd = Some(SbdState::Starting);
+    world.join("n3");
+    world.stop("n3");
+    assert_refused(&fence(&mut world, "n3"), "stopped cleanly");
+}
+
+#[test]
+fn a_node_that_is_dead_at_start_up_blocks_nothing() {
+    let mut crashed = world("n3");
+    crashed.kill("n3");
+    restart_the_others(&mut crashed);
+    assert!(fence(&mut crashed, "n3").is_ok());
+
+    let mut stopped = world("n1");
+    stopped.stop("n3");
+    restart_the_others(&mut stopped);
+    assert!(fence(&mut stopped, "n3").is_ok());
+    assert_refused(&fence_as(&mut stopped, "stonith_admin", "n3"), "stopped cleanly");
+}
+
+#[test]
+fn a_confirmation_settles_what_was_left_active() {
+    let mut world = world("n3");
+    world.stop("n3");
+    let admin = world.connect("n2", 2, true);
+    let off = Fence { target: "n3".into(), action: "off".into(), ..Fence::default() };
+    world.call("n2", admin, Command::new(Request::Fence(off), 1, options::MANUAL_ACK, 20));
+    world.pass(100);
+    restart_the_others(&mut world);
+    assert!(fence(&mut world, "n3").is_ok());
+}
+
+#[test]
+fn a_withdrawal_without_witnesses_is_assumed() {
+    let mut world = world("n3");
+    for name in ["n1", "n2", "n3"] {
+        assert_eq!(world.stop(name), ExitCode::OK);
+    }
+    restart_the_others(&mut world);
+    assert_refused(&fence(&mut world, "n3"), "unmanaged resources");
+}
+
+#[test]
+fn a_remaining_witness_keeps_the_evidence() {
+    let mut world = world("n3");
+    world.stop("n1");
+    world.kill("n3");
+    world.join("n1");
+    assert!(fence(&mut world, "n3").is_ok());
+}
+
+#[test]
+fn a_node_that_cannot_withdraw_resets_itself() {
+    for (active_on, code) in [("n3", ExitCode::PANIC), ("n1", ExitCode::OK)] {
+        let mut world = world(active_on);
+        world.set_cut("n3", true);
+        assert_eq!(world.stop("n3"), code);
+    }
+}
+
+#[test]
+fn a_partition_without_quorum_cannot_count_on_the_others_watchdogs() {
+    let mut world = world("n3");
+    world.set_cut("n1", true);
+    assert_refused(&fence(&mut world, "n3"), "quorum");
+}
+
+#[test]
+fn evidence_that_is_withdrawn_during_the_wait_does_not_count() {
+    let mut world = world("r1");
+    report(&mut world, RemoteReport::State(ARMED));
+    let client = world.connect("n1", 1, true);
+    let call = world.fence("n1", client, "r1", "reboot");
+    world.pass(5_000);
+    report(&mut world, RemoteReport::State(SbdState::Stopped));
+    world.pass(6_000);
+    assert_refused(&world.answer("n1", client, call).unwrap(), "stopped cleanly");
+}
+
+#[test]
+fn a_target_that_returns_without_a_reset_is_asked_to_self_fence() {
+    for was_reset in [false, true] {
+        let mut world = world("n3");
+        world.pass(60_000);
+        world.set_cut("n3", true);
+        let client = world.connect("n1", 1, true);
+        world.fence("n1", client, "n3", "reboot");
+        world.pass(4_000);
+        if was_reset {
+            world.kill("n3");
+            world.join("n3");
+        }
+        world.set_cut("n3", false);
+        assert_eq!(world.ends == [("n3".to_owned(), ExitCode::PANIC)], !was_reset);
+    }
+}
+
+#[test]
+fn an_sbd_that_would_not_fire_is_no_evidence() {
+    for (state, why) in [(SbdState::UsesDisks, "disks"), (SbdState::NoWatchdog, "no watchdog device")] {
+        let mut world = world("n3");
+        world.machine("n3").sbd = Some(state);
+        world.pass(2_000);
+        assert_refused(&fence(&mut world, "n3"), why);
+        world.kill("n3");
+        assert_refused(&fence(&mut world, "n3"), why);
+    }
+}
+
+#[test]
+fn a_node_that_goes_back_to_pacemaker_is_trusted_as_by_pacemaker() {
+    let mut world = world("n3");
+    world.stop("n3");
+    world.machine("n3").is_legacy = true;
+    world.join("n3");
+    world.pass(11_000);
+    world.kill("n3");
+    assert!(fence(&mut world, "n3").is_ok());
+}
+
+#[test]
+fn a_remote_node_needs_evidence_or_no_resources() {
+    for (state, active_on, counts) in [
+        (ARMED, "r1", true),
+        (SbdState::Unannounced, "r1", true),
+        (SbdState::Absent, "r1", false),
+        (SbdState::Absent, "n1", true),
+        (SbdState::Stopped, "r1", false),
+        (SbdState::Stopped, "n1", true),
+    ] {
+        let mut world = world(active_on);
+        report(&mut world, RemoteReport::State(state));
+        report(&mut world, RemoteReport::Lost);
+        restart_the_others(&mut world);
+        assert_eq!(fence(&mut world, "r1").is_ok(), counts, "{state}, active on {active_on}");
+    }
+}
+
+#[test]
+fn only_privileged_clients_report_watchdogs() {
+    let mut world = world("r1");
+    let guest = world.connect("n1", 1, false);
+    let claim = Request::RemoteWatchdog { node: "r1".into(), report: RemoteReport::State(ARMED) };
+    assert_eq!(world.ask("n1", guest, claim).result.exit, ExitCode::INSUFFICIENT_PRIV);
+}
