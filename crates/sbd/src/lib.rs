@@ -45,6 +45,8 @@ struct Context {
     cluster: cluster::Address,
     /// Where the inquisitor's process is written unless somebody says otherwise.
     pid_file: Option<PathBuf>,
+    /// Where the inquisitor publishes its state.
+    state_file: PathBuf,
     clock: shell::Clock,
 }
 
@@ -124,6 +126,7 @@ fn context(line: CommandLine) -> Result<Context, String> {
         client_options: environment.client_options(),
         cluster: address.parse().map_err(|error: cluster::AddressError| error.to_string())?,
         pid_file: (!root.as_os_str().is_empty()).then(|| environment.paths.run.join("sbd.pid")),
+        state_file: shell::sbd::state_file(&environment.paths),
         clock: environment.clock,
         line,
         settings,
@@ -163,15 +166,15 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
             let _ = nix::unistd::setsid();
             return well(watch::inquisitor::run(context));
         }
-        Role::Servant { parent, times, subject, is_first } => {
+        Role::Servant { parent, times, subject, is_first, was_formed } => {
             context.know(times);
             if !context.line.not_realtime {
                 machine::be_first(&context.settings, &context.log);
             }
             let voice = watch::voice::Voice::new(&context, parent);
             match subject.as_str() {
-                "pcmk" => watch::pacemaker::watch(&context, &voice),
-                "cluster" => watch::cluster::watch(&context, &voice),
+                "pcmk" => watch::pacemaker::watch(&context, &voice, was_formed),
+                "cluster" => watch::cluster::watch(&context, &voice, was_formed),
                 disk => watch::disk::watch(&context, &voice, disk, is_first),
             }
         }

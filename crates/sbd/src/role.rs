@@ -27,6 +27,8 @@ pub enum Role {
         times: Timeouts,
         /// None of its like has said yet that all is well.
         is_first: bool,
+        /// One of its predecessors has seen the cluster formed.
+        was_formed: bool,
     },
 }
 
@@ -46,7 +48,8 @@ impl Role {
                     parent: parent.parse().unwrap_or(0),
                     times: Timeouts::read(times).unwrap_or_default(),
                     subject: text.get(start..).unwrap_or_default().to_owned(),
-                    is_first: *first == "first",
+                    is_first: first.starts_with("first"),
+                    was_formed: first.ends_with(",formed"),
                 }
             }
             _ => Role::Command,
@@ -58,9 +61,10 @@ impl Role {
             Role::Command => String::new(),
             Role::Worker(disk) => format!("worker {disk}"),
             Role::Inquisitor => "inquisitor".to_owned(),
-            Role::Servant { parent, times, subject, is_first } => {
+            Role::Servant { parent, times, subject, is_first, was_formed } => {
                 let first = if *is_first { "first" } else { "again" };
-                format!("servant {parent} {} {first} {subject}", times.write())
+                let formed = if *was_formed { ",formed" } else { "" };
+                format!("servant {parent} {} {first}{formed} {subject}", times.write())
             }
         }
     }
@@ -99,7 +103,13 @@ mod tests {
     #[test]
     fn roles_survive_the_environment() {
         let times = Timeouts { watchdog: 7, ..Timeouts::default() };
-        let servant = Role::Servant { parent: 77, times, subject: "/dev/my disk".into(), is_first: true };
+        let servant = Role::Servant {
+            parent: 77,
+            times,
+            subject: "/dev/my disk".into(),
+            is_first: true,
+            was_formed: true,
+        };
         for role in [Role::Command, Role::Worker("/dev/a b".into()), Role::Inquisitor, servant] {
             assert_eq!(Role::read(&role.write()), role);
         }

@@ -20,6 +20,9 @@ pub enum Health {
 /// Why, for people; with how it is.
 pub type Opinion = (Health, &'static str);
 
+/// The opinion of a node that the CIB does not have under SBD's name for it.
+pub const UNKNOWN_NODE: Opinion = (Health::Unwell, "the CIB does not know this node");
+
 /// What is remembered of this node's life with Pacemaker.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Past {
@@ -36,10 +39,12 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
         return (Health::Open, "there is no DC");
     }
     let Some(id) = cluster.node_named(node) else {
-        return (Health::Unwell, "the CIB does not know this node");
+        return UNKNOWN_NODE;
     };
     let state = &cluster.node(id).state;
-    past.stops |= state.shutdown;
+    // A remote node counts as shutting down while its connection is disabled, and that can be undone.
+    let may_go_on = state.online && cluster.node(id).is_reached_through_connection();
+    past.stops = state.shutdown || (past.stops && !may_go_on);
     if !state.online {
         return (Health::Unwell, "this node is offline");
     }
@@ -65,11 +70,18 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
     }
 }
 
-/// Whether nothing that Pacemaker manages runs any more on a node that shuts down: what is unmanaged may stay.
+/// Whether the loss of Pacemaker is a clean stop: the node is shutting down and only unmanaged resources are active, or it is an
+/// idle remote node whose connection's host is shutting down.
 pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {
-    let Some(id) = cluster.node_named(node).filter(|_| past.stops) else { return false };
-    let state = &cluster.node(id).state;
-    state.maintenance || !state.running.iter().any(|resource| cluster.resource(*resource).state.managed)
+    let Some(node) = cluster.node_named(node).map(|id| cluster.node(id)) else { return false };
+    let state = &node.state;
+    if past.stops {
+        return state.maintenance
+            || !state.running.iter().any(|resource| cluster.resource(*resource).state.managed);
+    }
+    let mut hosts =
+        node.connection.iter().flat_map(|connection| &cluster.resource(*connection).state.active_on);
+    state.running.is_empty() && hosts.any(|host| cluster.node(*host).state.shutdown)
 }
 
 /// What the cluster layer is configured to be.

@@ -6,6 +6,7 @@
 //! with disks, most of them have to be readable (of two, one), or else Pacemaker and the cluster layer have to be well;
 //! without disks, those two, as soon as they have once been. The watchdog is armed when all is well for the first time.
 
+use messages::fencer::SbdState;
 use model::{Instant, Level};
 use std::time::Duration;
 
@@ -42,6 +43,8 @@ pub struct Terms {
     pub subjects: Vec<Subject>,
     /// With disks, Pacemaker counts only if they cannot be read. Else both have to be well.
     pub disks_decide: bool,
+    /// There is a watchdog device.
+    pub has_watchdog: bool,
     /// How long the watchdog waits to be fed.
     pub watchdog: Duration,
     /// After how long without food to warn; zero for never.
@@ -87,6 +90,12 @@ pub enum Event {
     Well(usize),
     /// A servant says that something is wrong.
     Unwell(usize),
+    /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
+    Formed(usize),
+    /// The CIB has no node with the name that SBD uses.
+    UnknownNode,
+    /// Whether the CIB shows resources as active on this node.
+    Active(bool),
     /// A servant is gone.
     Ended(usize, Ending),
     /// The watchdog cannot be armed.
@@ -106,6 +115,8 @@ pub enum Order {
         servant: usize,
         /// None of its like has said yet that all is well.
         is_first: bool,
+        /// One of its predecessors has reported [`Event::Formed`].
+        was_formed: bool,
     },
     /// Feed the watchdog.
     Feed,
@@ -128,6 +139,7 @@ struct Servant {
     /// When it last said that all is well.
     well_at: Option<Instant>,
     was_well: bool,
+    was_formed: bool,
     is_fresh: bool,
     started_at: Option<Instant>,
     restarts: u32,
@@ -143,6 +155,8 @@ pub struct Inquisitor {
     is_armed: bool,
     /// Pacemaker and the cluster layer were well, and count from now on.
     has_cluster: bool,
+    is_unknown_node: bool,
+    has_resources: bool,
     survives_on_cluster: bool,
     fed_at: Instant,
     has_warned: bool,
@@ -164,6 +178,8 @@ impl Inquisitor {
             servants,
             is_armed: false,
             has_cluster: false,
+            is_unknown_node: false,
+            has_resources: false,
             survives_on_cluster: false,
             fed_at: now,
             has_warned: false,
@@ -202,10 +218,44 @@ impl Inquisitor {
         orders
     }
 
+    /// Returns whether the watchdog must fire if this node loses contact with the cluster.
+    pub fn state(&self) -> SbdState {
+        let mut servants = self.servants.iter().zip(&self.terms.subjects);
+        let pacemaker = servants.find(|(_, subject)| **subject == Subject::Pacemaker);
+        let has_disks = self.terms.subjects.iter().any(Subject::is_disk);
+        match pacemaker {
+            _ if !self.terms.has_watchdog => SbdState::NoWatchdog,
+            _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
+            None => SbdState::IgnoresPacemaker,
+            Some((servant, _)) if self.is_armed && servant.was_well && (self.has_cluster || !has_disks) => {
+                SbdState::Armed {
+                    timeout_s: u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX),
+                }
+            }
+            Some(_) if self.is_unknown_node => SbdState::UnknownNode,
+            Some(_) => SbdState::Starting,
+        }
+    }
+
+    /// Whether the node has lost the cluster while armed. It cannot withdraw its announcement then.
+    fn owes_reset(&self) -> bool {
+        let mut servants = self.servants.iter().zip(&self.terms.subjects);
+        let is_out_of_touch =
+            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && !servant.is_fresh);
+        is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
+    }
+
     /// Takes in what happened; the last order, if it is the end.
     fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Order>) -> Option<Order> {
         match event {
             Event::Tick => {}
+            Event::Stop if self.owes_reset() => {
+                let text =
+                    "Not disarming: resources are active, and the cluster may be waiting for this watchdog";
+                orders.push(Order::Log(Level::Critical, text.to_owned()));
+                return Some(Order::Panic(Fate::Timeout));
+            }
+            Event::Active(is_active) => self.has_resources = is_active,
             Event::Stop => return Some(Order::End { is_good: true }),
             Event::NotArmed => return Some(Order::End { is_good: false }),
             Event::StartAll => {
@@ -217,6 +267,8 @@ impl Inquisitor {
                 let servant = self.servants.get_mut(index)?;
                 (servant.well_at, servant.was_well) = (Some(now), true);
             }
+            Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
+            Event::UnknownNode => self.is_unknown_node = true,
             Event::Unwell(index) => {
                 let name = self.name(index);
                 let servant = self.servants.get_mut(index)?;
@@ -238,7 +290,7 @@ impl Inquisitor {
                     Ending::CleanStop => {
                         // As if there never had been a cluster.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
-                        self.has_cluster = false;
+                        (self.has_cluster, self.is_unknown_node) = (false, false);
                         let text = "Pacemaker has stopped in an orderly way";
                         orders.push(Order::Log(Level::Notice, text.to_owned()));
                     }
@@ -332,7 +384,11 @@ impl Inquisitor {
             }
             servant.restarts += 1;
             (servant.runs, servant.started_at) = (true, Some(now));
-            orders.push(Order::Start { servant: index, is_first: !servant.was_well });
+            orders.push(Order::Start {
+                servant: index,
+                is_first: !servant.was_well,
+                was_formed: servant.was_formed,
+            });
         }
     }
 }

@@ -15,6 +15,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
     let terms = Terms {
         subjects,
         disks_decide,
+        has_watchdog: true,
         watchdog: Duration::from_secs(5),
         warn: Duration::from_secs(3),
         patience: Duration::from_secs(4),
@@ -48,7 +49,7 @@ fn end(orders: &[(u64, Order)]) -> Option<(u64, &Order)> {
 fn the_watchdog_is_armed_when_a_disk_can_be_read() {
     let mut one = inquisitor(1, false, true);
     let orders = pass(&mut one, 0, 2, &[]);
-    assert_eq!(orders, [(0, Order::Start { servant: 0, is_first: true })]);
+    assert_eq!(orders, [(0, Order::Start { servant: 0, is_first: true, was_formed: false })]);
     let orders = pass(&mut one, 2, 30, &[0]);
     assert_eq!(orders.iter().filter(|(_, order)| *order == Order::Arm).count(), 1);
     assert!(end(&orders).is_none());
@@ -132,6 +133,48 @@ fn servants_are_started_again_but_not_all_the_time() {
         let orders = pass(&mut one, second, second + 1, &[1]).into_iter().map(|(_, order)| order);
         starts.extend(ended.into_iter().chain(orders).filter(|order| matches!(order, Order::Start { .. })));
     }
-    assert!(starts.iter().all(|order| *order == Order::Start { servant: 0, is_first: false }));
+    assert!(
+        starts.iter().all(|order| *order == Order::Start { servant: 0, is_first: false, was_formed: false })
+    );
     assert!((3..=5).contains(&starts.len()), "{starts:?}");
+}
+
+#[test]
+fn a_restarted_servant_remembers_that_the_cluster_was_formed() {
+    let mut diskless = inquisitor(0, true, true);
+    pass(&mut diskless, 0, 10, &[0, 1]);
+    diskless.handle(seconds(10), Event::Formed(1));
+    let orders = diskless.handle(seconds(10), Event::Ended(1, Ending::Failed));
+    assert!(orders.contains(&Order::Start { servant: 1, is_first: false, was_formed: true }), "{orders:?}");
+}
+
+#[test]
+fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
+    let mut diskless = inquisitor(0, true, true);
+    pass(&mut diskless, 0, 5, &[1]);
+    assert_eq!(diskless.state(), SbdState::Starting);
+    diskless.handle(seconds(5), Event::UnknownNode);
+    assert_eq!(diskless.state(), SbdState::UnknownNode);
+    pass(&mut diskless, 5, 10, &[0, 1]);
+    assert_eq!(diskless.state(), SbdState::Armed { timeout_s: 5 });
+    diskless.handle(seconds(10), Event::Ended(0, Ending::CleanStop));
+    assert_eq!(diskless.state(), SbdState::Starting);
+    let mut with_disk = inquisitor(1, true, true);
+    pass(&mut with_disk, 0, 5, &[0, 1, 2]);
+    assert_eq!(with_disk.state(), SbdState::UsesDisks);
+}
+
+#[test]
+fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
+    for (is_active, well, last) in [
+        (true, &[1][..], Order::Panic(Fate::Timeout)),
+        (true, &[0, 1], Order::End { is_good: true }),
+        (false, &[1], Order::End { is_good: true }),
+    ] {
+        let mut diskless = inquisitor(0, true, true);
+        pass(&mut diskless, 0, 10, &[0, 1]);
+        diskless.handle(seconds(9), Event::Active(is_active));
+        pass(&mut diskless, 10, 15, well);
+        assert_eq!(diskless.handle(seconds(15), Event::Stop).last(), Some(&last));
+    }
 }

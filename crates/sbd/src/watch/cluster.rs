@@ -20,8 +20,8 @@ const ANSWER: Duration = Duration::from_secs(2);
 /// Corosync's own value of `quorum.device.sync_timeout`, see votequorum.h.
 const DEVICE_MS: u32 = 30_000;
 
-/// Watches for ever.
-pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
+/// Watches for ever. `saw_both`: a predecessor has seen more than one member.
+pub fn watch(context: &Context, voice: &Voice<'_>, mut saw_both: bool) -> ! {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let Ok(runtime) = runtime else { voice.end(crate::core::inquisitor::Ending::Failed) };
     loop {
@@ -29,7 +29,7 @@ pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
             match cluster::join(&context.cluster, &context.node, GROUP).await {
                 Ok(group) => {
                     context.log.write("sbd", Level::Notice, "Monitoring the cluster layer");
-                    attend(context, voice, group).await;
+                    attend(context, voice, group, &mut saw_both).await;
                     context.log.write("sbd", Level::Error, "Cluster connection terminated");
                     voice.tell(Health::Unwell);
                 }
@@ -48,17 +48,20 @@ pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
 }
 
 /// Until the connection is lost.
-async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster>) {
+async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster>, saw_both: &mut bool) {
     let times = context.settings.timeouts;
-    let mut map = if context.cluster == Address::Corosync { Map::open().await.ok() } else { None };
-    let (mut members, mut saw_both, mut last) = (None, false, "");
+    let (mut map, mut members, mut last) = (None, None, "");
     loop {
         let next = Instant::now() + Duration::from_secs(times.every.into());
         while let Ok(event) = timeout_at(next, group.next()).await {
             match event {
                 ClusterEvent::Membership(membership) => {
                     let count = membership.peers().count();
-                    (members, saw_both) = (Some(count), saw_both || count > 1);
+                    members = Some(count);
+                    if count > 1 {
+                        *saw_both = true;
+                        voice.formed();
+                    }
                 }
                 ClusterEvent::Lost { .. } | ClusterEvent::Misconfigured { .. } => return,
                 ClusterEvent::Joined { .. }
@@ -67,19 +70,16 @@ async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster
                 | ClusterEvent::Message { .. } => {}
             }
         }
-        let layer = match &mut map {
-            Some(map) => match timeout(ANSWER, read(map)).await {
-                Ok(Some(layer)) => layer,
-                // It is there, but does not answer.
-                _ => return,
-            },
-            None => Layer::default(),
+        let layer = match context.cluster {
+            Address::Corosync => timeout(ANSWER, read(&mut map)).await.ok().flatten(),
+            _ => Some(Layer::default()),
         };
-        let Some(members) = members else {
+        // Leaving the group over a stall would make the other node of two believe that it is alone.
+        let Some((members, layer)) = members.zip(layer) else {
             voice.tell(Health::Open);
             continue;
         };
-        let (health, why) = health::of_layer(layer, members, saw_both, times.watchdog);
+        let (health, why) = health::of_layer(layer, members, *saw_both, times.watchdog);
         if std::mem::replace(&mut last, why) != why {
             let level = if health == Health::Unwell { Level::Warning } else { Level::Notice };
             context.log.write("sbd", level, &format!("Cluster layer ({members} members): {why}"));
@@ -88,7 +88,12 @@ async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster
     }
 }
 
-async fn read(map: &mut Map) -> Option<Layer> {
+/// Reads the settings, which also shows that Corosync answers. Keeps the connection only if it does.
+async fn read(connection: &mut Option<Map>) -> Option<Layer> {
+    let mut map = match connection.take() {
+        Some(map) => map,
+        None => Map::open().await.ok()?,
+    };
     let two_node = map.get("quorum.two_node").await.ok()?.is_some_and(|value| value != "0");
     let model = map.get("quorum.device.model").await.ok()?;
     let device_s = match model.filter(|model| !model.is_empty()) {
@@ -98,6 +103,7 @@ async fn read(map: &mut Map) -> Option<Layer> {
             Some(wait.and_then(|wait| wait.parse().ok()).unwrap_or(DEVICE_MS) / 1000)
         }
     };
+    *connection = Some(map);
     Some(Layer { two_node, device_s })
 }
 
@@ -109,8 +115,12 @@ pub fn remoted() -> Option<u32> {
     })
 }
 
+/// Whether the process is this machine's `pacemaker-remoted`. That of a bundle's container is in another PID namespace, and says
+/// nothing about the host.
 pub fn is_remoted(pid: u32) -> bool {
+    let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/pid")).ok();
     std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == REMOTED)
+        && namespace(&pid.to_string()) == namespace("self")
 }
 
 /// Until it is gone.

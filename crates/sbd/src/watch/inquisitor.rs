@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The process that feeds the watchdog: does what its core wants, and tells it what servants say.
 
-use super::pid_file::PidFile;
+use super::pid_file::{self, PidFile};
 use super::{DOWN, UP, voice};
 use crate::core::disk::Timeouts;
 use crate::core::inquisitor::{Event, Fate, Inquisitor, Order, Subject, Terms};
@@ -9,6 +9,7 @@ use crate::role::Role;
 use crate::watchdog::Watchdog;
 use crate::workers::{self, Outcome};
 use crate::{Context, machine};
+use messages::fencer::SbdState;
 use model::Level;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
@@ -122,6 +123,7 @@ impl Process {
         let terms = Terms {
             subjects: self.subjects.clone(),
             disks_decide: settings.disks_decide,
+            has_watchdog: settings.watchdog.is_some(),
             watchdog: span(settings.timeouts.watchdog),
             warn: settings.warn_after(),
             patience: every + span(settings.io_s),
@@ -130,18 +132,24 @@ impl Process {
         };
         let clock = shell::Clock::default();
         let mut core = Inquisitor::new(terms, clock.now().instant);
-        let mut event = Event::Tick;
+        let (mut event, mut published) = (Event::Tick, None);
         loop {
             let mut follows = None;
             for order in core.handle(clock.now().instant, event) {
                 match order {
                     Order::Log(level, text) => self.log(level, &text),
-                    Order::Start { servant, is_first } => self.start(servant, is_first),
+                    Order::Start { servant, is_first, was_formed } => {
+                        self.start(servant, is_first, was_formed)
+                    }
                     Order::Feed => self.feed(),
                     Order::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
                     Order::Panic(fate) => self.end_machine(fate),
                     Order::End { is_good } => return self.end(is_good),
                 }
+            }
+            let state = core.state();
+            if follows.is_none() && published.replace(state) != Some(state) {
+                self.publish(state);
             }
             event = match follows {
                 Some(event) => event,
@@ -161,6 +169,14 @@ impl Process {
         if !self.is_up && matches!(level, Level::Critical | Level::Error | Level::Warning) {
             // For whoever has started us; nobody listens any more if that took too long.
             let _ = writeln!(std::io::stdout(), "{text}");
+        }
+    }
+
+    /// Writes the state for the fencer, or the executor of a remote node, to announce.
+    fn publish(&self, state: SbdState) {
+        let path = &self.context.state_file;
+        if let Err(error) = pid_file::replace(path, &format!("{} {state}", std::process::id())) {
+            self.log(Level::Error, &format!("Cannot write {}: {error}", path.display()));
         }
     }
 
@@ -192,11 +208,12 @@ impl Process {
         true
     }
 
-    fn start(&mut self, index: usize, is_first: bool) {
+    fn start(&mut self, index: usize, is_first: bool, was_formed: bool) {
         let Some(subject) = self.subjects.get(index) else { return };
         let (parent, times) = (Pid::this().as_raw(), self.context.settings.timeouts);
         let mut command =
-            Role::Servant { parent, times, subject: subject.name().to_owned(), is_first }.command();
+            Role::Servant { parent, times, subject: subject.name().to_owned(), is_first, was_formed }
+                .command();
         let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(starter()).spawn();
         let events = self.events.clone();
         let mut child = match spawned {
@@ -227,6 +244,7 @@ impl Process {
 
     /// Servants first: without us, they would end the machine.
     fn end(mut self, is_good: bool) -> bool {
+        self.publish(SbdState::Stopped);
         for pid in self.servants.iter().flatten() {
             // One that is gone is what we want.
             let _ = kill(*pid, Signal::SIGKILL);

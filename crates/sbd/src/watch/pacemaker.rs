@@ -18,6 +18,8 @@ use xml::Element;
 const NAME: &str = "sbd:pcmk";
 /// How long one question may take.
 const ANSWER: Duration = Duration::from_secs(2);
+/// How long the query for the whole CIB may take.
+const WHOLE_CIB: Duration = Duration::from_secs(10);
 
 /// The connection to the CIB's manager, and what came by it.
 struct Source {
@@ -41,8 +43,8 @@ struct Servant<'c> {
     opinion: health::Opinion,
 }
 
-/// Watches until Pacemaker has stopped in an orderly way, or for ever.
-pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
+/// Watches until Pacemaker has stopped in an orderly way, or for ever. `had_quorum`: a predecessor has seen quorum.
+pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
     context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
     let mut servant = Servant {
         context,
@@ -51,7 +53,7 @@ pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
         references: References::default(),
         good_at: None,
         source: None,
-        past: Past::default(),
+        past: Past { had_quorum, stops: false },
         stopped_cleanly: false,
         opinion: (Health::Open, "not connected yet"),
     };
@@ -62,13 +64,13 @@ pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
         if servant.ping() == Some(State::ShutdownComplete) {
             voice.end(Ending::CleanStop);
         }
-        servant.follow_cib(next);
+        servant.follow_cib(next, voice);
         let waits_for_daemon = context.settings.syncs_startup && servant.remoted.is_none();
         if servant.source.is_none() && servant.stopped_cleanly && !waits_for_daemon {
             voice.end(Ending::CleanStop);
         }
         let is_good = servant.good_at.is_some_and(|at| at.elapsed() < patience);
-        let lives = (is_good || servant.remoted.is_some_and(is_remoted)) && servant.source.is_some();
+        let lives = (is_good || servant.remoted.is_some_and(is_remoted)) && servant.cib_answers();
         voice.tell(if lives { servant.opinion.0 } else { Health::Open });
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
@@ -77,8 +79,11 @@ pub fn watch(context: &Context, voice: &Voice<'_>) -> ! {
 impl Servant<'_> {
     /// Asks pacemakerd how it is; where none answers, this may be a remote node.
     fn ping(&mut self) -> Option<State> {
+        if self.remoted.is_some_and(is_remoted) {
+            return None;
+        }
         let state = self.ask_daemon();
-        if state.is_none() && !self.remoted.is_some_and(is_remoted) {
+        if state.is_none() {
             self.remoted = remoted().or(self.remoted);
         }
         state
@@ -114,8 +119,22 @@ impl Servant<'_> {
         Some(answer.state)
     }
 
+    /// Checks that the CIB manager answers. A connection without notifications may as well be a dead one.
+    fn cib_answers(&mut self) -> bool {
+        let Some(source) = &mut self.source else { return false };
+        let answers = query(&mut source.client, option::NO_CHILDREN, ANSWER).is_some();
+        if !answers {
+            self.context.log.write("sbd", Level::Warning, "The CIB manager does not answer");
+            // A new connection goes through the cluster node that has taken the remote connection over, if any has.
+            if self.remoted.is_some() && !self.stopped_cleanly {
+                self.source = None;
+            }
+        }
+        answers
+    }
+
     /// Takes in what changes until then, and judges it.
-    fn follow_cib(&mut self, until: Instant) {
+    fn follow_cib(&mut self, until: Instant, voice: &Voice<'_>) {
         if self.source.is_none() {
             self.source = Source::open(&self.context.client_options);
         }
@@ -130,6 +149,15 @@ impl Servant<'_> {
             let (node, has_disks) = (&self.context.node, !self.context.settings.disks.is_empty());
             let opinion = health::of_node(&cluster, node, has_disks, &mut self.past);
             self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
+            if self.past.had_quorum {
+                voice.formed();
+            }
+            if opinion == health::UNKNOWN_NODE {
+                voice.unknown_node();
+            }
+            voice.active(
+                cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()),
+            );
             if std::mem::replace(&mut self.opinion, opinion) != opinion {
                 let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
                 self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
@@ -143,7 +171,7 @@ impl Source {
         let mut client = Client::connect("cib_ro", options).ok()?;
         client.request(&cib::register(NAME, 1), Some(ANSWER)).ok()?;
         client.request(&cib::subscribe(DIFF_NOTIFY, true), Some(ANSWER)).ok()?;
-        let cib = query(&mut client)?;
+        let cib = query(&mut client, option::NONE, WHOLE_CIB)?;
         Some(Source { client, cib, is_new: true })
     }
 
@@ -162,7 +190,7 @@ impl Source {
                         Ok(applied) => self.cib = applied.cib,
                         // What was answered to the query may have it already.
                         Err(error) if error.is_old_news() => continue,
-                        Err(_) => match query(&mut self.client) {
+                        Err(_) => match query(&mut self.client, option::NONE, WHOLE_CIB) {
                             Some(cib) => self.cib = cib,
                             None => return false,
                         },
@@ -176,8 +204,8 @@ impl Source {
     }
 }
 
-fn query(client: &mut Client) -> Option<Element> {
-    let query = Command::new("cib_query", 2, option::SYNC | option::SCOPE_LOCAL).to_xml();
-    let reply = Reply::from_xml(&client.request(&query, Some(ANSWER * 5)).ok()?).ok()?;
+fn query(client: &mut Client, options: u32, timeout: Duration) -> Option<Element> {
+    let query = Command::new("cib_query", 2, option::SYNC | option::SCOPE_LOCAL | options).to_xml();
+    let reply = Reply::from_xml(&client.request(&query, Some(timeout)).ok()?).ok()?;
     reply.data.filter(|_| reply.rc.is_ok())
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The file with the inquisitor's process: systemd finds it by that, and so do Pacemaker's daemons.
 
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The file, as long as it is ours.
@@ -16,15 +16,7 @@ impl PidFile {
         if let Some(other) = written.trim().parse::<u32>().ok().filter(|pid| is_like_us(*pid)) {
             return Err(format!("{}: process {other} watches already", path.display()));
         }
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let new = folder.join(format!("{name}.{}", std::process::id()));
-        std::fs::create_dir_all(folder).map_err(failed)?;
-        // Who reads it finds the old one or the new one, whole.
-        let mut file = std::fs::File::create(&new).map_err(failed)?;
-        writeln!(file, "{:>10}", std::process::id())
-            .and_then(|()| std::fs::rename(&new, path))
-            .map_err(failed)?;
+        replace(path, &format!("{:>10}", std::process::id())).map_err(failed)?;
         Ok(PidFile(path.to_owned()))
     }
 
@@ -33,6 +25,16 @@ impl PidFile {
         // Somebody may have been quicker.
         let _ = std::fs::remove_file(self.0);
     }
+}
+
+/// Writes a file of one line. A reader finds the old one or the new one, whole.
+pub fn replace(path: &Path, line: &str) -> io::Result<()> {
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let new = folder.join(format!("{name}.{}", std::process::id()));
+    std::fs::create_dir_all(folder)?;
+    std::fs::write(&new, format!("{line}\n"))?;
+    std::fs::rename(&new, path)
 }
 
 fn is_like_us(pid: u32) -> bool {

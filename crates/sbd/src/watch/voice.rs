@@ -10,6 +10,10 @@ use std::process::ExitStatus;
 const WELL: u8 = b'w';
 const UNWELL: u8 = b'u';
 const STOP: u8 = b's';
+const FORMED: u8 = b'f';
+const UNKNOWN_NODE: u8 = b'n';
+const ACTIVE: u8 = b'a';
+const IDLE: u8 = b'i';
 
 /// Exit codes, as C's servants have them.
 const CODES: [(i32, Ending); 4] = [
@@ -26,6 +30,9 @@ pub fn understand(servant: usize, letter: u8) -> Option<Event> {
         WELL => Some(Event::Well(servant)),
         UNWELL => Some(Event::Unwell(servant)),
         STOP => Some(Event::Stop),
+        FORMED => Some(Event::Formed(servant)),
+        UNKNOWN_NODE => Some(Event::UnknownNode),
+        ACTIVE | IDLE => Some(Event::Active(letter == ACTIVE)),
         _ => None,
     }
 }
@@ -67,6 +74,21 @@ impl<'c> Voice<'c> {
             // Only to see whether somebody listens.
             Health::Open => self.say(b'-'),
         }
+    }
+
+    /// Reports that the cluster has formed, which the inquisitor passes on to a successor of this servant.
+    pub fn formed(&self) {
+        self.say(FORMED);
+    }
+
+    /// Reports that the CIB has no node with the name that SBD uses.
+    pub fn unknown_node(&self) {
+        self.say(UNKNOWN_NODE);
+    }
+
+    /// Reports whether resources are active on this node.
+    pub fn active(&self, is_active: bool) {
+        self.say(if is_active { ACTIVE } else { IDLE });
     }
 
     /// It was told to stop watching.
