@@ -21,6 +21,8 @@ pub(super) struct Options {
     pub freezes_without_quorum: bool,
     /// Without quorum, nodes are fenced (`no-quorum-policy=fence`, or `suicide`).
     pub fences_without_quorum: bool,
+    /// Nodes that were never seen are fenced (`startup-fencing`).
+    pub startup_fencing: bool,
     /// Hearing of its own fencing, the node shall be stopped hard, not just its cluster software.
     pub panic_when_fenced: bool,
     /// In percent: how busy a node should be at most; 0 to leave that out of account.
@@ -72,6 +74,7 @@ impl Options {
             fencing_max_attempts: attempts.and_then(|text| text.parse().ok()).unwrap_or(10),
             freezes_without_quorum: value("no-quorum-policy") == Some("freeze"),
             fences_without_quorum: matches!(value("no-quorum-policy"), Some("fence" | "suicide")),
+            startup_fencing: value("startup-fencing").and_then(model::parse_bool).unwrap_or(true),
             panic_when_fenced: value("fencing-reaction") == Some("panic"),
             load_threshold: value("load-threshold")
                 .and_then(|text| text.trim_end_matches('%').trim().parse().ok())

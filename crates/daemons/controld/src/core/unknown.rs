@@ -55,9 +55,14 @@ impl Peer {
         }
     }
 
+    /// Whether this controller has ever seen one on that node.
+    fn had_controller(&self) -> bool {
+        self.came_at > Instant::default()
+    }
+
     /// Whether it had a controller, and has gone on without one. Who was away meanwhile may only not have started it yet.
     fn has_lost_its_controller(&self) -> bool {
-        let was_seen = self.is_member() && !self.returned && self.came_at > Instant::default();
+        let was_seen = self.is_member() && !self.returned && self.had_controller();
         self.process.is_none() && (self.farewell || was_seen)
     }
 
@@ -351,7 +356,7 @@ impl Dc {
     }
 
     /// A node is out of reach. If nobody has ever said what to expect of it, it is as unknown as one that was never seen, and
-    /// is to be fenced as those are. Says whether that was so.
+    /// is to be fenced as those are: not if `startup-fencing` is off and no controller was ever seen on it. Says whether that was so.
     pub fn expect_of_lost(&mut self, cx: &mut Context, name: &str) -> bool {
         let unknown = cx.peers.by_name(name).is_some_and(|peer| peer.expected.is_none());
         if unknown && flaw::has(Flaw::LostWithDc) {
@@ -359,7 +364,9 @@ impl Dc {
             return true;
         }
         if self.join.have_expectations && unknown {
-            cx.expect(name, Expected::Member);
+            let is_unseen = cx.peers.by_name(name).is_some_and(|peer| !peer.had_controller());
+            let is_trusted = is_unseen && !cx.options.startup_fencing;
+            cx.expect(name, if is_trusted { Expected::Down } else { Expected::Member });
         }
         self.join.have_expectations && unknown
     }

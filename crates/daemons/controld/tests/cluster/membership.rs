@@ -133,6 +133,25 @@ fn an_unclean_node_is_fenced_under_its_old_name() {
 }
 
 #[test]
+fn a_lost_node_that_never_had_a_controller_is_fenced_as_an_unseen_one_would_be() {
+    for startup_fencing in [true, false] {
+        let mut world = World::new(&["n1", "n2", "n3"], Box::new(for_one_resource));
+        let pair = Element::new("nvpair").with_attr("id", "s").with_attr("name", "startup-fencing");
+        let set = Element::new("cluster_property_set").with_attr("id", "set");
+        let config = world.cib.child_or_insert("configuration").child_or_insert("crm_config");
+        config.push(set.with_child(pair.with_attr("value", startup_fencing)));
+        world.behead(2);
+        world.boot(0);
+        world.boot(1);
+        world.run_for(SETTLE);
+        assert!(world.fenced.is_empty(), "{:#?}", world.tail());
+        world.kill(2);
+        world.run_for(SETTLE);
+        assert_eq!(world.fenced.len(), usize::from(startup_fencing), "{:#?}", world.tail());
+    }
+}
+
+#[test]
 fn the_cluster_name_is_set_unless_it_is_configured() {
     let mut world = World::new(&["n1"], Box::new(for_one_resource));
     for name in ["lab", "other"] {

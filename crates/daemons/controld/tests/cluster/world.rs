@@ -208,7 +208,7 @@ impl World {
         self.generation += 1;
         let up: BTreeSet<usize> = (0..self.nodes.len()).filter(|&index| self.nodes[index].up).collect();
         for &index in &up {
-            self.nodes[index].seen.extend(&up);
+            self.nodes[index].seen.extend(up.iter().chain(&self.headless));
             let seen = &self.nodes[index].seen;
             let member = |(other, node): (usize, &Node)| Member {
                 node: node.node.clone(),
