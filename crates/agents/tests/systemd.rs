@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 struct Lab {
     systemd: Systemd,
     finder: Finder,
+    timeout_ms: u64,
 }
 
 impl Lab {
@@ -24,12 +25,13 @@ impl Lab {
             return None;
         };
         let finder = Finder { units: systemd.units(), init: systemd.settings(), ..Finder::default() };
-        Some(Lab { systemd, finder })
+        Some(Lab { systemd, finder, timeout_ms: 2_000 })
     }
 
     async fn act(&self, standard: Standard, agent: &str, action: &str) -> Verdict {
         let (parameters, provider, resource) = (BTreeMap::new(), "", "r");
-        let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: 2_000 };
+        let call =
+            Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: self.timeout_ms };
         let surroundings = Surroundings::with(Vec::new());
         standard.run(&self.finder, &surroundings, &call, std::future::pending()).await.verdict
     }
@@ -82,6 +84,51 @@ async fn an_answer_waits_for_the_job_and_no_longer() {
     assert_eq!((start, monitor), (ok(), ok()), "who looks while it starts waits, too");
     let took = begin.elapsed();
     assert!(took >= Duration::from_millis(400) && took < Duration::from_millis(700), "{took:?}");
+}
+
+/// A lab whose actions have time for retries.
+async fn unreliable() -> Option<Lab> {
+    Some(Lab { timeout_ms: 30_000, ..Lab::new().await? })
+}
+
+#[tokio::test]
+async fn lost_replies_fail_no_action_and_skip_no_reload() {
+    let Some(lab) = unreliable().await else { return };
+    lab.systemd.drop_replies();
+    assert_eq!(lab.unit("good", "start").await, ok());
+    assert_eq!(lab.unit("good", "monitor").await, ok());
+    assert_eq!(lab.unit("good", "stop").await, ok());
+    let (start, stop) = ("start:good.service", "stop:good.service");
+    assert_eq!(lab.systemd.asked(), format!("reload {start} {start} reload {stop} {stop}"));
+}
+
+#[tokio::test]
+async fn lost_signals_are_made_up_for_by_polling() {
+    let Some(lab) = unreliable().await else { return };
+    lab.systemd.drop_signals();
+    let (start, monitor) = tokio::join!(lab.unit("slow", "start"), async {
+        while !lab.systemd.asked().contains("start") {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        lab.unit("slow", "monitor").await
+    });
+    assert_eq!((start, monitor), (ok(), ok()));
+    assert_eq!(lab.unit("slow", "stop").await, ok());
+    let failed = "systemd unit broken.service is failed after its start (exit-code)";
+    assert_eq!(lab.unit("broken", "start").await, verdict(OcfCode::UNKNOWN_ERROR, ExecStatus::Error, failed));
+}
+
+#[tokio::test]
+async fn actions_wait_for_a_systemd_that_is_gone_for_seconds() {
+    let Some(lab) = unreliable().await else { return };
+    assert_eq!((lab.unit("good", "start").await, lab.unit("plain", "start").await), (ok(), ok()));
+    let actions = async {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::join!(lab.unit("good", "monitor"), lab.unit("plain", "stop"), lab.unit("slow", "start"))
+    };
+    let ((), verdicts) = tokio::join!(lab.systemd.vanish(Duration::from_secs(6)), actions);
+    assert_eq!(verdicts, (ok(), ok(), ok()));
 }
 
 #[tokio::test]
@@ -159,7 +206,7 @@ async fn without_systemd_nothing_is_there() {
             resource: "r",
             action,
             parameters: &parameters,
-            timeout_ms: 20_000,
+            timeout_ms: 1_000,
         };
         let surroundings = Surroundings::with(Vec::new());
         Standard::Systemd.run(finder, &surroundings, &call, std::future::pending()).await.verdict

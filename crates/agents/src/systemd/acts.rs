@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What is done with units.
 //!
-//! Decides: what an action asks of systemd, what the unit's state says of the resource, how long to bear that nobody
-//! answers. Given: a [`Call`].
+//! Decides: what an action asks of systemd, what the unit's state says of the resource. Given: a [`Call`].
 
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
@@ -14,12 +13,6 @@ use std::time::Duration;
 
 /// What systemd calls a service started is often no more than a new process. One that cannot work ends within this time.
 const MOMENT: Duration = Duration::from_millis(100);
-
-/// systemd and the bus are started anew when they are updated, and do not answer meanwhile.
-const ABSENCE: Duration = Duration::from_secs(5);
-
-/// Between two tries to reach it.
-const PAUSE: Duration = Duration::from_millis(250);
 
 fn is_between(state: &str) -> bool {
     matches!(state, "activating" | "deactivating")
@@ -46,12 +39,21 @@ impl Units {
                 ms => tokio::time::sleep(Duration::from_millis(ms)).await,
             }
         };
+        // Only the action's timeout ends the wait for a systemd that is restarting: a failed stop would mean fencing.
+        let units = if self.is_in_charge() {
+            Units { bus: self.bus.retrying(), ..self.clone() }
+        } else {
+            self.clone()
+        };
         let verdict = tokio::select! {
             biased;
-            verdict = self.act(call) => verdict,
+            verdict = units.act(call) => verdict,
             () = cancel => Verdict { status: ExecStatus::Cancelled, ..ok() },
             // systemd goes on with what it has begun. It does one thing after the other with a unit, so nothing has to wait.
-            () = limit => late(call),
+            () = limit => match units.bus.outage() {
+                Some(error) => refused(call.action, &full_name(call.agent, false), &error),
+                None => late(call),
+            },
         };
         verdict.into()
     }
@@ -61,31 +63,22 @@ impl Units {
         if !is_name(&name) {
             return not_installed(format!("'{}' cannot be the name of a systemd unit", call.agent));
         }
-        let give_up = tokio::time::Instant::now() + ABSENCE;
-        loop {
-            let done = match call.action {
-                "monitor" | "status" => self.monitor(&name).await,
-                "start" => self.start(&name).await,
-                "stop" => self.stop(&name).await,
-                "restart" => self.restart(&name).await,
-                action => {
-                    let reason = format!("Action {action} not implemented for systemd resources");
-                    return Verdict { rc: OcfCode::UNIMPLEMENT_FEATURE, ..failed(reason) };
-                }
-            };
-            let error = match done {
-                Ok(verdict) => return verdict,
-                Err(error) => error,
-            };
-            if !self.is_in_charge() {
-                // Nothing can run that only systemd starts.
-                let reason = "This machine was not started by systemd".to_owned();
-                return if call.action == "stop" { ok() } else { not_installed(reason) };
+        let done = match call.action {
+            "monitor" | "status" => self.monitor(&name).await,
+            "start" => self.start(&name).await,
+            "stop" => self.stop(&name).await,
+            "restart" => self.restart(&name).await,
+            action => {
+                let reason = format!("Action {action} not implemented for systemd resources");
+                return Verdict { rc: OcfCode::UNIMPLEMENT_FEATURE, ..failed(reason) };
             }
-            if !bus::is_absence(&error) || tokio::time::Instant::now() >= give_up {
-                return refused(call.action, &name, &error);
-            }
-            tokio::time::sleep(PAUSE).await;
+        };
+        match done {
+            Ok(verdict) => verdict,
+            Err(error) if self.is_in_charge() => refused(call.action, &name, &error),
+            // Nothing can run that only systemd starts.
+            Err(_) if call.action == "stop" => ok(),
+            Err(_) => not_installed("This machine was not started by systemd".to_owned()),
         }
     }
 
@@ -139,14 +132,14 @@ impl Units {
     /// Has systemd do something with a unit, and looks at what has become of it.
     async fn job(&self, action: &str, unit: &Unit) -> zbus::Result<Verdict> {
         let name = unit.name();
-        let result = self.bus.job(action, unit).await?;
-        match &*result {
-            "done" => {}
-            "timeout" => {
+        match unit.job(action).await?.as_deref() {
+            // Without a result, the unit's state decides.
+            Some("done") | None => {}
+            Some("timeout") => {
                 let reason = format!("systemd {action} job for {name} timed out");
                 return Ok(Verdict { status: ExecStatus::Timeout, ..failed(reason) });
             }
-            result => {
+            Some(result) => {
                 let reason = format!("systemd {action} job for {name} failed with result '{result}'");
                 return Ok(unit.with_result(failed(reason)).await);
             }

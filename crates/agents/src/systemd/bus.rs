@@ -1,18 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Talking with systemd over D-Bus.
 //!
-//! Decides: when a job has ended. Given: names of units. Leaves to others: what it means. Every wait here is for a signal of
-//! systemd, and has no end of its own.
+//! Decides: when a job has ended, and which calls are repeated. Given: names of units. Leaves to others: what it means, and
+//! all timeouts.
+//!
+//! `systemctl daemon-reexec` keeps units and jobs (systemctl(1)), but systemd closes its bus connection without flushing it
+//! (`destroy_bus` in its `src/core/dbus.c`). Replies and signals are lost then, and its name has no owner for a while. So every
+//! call is repeated until systemd answers, and no wait depends on a signal alone.
 
 use super::KINDS;
 use crate::Verdict;
 use futures_core::Stream;
-use std::future::poll_fn;
+use std::future::{Future, pending, poll_fn};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
 use tokio::sync::Mutex;
+use tokio::time::sleep;
 use zbus::proxy::{CacheProperties, SignalStream};
-use zbus::{Connection, Error, ObjectPath, OwnedObjectPath, Proxy, Result, fdo};
+use zbus::{Connection, Error, Message, ObjectPath, OwnedObjectPath, Proxy, Result, fdo};
+
+/// The pause before a call that systemd did not answer is repeated.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often a job or state is queried while waiting for its signal. Bounds the delay that a lost signal causes.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
 const MANAGER: (&str, &str) = ("/org/freedesktop/systemd1", "org.freedesktop.systemd1.Manager");
@@ -25,6 +37,8 @@ pub(super) struct Bus {
     /// If not the system's own bus.
     address: Option<String>,
     connection: Arc<Mutex<Option<Connection>>>,
+    /// The error of the call that is being repeated. The outer `None` means that calls are not repeated.
+    outage: Option<Arc<std::sync::Mutex<Option<Error>>>>,
 }
 
 /// A unit that systemd knows, or would know if it were there.
@@ -32,12 +46,15 @@ pub(super) struct Bus {
 pub(super) struct Unit {
     name: String,
     path: OwnedObjectPath,
-    connection: Connection,
+    bus: Bus,
 }
 
-async fn next<S: Stream + Unpin>(stream: &mut S) -> Result<S::Item> {
-    let item = poll_fn(|context| Pin::new(&mut *stream).poll_next(context)).await;
-    item.ok_or_else(|| fdo::Error::Disconnected("the connection has ended".to_owned()).into())
+/// Returns the next signal. Never returns once the connection has closed; polling takes over then.
+async fn next(signals: &mut SignalStream<'_>) -> Message {
+    match poll_fn(|context| Pin::new(&mut *signals).poll_next(context)).await {
+        Some(signal) => signal,
+        None => pending().await,
+    }
 }
 
 async fn proxy<'p>(connection: &Connection, path: ObjectPath<'p>, interface: &'p str) -> Result<Proxy<'p>> {
@@ -49,6 +66,32 @@ async fn proxy<'p>(connection: &Connection, path: ObjectPath<'p>, interface: &'p
 impl Bus {
     pub fn at(address: &str) -> Bus {
         Bus { address: Some(address.to_owned()), ..Bus::default() }
+    }
+
+    /// Returns a handle for one action, which repeats calls for as long as systemd or the bus is unavailable.
+    pub fn retrying(&self) -> Bus {
+        Bus { outage: Some(Arc::default()), ..self.clone() }
+    }
+
+    /// Returns the reason why systemd is unavailable, if a call is being repeated.
+    pub fn outage(&self) -> Option<Error> {
+        self.outage.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Makes a call, reconnecting if necessary. A call that failed may have been executed, so it has to be idempotent.
+    async fn call<T, F: Future<Output = Result<T>>>(&self, call: impl Fn(Connection) -> F) -> Result<T> {
+        loop {
+            let result = async { call(self.connected().await?).await }.await;
+            let Some(outage) = &self.outage else { return result };
+            let error = result.as_ref().err().filter(|error| is_absence(error)).cloned();
+            let is_answered = error.is_none();
+            *outage.lock().unwrap_or_else(PoisonError::into_inner) = error;
+            if is_answered {
+                return result;
+            }
+            drop(result);
+            sleep(RETRY_INTERVAL).await;
+        }
     }
 
     async fn connected(&self) -> Result<Connection> {
@@ -74,47 +117,14 @@ impl Bus {
     }
 
     pub async fn unit(&self, name: &str) -> Result<Unit> {
-        let connection = self.connected().await?;
-        let path = manager(&connection).await?.call("LoadUnit", &(name,)).await?;
-        Ok(Unit { name: name.to_owned(), path, connection })
+        let path =
+            self.call(|bus| async move { manager(&bus).await?.call("LoadUnit", &(name,)).await }).await?;
+        Ok(Unit { name: name.to_owned(), path, bus: self.clone() })
     }
 
     /// Has systemd read its settings, and waits until it has.
     pub async fn reload(&self) -> Result<()> {
-        manager(&self.connected().await?).await?.call("Reload", &()).await
-    }
-
-    /// Starts, stops or restarts a unit; the job's result.
-    pub async fn job(&self, action: &str, unit: &Unit) -> Result<String> {
-        let manager = manager(&unit.connection).await?;
-        // A unit may be asked for by another name than it tells.
-        let id = unit.get("Id").await?;
-        let mut ends = manager.receive_signal_with_args("JobRemoved", &[(2, &id)]).await?;
-        let mut owners = manager.receive_owner_changed().await?;
-        let method = match action {
-            "start" => "StartUnit",
-            "stop" => "StopUnit",
-            _ => "RestartUnit",
-        };
-        let job: OwnedObjectPath = manager.call(method, &(&unit.name, "replace")).await?;
-        loop {
-            tokio::select! {
-                ended = next(&mut ends) => {
-                    let ended = ended?;
-                    let body = ended.body();
-                    let (_, path, _, result): (u32, OwnedObjectPath, String, String) = body.deserialize()?;
-                    if path == job {
-                        return Ok(result);
-                    }
-                }
-                // systemd has executed itself anew. It goes on with its jobs, but what ended meanwhile nobody was told.
-                owner = next(&mut owners) => {
-                    if owner?.is_some() && !unit.has_job().await? {
-                        return Ok("done".to_owned());
-                    }
-                }
-            }
-        }
+        self.call(|bus| async move { manager(&bus).await?.call("Reload", &()).await }).await
     }
 }
 
@@ -127,15 +137,61 @@ impl Unit {
         &self.name
     }
 
+    /// Starts, stops or restarts the unit. Returns the job's result; `None` if the job has ended but its signal was lost.
+    pub async fn job(&self, action: &str) -> Result<Option<String>> {
+        // A unit may be asked for by another name than it tells.
+        let id = &self.get("Id").await?;
+        let method = match action {
+            "start" => "StartUnit",
+            "stop" => "StopUnit",
+            _ => "RestartUnit",
+        };
+        // A repeated request is merged into the job that the first one queued.
+        let queue = |bus| async move {
+            let manager = manager(&bus).await?;
+            let ends = manager.receive_signal_with_args("JobRemoved", &[(2, id)]).await?;
+            let job: OwnedObjectPath = manager.call(method, &(&self.name, "replace")).await?;
+            Ok((job, ends))
+        };
+        let (job, mut ends) = self.bus.call(queue).await?;
+        let signalled = async {
+            loop {
+                let body = next(&mut ends).await.body();
+                let (_, path, _, result): (u32, OwnedObjectPath, String, String) = body.deserialize()?;
+                if path == job {
+                    return Ok(Some(result));
+                }
+            }
+        };
+        let polled = async {
+            sleep(POLL_INTERVAL).await;
+            while self.has_job().await? {
+                sleep(POLL_INTERVAL).await;
+            }
+            Ok(None)
+        };
+        tokio::select! {
+            biased;
+            result = signalled => result,
+            result = polled => result,
+        }
+    }
+
     /// A property that all units have.
     pub async fn get(&self, name: &str) -> Result<String> {
-        proxy(&self.connection, self.path.as_ref(), UNIT).await?.get_property(name).await
+        self.property(UNIT, name).await
+    }
+
+    async fn property(&self, interface: &str, name: &str) -> Result<String> {
+        let get =
+            |bus| async move { proxy(&bus, self.path.as_ref(), interface).await?.get_property(name).await };
+        self.bus.call(get).await
     }
 
     /// Whether systemd has yet to do something with it.
     async fn has_job(&self) -> Result<bool> {
-        let unit = proxy(&self.connection, self.path.as_ref(), UNIT).await?;
-        let (number, _): (u32, OwnedObjectPath) = unit.get_property("Job").await?;
+        let get = |bus| async move { proxy(&bus, self.path.as_ref(), UNIT).await?.get_property("Job").await };
+        let (number, _): (u32, OwnedObjectPath) = self.bus.call(get).await?;
         Ok(number != 0)
     }
 
@@ -143,8 +199,7 @@ impl Unit {
     async fn own(&self, name: &str) -> Result<String> {
         let kind =
             KINDS.iter().find(|(ending, _)| self.name.ends_with(ending)).map_or("Service", |(_, kind)| kind);
-        let interface = format!("{SYSTEMD}.{kind}");
-        proxy(&self.connection, self.path.as_ref(), &interface).await?.get_property(name).await
+        self.property(&format!("{SYSTEMD}.{kind}"), name).await
     }
 
     /// How a service tells that it has started; nothing for other units.
@@ -170,16 +225,18 @@ impl Unit {
         if wanted(&state) {
             return Ok(state);
         }
-        let properties = proxy(&self.connection, self.path.as_ref(), PROPERTIES).await?;
-        let mut changes: SignalStream<'_> =
-            properties.receive_signal_with_args("PropertiesChanged", &[(0, UNIT)]).await?;
+        let listen = |bus| async move {
+            let properties = proxy(&bus, self.path.as_ref(), PROPERTIES).await?;
+            properties.receive_signal_with_args("PropertiesChanged", &[(0, UNIT)]).await
+        };
+        let mut changes: SignalStream<'_> = self.bus.call(listen).await?;
         loop {
             // It may have changed before anybody listened.
             let state = self.get("ActiveState").await?;
             if wanted(&state) {
                 return Ok(state);
             }
-            next(&mut changes).await?;
+            let _ = tokio::time::timeout(POLL_INTERVAL, next(&mut changes)).await;
         }
     }
 }
@@ -204,15 +261,18 @@ pub(super) fn is_denied(error: &Error) -> bool {
 }
 
 /// systemd or the bus is not there, but may be in a moment.
-pub(super) fn is_absence(error: &Error) -> bool {
+fn is_absence(error: &Error) -> bool {
     match error {
-        Error::InputOutput(_) | Error::Connection(..) => true,
+        Error::InputOutput(_) | Error::Connection(..) | Error::Handshake(_) => true,
         Error::FDO(error) => matches!(
             **error,
             fdo::Error::NoReply(_)
                 | fdo::Error::Disconnected(_)
                 | fdo::Error::NameHasNoOwner(_)
                 | fdo::Error::ServiceUnknown(_)
+                // The bus holds calls to an activatable name without an owner, or runs its `Exec`, which is /bin/false here.
+                | fdo::Error::TimedOut(_)
+                | fdo::Error::SpawnChildExited(_)
         ),
         _ => false,
     }

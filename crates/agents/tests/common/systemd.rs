@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Something that behaves like systemd on a D-Bus of its own, in a folder of its own. What a unit does is in its name.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tempfile::TempDir;
 use zbus::object_server::SignalEmitter;
-use zbus::{Connection, ObjectPath, OwnedObjectPath, interface};
+use zbus::{Connection, ObjectPath, OwnedObjectPath, fdo, interface};
 
 /// The units there are: their files, how they tell that they have started.
 const UNITS: [(&str, &str); 9] = [
@@ -29,13 +30,35 @@ pub struct Systemd {
     folder: TempDir,
     bus: Child,
     log: Log,
-    _connection: Connection,
+    faults: Arc<Faults>,
+    connection: Connection,
 }
 
 impl Drop for Systemd {
     fn drop(&mut self) {
         let _ = self.bus.kill();
         let _ = self.bus.wait();
+    }
+}
+
+/// What systemd does to its clients when it re-executes.
+#[derive(Default)]
+struct Faults {
+    /// No signal is sent.
+    drops_signals: AtomicBool,
+    /// Every other call of a method or property is executed, but answered with `NoReply`.
+    drops_replies: AtomicBool,
+    unanswered: Mutex<BTreeSet<&'static str>>,
+}
+
+impl Faults {
+    fn reply<T>(&self, member: &'static str, reply: T) -> fdo::Result<T> {
+        let mut unanswered = self.unanswered.lock().unwrap();
+        if self.drops_replies.load(SeqCst) && !unanswered.remove(member) {
+            unanswered.insert(member);
+            return Err(fdo::Error::NoReply("Message recipient disconnected".into()));
+        }
+        Ok(reply)
     }
 }
 
@@ -64,14 +87,35 @@ impl Systemd {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         let log = Log::default();
-        let manager = Manager { log: Arc::clone(&log), states: BTreeMap::new(), last_job: 0 };
+        let faults = Arc::<Faults>::default();
+        let manager = Manager {
+            log: Arc::clone(&log),
+            faults: Arc::clone(&faults),
+            states: BTreeMap::new(),
+            last_job: 0,
+        };
         let connection = zbus::connection::Builder::address(address(folder.path()).as_str())
             .name("org.freedesktop.systemd1")
             .serve_at("/org/freedesktop/systemd1", manager)
             .build()
             .await
             .unwrap();
-        Some(Systemd { folder, bus, log, _connection: connection })
+        Some(Systemd { folder, bus, log, faults, connection })
+    }
+
+    pub fn drop_signals(&self) {
+        self.faults.drops_signals.store(true, SeqCst);
+    }
+
+    pub fn drop_replies(&self) {
+        self.faults.drops_replies.store(true, SeqCst);
+    }
+
+    /// Leaves systemd's name without an owner for a while.
+    pub async fn vanish(&self, span: Duration) {
+        self.connection.release_name("org.freedesktop.systemd1").await.unwrap();
+        tokio::time::sleep(span).await;
+        self.connection.request_name("org.freedesktop.systemd1").await.unwrap();
     }
 
     pub fn units(&self) -> agents::systemd::Units {
@@ -95,6 +139,7 @@ fn address(folder: &Path) -> String {
 
 struct Manager {
     log: Log,
+    faults: Arc<Faults>,
     states: BTreeMap<String, State>,
     last_job: u32,
 }
@@ -121,19 +166,24 @@ fn path_of(name: &str) -> OwnedObjectPath {
 }
 
 #[derive(Debug, zbus::DBusError)]
-#[zbus(prefix = "org.freedesktop.systemd1")]
+#[zbus(prefix = "org.freedesktop")]
 enum Refusal {
     #[zbus(error)]
     Bus(zbus::Error),
+    #[zbus(name = "systemd1.NoSuchUnit")]
     NoSuchUnit(String),
+    #[zbus(name = "DBus.Error.NoReply")]
+    NoReply(String),
 }
 
 #[interface(name = "org.freedesktop.systemd1.Manager")]
 impl Manager {
     fn subscribe(&self) {}
 
-    fn reload(&self) {
+    fn reload(&self) -> fdo::Result<()> {
+        self.faults.reply("Reload", ())?;
         self.log.lock().unwrap().push("reload".to_owned());
+        Ok(())
     }
 
     fn list_unit_files(&self) -> Vec<(String, String)> {
@@ -148,17 +198,20 @@ impl Manager {
         &mut self,
         name: String,
         #[zbus(connection)] connection: &Connection,
-    ) -> OwnedObjectPath {
+    ) -> fdo::Result<OwnedObjectPath> {
         let path = path_of(&name);
         if let Entry::Vacant(place) = self.states.entry(name.clone()) {
             let state = State(Arc::new(Mutex::new(("inactive", "success"))));
             let kind = known(&name).unwrap_or_default();
             let server = connection.object_server();
-            server.at(&path, Unit { name, state: state.clone() }).await.unwrap();
+            server
+                .at(&path, Unit { name, state: state.clone(), faults: Arc::clone(&self.faults) })
+                .await
+                .unwrap();
             server.at(&path, Service { kind, state: state.clone() }).await.unwrap();
             place.insert(state);
         }
-        path
+        self.faults.reply("LoadUnit", path)
     }
 
     async fn start_unit(
@@ -204,11 +257,15 @@ impl Manager {
         self.last_job += 1;
         let (id, connection) = (self.last_job, connection.clone());
         let job: OwnedObjectPath = format!("/org/freedesktop/systemd1/job/{id}").try_into().unwrap();
-        let path = job.clone();
+        let (path, faults) = (job.clone(), Arc::clone(&self.faults));
+        let is_silent = faults.drops_signals.load(SeqCst);
         tokio::spawn(async move {
             let change = async |active, result, after_ms| {
                 tokio::time::sleep(Duration::from_millis(after_ms)).await;
                 state.set(active, result);
+                if is_silent {
+                    return;
+                }
                 let unit = connection.object_server().interface::<_, Unit>(path_of(&name)).await.unwrap();
                 unit.get().await.active_state_changed(unit.signal_emitter()).await.unwrap();
             };
@@ -237,6 +294,9 @@ impl Manager {
                 }
                 _ => "done",
             };
+            if is_silent {
+                return;
+            }
             let emitter = SignalEmitter::new(&connection, "/org/freedesktop/systemd1").unwrap();
             Manager::job_removed(&emitter, 999, path_of("other").as_ref(), &name, "canceled").await.unwrap();
             Manager::job_removed(&emitter, id, job.as_ref(), &name, done).await.unwrap();
@@ -244,11 +304,12 @@ impl Manager {
                 change("failed", "exit-code", 30).await;
             }
         });
-        Ok(path)
+        faults.reply(action, path).map_err(|error| Refusal::NoReply(error.to_string()))
     }
 }
 
 struct Unit {
+    faults: Arc<Faults>,
     name: String,
     state: State,
 }
@@ -256,8 +317,15 @@ struct Unit {
 #[interface(name = "org.freedesktop.systemd1.Unit")]
 impl Unit {
     #[zbus(property)]
-    fn id(&self) -> String {
-        self.name.clone()
+    fn id(&self) -> fdo::Result<String> {
+        self.faults.reply("Id", self.name.clone())
+    }
+
+    /// A unit has a job for as long as it is between states.
+    #[zbus(property)]
+    fn job(&self) -> fdo::Result<(u32, OwnedObjectPath)> {
+        let is_busy = self.state.0.lock().unwrap().0.ends_with("activating");
+        self.faults.reply("Job", (u32::from(is_busy), "/".try_into().unwrap()))
     }
 
     #[zbus(property)]
