@@ -5,6 +5,7 @@
 //! Everything it decides is in [`core`]; the rest runs that.
 
 pub mod core;
+mod journal_file;
 mod shell;
 
 pub use shell::main;

@@ -121,6 +121,8 @@ pub struct Machines {
     finder: Finder,
     /// What each node's disk has of the CIB.
     pub disks: BTreeMap<String, Disk>,
+    /// The journal of each node's attribute manager.
+    attrd_journals: BTreeMap<String, String>,
     /// The CIB that was laid on disks that have none.
     pub installed: Option<Element>,
     /// Nodes on whose disk it was not.

@@ -41,7 +41,12 @@ impl Physics for Machines {
                 erase(execd::core::Executor::new(config, now))
             }
             Service::Attrd => {
-                erase(attrd::core::Attrd::new(attrd::core::Config { profile, stand_alone: false }))
+                let journal = self.attrd_journals.entry(node.to_owned()).or_default();
+                if !respawned {
+                    journal.clear();
+                }
+                let config = attrd::core::Config { profile, stand_alone: false };
+                erase(attrd::core::Attrd::new(config).with_journal(journal))
             }
             Service::Schedulerd => erase(schedulerd::core::Schedulerd::new(schedulerd::core::Config {
                 profile,
@@ -91,6 +96,18 @@ impl Physics for Machines {
             Ok(_) => {
                 let load = controld::core::Load { cores: 4, average: Some(10), cib_time: None };
                 return vec![(DISK, Box::new(controld::core::Event::Load(load)))];
+            }
+            Err(other) => other,
+        };
+        let effect = match effect.downcast::<attrd::core::Effect>() {
+            Ok(effect) => {
+                let journal = self.attrd_journals.entry(node.to_owned()).or_default();
+                match *effect {
+                    attrd::core::Effect::AppendToJournal(text) => journal.push_str(&text),
+                    attrd::core::Effect::ReplaceJournal(text) => *journal = text,
+                    attrd::core::Effect::DiscardJournal => journal.clear(),
+                }
+                return Vec::new();
             }
             Err(other) => other,
         };

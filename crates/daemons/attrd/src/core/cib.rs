@@ -24,6 +24,8 @@ pub(super) enum Purpose {
     Erase(String),
     /// Reads who wants to hear of attributes.
     Alerts,
+    /// Asks whether a user may make a change.
+    AclCheck,
 }
 
 #[derive(Debug)]
@@ -105,6 +107,7 @@ impl Attrd {
         if !self.is_started {
             return self.start_if_ready(now);
         }
+        self.check_next(now);
         for node in std::mem::take(&mut self.cib.unsent_erasures) {
             // A node that has come back since has values again, which must stay.
             let has_values = self
@@ -138,6 +141,7 @@ impl Attrd {
                 Purpose::Erase(node) => self.cib.unsent_erasures.push(node),
                 // They are read again when it is back.
                 Purpose::Alerts => {}
+                Purpose::AclCheck => self.acl.cib_lost(),
                 Purpose::Write(name) | Purpose::PartOfWrite(name) => {
                     if let Some(attribute) = self.attributes.get_mut(&name) {
                         attribute.write_call = None;

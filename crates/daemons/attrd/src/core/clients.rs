@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What clients ask: made complete here, told to all attribute managers, and done when it comes back.
 
+use super::session::SESSION_ATTRIBUTE;
 use super::table::{incremented, is_increment, key};
 use super::waiting::Answer;
 use super::write::Scope;
 use super::{Attrd, HELD_MAX, Held};
 use messages::attrd::{
-    Body, ClearFailure, Message, PROTOCOL_CONFIRM, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update,
-    UpdateKind, ack,
+    Body, Message, PROTOCOL_CONFIRM, PROTOCOL_MULTIPLE, QueryReply, SyncPoint, Update, UpdateKind, ack,
 };
 use messages::core::{ClientId, Level, Output};
 use model::{ExitCode, Now};
@@ -17,7 +17,7 @@ use xml::Element;
 
 /// Why an update cannot be done; the client is told the exit code, the log the text.
 #[derive(Debug, thiserror::Error)]
-enum UpdateError {
+pub(super) enum UpdateError {
     #[error("update request names neither an attribute nor a pattern")]
     NoName,
     #[error(transparent)]
@@ -35,6 +35,17 @@ impl UpdateError {
             UpdateError::NoSuchAttribute(_) => ExitCode::INDETERMINATE,
         }
     }
+}
+
+/// A client's request, parsed.
+#[derive(Debug)]
+pub(super) struct Request {
+    client: ClientId,
+    number: i32,
+    /// `None` if the client does not wait for a response.
+    pub answer: Option<Answer>,
+    src: Option<String>,
+    pub body: Body,
 }
 
 impl Attrd {
@@ -58,7 +69,8 @@ impl Attrd {
             }
             return;
         }
-        let mut message = match Message::from_xml(message) {
+        let user = self.restricted_user(client, message);
+        let message = match Message::from_xml(message) {
             Ok(message) => message,
             Err(error) => {
                 let text = format!("Ignoring IPC request from {}: {error}", self.client_name(client, None));
@@ -67,13 +79,22 @@ impl Attrd {
                 return;
             }
         };
-        self.stamp_user(client, &mut message.body);
-        let name = self.client_name(client, message.src.as_deref());
-        match message.body {
-            Body::Update(updates) => self.client_update(now, answer, &name, message.src, updates),
-            Body::ClearFailure(clear) => self.client_clear_failure(now, answer, message.src, clear),
+        let request = Request { client, number: request, answer, src: message.src, body: message.body };
+        match user {
+            Some(user) if !matches!(request.body, Body::Query { .. }) => self.authorize(now, user, request),
+            _ => self.execute(now, request),
+        }
+    }
+
+    /// Executes a request that is authorized.
+    pub(super) fn execute(&mut self, now: Now, request: Request) {
+        let Request { client, number, answer, src, body } = request;
+        let name = self.client_name(client, src.as_deref());
+        match body {
+            Body::Update(updates) => self.client_update(now, answer, &name, src, updates),
+            Body::ClearFailure(clear) => self.broadcast(now, answer, src, Body::ClearFailure(clear)),
             Body::Query { name: attribute, host } => {
-                self.client_query(client, request, answer, attribute, host)
+                self.client_query(client, number, answer, attribute, host)
             }
             Body::Refresh => {
                 self.log(Level::Info, "Updating all attributes".into());
@@ -82,10 +103,10 @@ impl Attrd {
             }
             Body::PeerRemove { host, host_id, reap } => {
                 self.acknowledge(answer, ExitCode::INDETERMINATE);
-                self.client_peer_remove(&name, message.src, host, host_id.as_deref(), reap);
+                self.client_peer_remove(&name, src, host, host_id.as_deref(), reap);
             }
             Body::SyncResponse(_) | Body::Confirm => {
-                let text = format!("Unknown IPC request {} from client {name}", message.body.task());
+                let text = format!("Unknown IPC request {} from client {name}", body.task());
                 self.log(Level::Error, text);
                 self.acknowledge(answer, ExitCode::PROTOCOL);
             }
@@ -93,7 +114,7 @@ impl Attrd {
     }
 
     /// Says that a client's request has been taken, or why not, if the client waits for that.
-    fn acknowledge(&mut self, answer: Option<Answer>, status: ExitCode) {
+    pub(super) fn acknowledge(&mut self, answer: Option<Answer>, status: ExitCode) {
         if let Some(answer) = answer {
             self.respond(answer, status);
         }
@@ -120,22 +141,6 @@ impl Attrd {
     fn client_name(&self, client: ClientId, src: Option<&str>) -> String {
         let pid = self.clients.get(&client).map_or(0, |credentials| credentials.pid);
         format!("{}.{pid}", src.unwrap_or("client"))
-    }
-
-    /// Nobody writes with another user's permissions but the privileged, who may say whose.
-    fn stamp_user(&self, client: ClientId, body: &mut Body) {
-        let user = match self.clients.get(&client) {
-            Some(credentials) if credentials.privileged => return,
-            Some(credentials) => credentials.user.to_string(),
-            // Nobody can speak before connecting; should it seem so, it may do as little as anybody.
-            None => "#unprivileged".to_owned(),
-        };
-        let user = Some(user);
-        match body {
-            Body::Update(updates) => updates.iter_mut().for_each(|update| update.user.clone_from(&user)),
-            Body::ClearFailure(clear) => clear.user = user,
-            _ => {}
-        }
     }
 
     fn client_update(
@@ -180,7 +185,7 @@ impl Attrd {
 
     /// Adds to `complete` what an update of a client means: every attribute that a pattern matches, with a host, and
     /// with a plain value.
-    fn complete(&self, update: Update, complete: &mut Vec<Update>) -> Result<(), UpdateError> {
+    pub(super) fn complete(&self, update: Update, complete: &mut Vec<Update>) -> Result<(), UpdateError> {
         let names = match (&update.name, &update.pattern) {
             (Some(name), _) => vec![name.clone()],
             (None, Some(pattern)) => {
@@ -189,7 +194,7 @@ impl Attrd {
             }
             (None, None) => return Err(UpdateError::NoName),
         };
-        for name in names {
+        for name in names.into_iter().filter(|name| name != SESSION_ATTRIBUTE) {
             let mut update = Update { name: Some(name.clone()), pattern: None, ..update.clone() };
             if let (None, Some(local)) = (&update.host, &self.local) {
                 update.host = Some(local.name.to_string());
@@ -206,16 +211,6 @@ impl Attrd {
             complete.push(update);
         }
         Ok(())
-    }
-
-    fn client_clear_failure(
-        &mut self,
-        now: Now,
-        answer: Option<Answer>,
-        src: Option<String>,
-        clear: ClearFailure,
-    ) {
-        self.broadcast(now, answer, src, Body::ClearFailure(clear));
     }
 
     /// Tells all, and answers the client: now, or when what it waits for has come.
@@ -280,6 +275,14 @@ impl Attrd {
         });
     }
 
+    /// The node that a removal request names, by name or else by ID.
+    pub(super) fn node_to_remove(&self, host: Option<String>, host_id: Option<&str>) -> Option<String> {
+        host.or_else(|| {
+            let id: u32 = host_id?.parse().ok()?;
+            self.peers.values().find(|peer| peer.node.id == id).map(|peer| peer.node.name.to_string())
+        })
+    }
+
     fn client_peer_remove(
         &mut self,
         client: &str,
@@ -288,11 +291,7 @@ impl Attrd {
         host_id: Option<&str>,
         reap: Option<bool>,
     ) {
-        let by_id = || {
-            let id: u32 = host_id?.parse().ok()?;
-            self.peers.values().find(|peer| peer.node.id == id).map(|peer| peer.node.name.to_string())
-        };
-        let Some(host) = host.or_else(by_id) else {
+        let Some(host) = self.node_to_remove(host, host_id) else {
             let text = format!(
                 "Ignoring request by client {client} to remove all peer values without specifying peer"
             );

@@ -7,15 +7,19 @@
 //!
 //! Every change goes through the cluster first: a client's update is told to all attribute managers (its own included)
 //! and done by each when it arrives, in the same order on all. One of them, the elected writer, keeps the CIB in step.
-//! So every node knows every value, and a writer that is lost loses nothing.
+//! So every node knows every value, and a writer that is lost loses nothing. Nor does a manager that is
+//! respawned (`session`, `journal`).
 
+mod acl;
 mod alerts;
 mod cib;
 mod clients;
 mod handover;
 mod ids;
+mod journal;
 mod notifications;
 mod peers;
+mod session;
 mod sync;
 mod table;
 mod voting;
@@ -55,11 +59,18 @@ pub struct Config {
     pub stand_alone: bool,
 }
 
-/// The attribute manager has no effects of its own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Effect {}
+/// A change to the journal, the text from which a respawned manager restores its values ([`Attrd::with_journal`]).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Append this text.
+    AppendToJournal(String),
+    /// Replace the journal with this text, atomically.
+    ReplaceJournal(String),
+    /// Remove the journal.
+    DiscardJournal,
+}
 
-/// The attribute manager has no effects of its own, so none has an outcome.
+/// No effect has an outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {}
 
@@ -100,6 +111,9 @@ pub struct Attrd {
     presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here and must be erased from the CIB by whoever becomes the writer.
     removed: BTreeMap<String, String>,
+    sessions: session::Sessions,
+    journal: journal::Journal,
+    acl: acl::AclChecks,
     cib: CibLink,
     missed: Option<handover::Missed>,
     alerts: AlertLink,
@@ -125,6 +139,9 @@ impl Attrd {
             writer: None,
             presumed_until: None,
             removed: BTreeMap::new(),
+            sessions: session::Sessions::new(""),
+            journal: journal::Journal::default(),
+            acl: acl::AclChecks::default(),
             cib: CibLink::default(),
             missed: None,
             alerts: AlertLink::default(),
@@ -133,6 +150,12 @@ impl Attrd {
             waiting: Waiting::default(),
             outputs: VecDeque::new(),
         }
+    }
+
+    /// Resumes from the journal of the manager that this one replaces.
+    #[must_use]
+    pub fn with_journal(self, journal: &str) -> Attrd {
+        Attrd { sessions: session::Sessions::new(journal), ..self }
     }
 
     /// The value of an attribute of a node, as known here.
@@ -155,20 +178,21 @@ impl Attrd {
         let mut election = Election::new("attrd", local.clone(), self.config.profile.feature_set());
         election.set_timeout(PATIENCE_WITH_VOTERS);
         self.election = Some(election);
-        self.local = Some(local);
+        self.local = Some(local.clone());
+        self.open_session(now, &local);
         self.miss_cib(now);
         self.start_if_ready(now);
     }
 
-    /// Starts in earnest once both cluster and CIB are there. No value is known here then, so none of this node may be
-    /// left in the CIB from an earlier life: usually others have erased them, but not if they did not notice the end.
+    /// Starts in earnest once both cluster and CIB are there. In a new session no value of this node may be
+    /// left in the CIB from an earlier one: usually others have erased them, but not if they did not notice the end.
     fn start_if_ready(&mut self, now: Now) {
         let Some(local) = self.local.clone() else { return };
         if self.is_started || self.is_shutting_down || !(self.config.stand_alone || self.cib.is_up()) {
             return;
         }
         self.is_started = true;
-        if !self.config.stand_alone {
+        if self.sessions.is_new() {
             self.erase(now, &local.name);
         }
         self.announce_protocol(None);
@@ -179,6 +203,10 @@ impl Attrd {
 
     fn cluster_lost(&mut self) {
         self.log(Level::Critical, "Lost connection to Corosync process group, shutting down".into());
+        // The node has left the cluster, which ends its session.
+        if !self.config.stand_alone {
+            self.journal_effect(Effect::DiscardJournal);
+        }
         self.is_shutting_down = true;
         self.outputs.push_back(Output::Exit { code: ExitCode::DISCONNECT });
     }
@@ -197,6 +225,7 @@ impl Attrd {
         self.doubt_the_writer(now);
         self.yield_if_due(now);
         self.cib_timeouts(now);
+        self.expire_absences(now);
         let due = |attribute: &Attribute| attribute.write_at.is_some_and(|at| at <= now.instant);
         let names: Vec<String> =
             self.attributes.values().filter(|attribute| due(attribute)).map(|a| a.name.clone()).collect();
@@ -268,13 +297,14 @@ impl Core for Attrd {
             Input::ClusterLost => self.cluster_lost(),
             Input::Shutdown => self.shutdown(),
             Input::Tick => self.tick(now),
-            // No effects, so no outcomes; and no client of any other daemon.
+            // Effects have no outcomes; and no client of any other daemon.
             Input::Done { .. }
             | Input::ServiceUp { .. }
             | Input::ServiceDown { .. }
             | Input::ServiceResponse { .. }
             | Input::ServiceEvent { .. } => {}
         }
+        self.flush_journal();
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {
@@ -287,6 +317,7 @@ impl Core for Attrd {
         let missed = self.missed.map(|missed| missed.by);
         [writes, election, missed, self.presumed_until, self.cib.next_timeout(), self.waiting.next_timeout()]
             .into_iter()
+            .chain([self.sessions.next_timeout()])
             .flatten()
             .min()
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What peers say, and what new and lost peers mean.
 
+use super::session::SESSION_ATTRIBUTE;
 use super::table::{Attribute, Value, key, readable};
 use super::write::Scope;
 use super::{Attrd, Peer};
@@ -34,7 +35,15 @@ impl Attrd {
         };
         let peer = &*from.name;
         match &message.body {
-            Body::Update(updates) => self.peer_updates(now, peer, updates, false),
+            Body::Update(updates) => {
+                // A client's pattern on a Pacemaker node can match the session, which only its own node sets.
+                let is_allowed = |update: &&Update| {
+                    update.name.as_deref() != Some(SESSION_ATTRIBUTE)
+                        || update.host.as_ref().is_some_and(|host| host.eq_ignore_ascii_case(peer))
+                };
+                let updates: Vec<Update> = updates.iter().filter(is_allowed).cloned().collect();
+                self.peer_updates(now, peer, &updates, false);
+            }
             Body::ClearFailure(clear) => {
                 let matching = self.attributes.keys().filter(|name| is_failure(name, clear));
                 let updates = matching.map(|name| Update {
@@ -76,7 +85,7 @@ impl Attrd {
     }
 
     pub(super) fn peer_updates(&mut self, now: Now, peer: &str, updates: &[Update], filter: bool) {
-        for update in updates {
+        for update in &self.check_sessions(now, peer, updates) {
             if let Some(host) = update.host.as_ref().filter(|_| update.is_remote) {
                 // Not everybody who sets a remote node's attributes knows that it is one, and its id is its name.
                 self.ids.learn(host, host);
@@ -147,6 +156,7 @@ impl Attrd {
         };
         attribute.delay = delay;
         attribute.write_at = None;
+        attribute.values.keys().for_each(|node| self.journal.changed(name, node));
         let text = match delay.is_zero() {
             true => format!("Update attribute {name} to remove delay"),
             false => format!("Update attribute {name} delay to {delay} ({text})"),
@@ -160,13 +170,15 @@ impl Attrd {
         self.removed.remove(&key(host));
         let is_local = self.is_local(host);
         let Some(attribute) = self.attributes.get_mut(name) else { return };
-        let value = attribute.values.entry(key(host)).or_insert_with(|| Value {
-            node: host.to_owned(),
-            current: None,
-            requested: None,
-            is_remote: false,
-            is_from_peer: false,
-        });
+        // During recovery, a value that the journal lacks was set while no manager ran.
+        let unset = || Value { is_provisional: self.sessions.is_recovering(), ..Value::unset(host) };
+        let value = attribute.values.entry(key(host)).or_insert_with(unset);
+        let is_provisional = std::mem::take(&mut value.is_provisional);
+        if is_provisional && filter {
+            // The dampening may have changed in that time, too.
+            let delay = update.dampening.as_deref().and_then(|text| text.parse().ok());
+            attribute.delay = delay.unwrap_or(attribute.delay);
+        }
         value.is_remote |= update.is_remote;
         value.is_from_peer = true;
         // Peers of all versions compare without regard to case; they and we must agree on what is a change.
@@ -179,7 +191,7 @@ impl Attrd {
             if update.force_write && !attribute.delay.is_zero() {
                 attribute.force_write = true;
             }
-        } else if filter && is_local {
+        } else if filter && is_local && !is_provisional {
             let text = format!(
                 "{name}[{host}]: local value '{}' takes priority over '{}' from {peer}",
                 readable_value(value.current.as_deref()),
@@ -200,6 +212,7 @@ impl Attrd {
                 id.as_deref().unwrap_or("unknown"),
             );
             value.current.clone_from(&update.value);
+            self.journal.changed(name, host);
             attribute.is_changed = true;
             let is_delayed = !attribute.delay.is_zero();
             if is_delayed {
@@ -223,7 +236,7 @@ impl Attrd {
     }
 
     /// Forgets all of a node's values, here and in the CIB.
-    fn remove_node(&mut self, now: Now, node: &str, reap: bool, source: &str) {
+    pub(super) fn remove_node(&mut self, now: Now, node: &str, reap: bool, source: &str) {
         let reaping = if reap { "and" } else { "without" };
         let text =
             format!("Removing all {node} attributes for node {source} | {reaping} reaping node from cache");
@@ -231,6 +244,8 @@ impl Attrd {
         for attribute in self.attributes.values_mut() {
             attribute.values.remove(&key(node));
         }
+        self.sessions.end_absence(node);
+        self.journal.invalidate();
         if self.is_writer() {
             self.erase(now, node);
         } else {
@@ -273,21 +288,24 @@ impl Attrd {
         }
         for node in lost.iter().filter(|node| !self.is_local(node)).cloned().collect::<Vec<_>>() {
             self.log(Level::Debug, format!("Node {node} is no longer a peer"));
-            self.remove_node(now, &node, false, "loss");
+            self.manager_left(now, &node, membership);
             for answer in self.waiting.gone(&key(&node)) {
                 self.reached(Some(answer), SyncPoint::Cluster);
             }
         }
         self.forget_lost_machines(now, membership);
         self.voters_changed(now, &lost);
-        if !self.is_started {
-            return;
-        }
         for node in joined.iter().filter(|node| !self.is_local(node)).cloned().collect::<Vec<_>>() {
+            let is_back = self.sessions.end_absence(&node);
+            if !self.is_started {
+                continue;
+            }
             self.log(Level::Debug, format!("Node {node} is now a peer"));
-            if self.is_writer() {
+            // A respawned manager may be elected writer, so it cannot wait for a writer's sync.
+            if self.is_writer() || is_back && !self.sessions.is_recovering() {
                 self.sync_peers(Some(&node));
-            } else {
+            }
+            if !self.is_writer() {
                 // So that it learns our version.
                 self.announce_protocol(Some(&node));
             }

@@ -14,7 +14,8 @@ impl Attrd {
         self.log(Level::Debug, format!("Syncing values to {}", to.unwrap_or("all peers")));
         let mut values = Vec::new();
         for attribute in self.attributes.values() {
-            let of = attribute.values.values();
+            // Peers that do not know sessions would keep an absent node's values beyond its restart.
+            let of = attribute.values.values().filter(|value| !self.sessions.is_absent(&value.node));
             values.extend(of.map(|value| attribute.update(value, self.ids.of(&value.node))));
         }
         let message = self.body(Body::SyncResponse(values));
@@ -36,7 +37,11 @@ impl Attrd {
             values.for_each(|value| value.is_from_peer = false);
         }
         self.peer_updates(now, peer, values, true);
-        if is_writer {
+        let recovers = self.sessions.is_recovering() && (is_writer || self.has_local_session(values));
+        if recovers {
+            self.recover_from_sync();
+        }
+        if is_writer || recovers {
             self.broadcast_unseen();
         }
     }

@@ -29,6 +29,22 @@ pub(super) struct Value {
     pub is_remote: bool,
     /// A peer has said this value: what no peer has said, it may not know.
     pub is_from_peer: bool,
+    /// Restored from the journal and not confirmed since, so a peer's value takes priority.
+    pub is_provisional: bool,
+}
+
+impl Value {
+    /// A node's value before its first update.
+    pub fn unset(node: &str) -> Value {
+        Value {
+            node: node.to_owned(),
+            current: None,
+            requested: None,
+            is_remote: false,
+            is_from_peer: false,
+            is_provisional: false,
+        }
+    }
 }
 
 /// One attribute, on all nodes.

@@ -2,6 +2,9 @@
 //! Attribute managers of several nodes, wired together in virtual time: what one sends arrives at all in one order. The
 //! CIB manager is the test's: it records what it is asked, does it to a real CIB, and answers with the result or as told.
 
+mod acl;
+mod respawn;
+
 use super::*;
 use messages::attrd::{QueryReply, SyncPoint, Update, UpdateKind};
 use messages::core::{Member, Membership};
@@ -14,6 +17,9 @@ const CLIENT: ClientId = ClientId(1);
 struct World {
     nodes: Vec<Attrd>,
     up: Vec<bool>,
+    /// Cluster members without an attribute manager.
+    crashed: std::collections::BTreeSet<usize>,
+    journals: Vec<String>,
     elapsed: Duration,
     generation: u64,
     /// What the CIB managers were asked (node, command), but for introductions.
@@ -64,6 +70,8 @@ impl World {
         let mut world = World {
             nodes: (0..count).map(|_| Attrd::new(config)).collect(),
             up: vec![false; count],
+            crashed: Default::default(),
+            journals: vec![String::new(); count],
             elapsed: Duration::ZERO,
             generation: 0,
             cib: Vec::new(),
@@ -84,7 +92,8 @@ impl World {
     fn now(&self, index: usize) -> Now {
         // The lower a node's number, the longer it has worked: node1 is the best writer.
         let cpu = Duration::from_secs(100 - index as u64);
-        Now { instant: Instant::since_origin(self.elapsed), wall: WallTime::from_secs(1_700_000_000), cpu }
+        let wall = WallTime::from_secs(1_700_000_000 + self.elapsed.as_secs() as i64);
+        Now { instant: Instant::since_origin(self.elapsed), wall, cpu }
     }
 
     fn boot(&mut self, index: usize) {
@@ -109,7 +118,9 @@ impl World {
 
     fn membership(&mut self) {
         self.generation += 1;
-        let members = self.up.iter().enumerate().map(|(index, up)| Member::new(node(index), *up, *up));
+        let member =
+            |(index, up): (usize, &bool)| Member::new(node(index), *up || self.crashed.contains(&index), *up);
+        let members = self.up.iter().enumerate().map(member);
         let nodes: Vec<Member> = members.collect();
         for index in 0..self.nodes.len() {
             if self.up[index] {
@@ -136,6 +147,11 @@ impl World {
                 Output::Respond { request, message, .. } => self.responses.push((index, request, message)),
                 Output::Log { text, .. } => self.logs.push(format!("node{}: {text}", index + 1)),
                 Output::Exit { .. } => self.up[index] = false,
+                Output::Effect { effect, .. } => match effect {
+                    Effect::AppendToJournal(text) => self.journals[index] += &text,
+                    Effect::ReplaceJournal(text) => self.journals[index] = text,
+                    Effect::DiscardJournal => self.journals[index].clear(),
+                },
                 other => panic!("unexpected {other:?}"),
             }
         }
@@ -171,7 +187,9 @@ impl World {
         let context = ::cib::Context::default();
         match ::cib::perform(&self.real, &request, &context) {
             Ok(outcome) => {
-                self.real = outcome.cib;
+                if !request.options.has(::cib::CallOptions::DRY_RUN) {
+                    self.real = outcome.cib;
+                }
                 LegacyRc::OK
             }
             Err(refusal) => refusal.rc(),

@@ -109,6 +109,7 @@ impl Attrd {
         let before = self.writer.replace(name);
         let before = before.as_deref().unwrap_or("unset");
         self.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
+        self.end_recovery();
         self.sync_peers(None);
         let removed = std::mem::take(&mut self.removed);
         for node in removed.values() {

@@ -26,21 +26,28 @@ fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
+/// The part of the status section that holds one value.
+pub(super) fn node_state(attribute: &Attribute, value: &str, node_id: &str) -> Element {
+    let nvpair = Element::new("nvpair")
+        .with_attr("id", nvpair_id(attribute, node_id))
+        .with_attr("name", &attribute.name)
+        .with_attr("value", value);
+    let set = Element::new(attribute.set_type.clone())
+        .with_attr("id", set_id(attribute, node_id))
+        .with_child(nvpair);
+    let transient = Element::new("transient_attributes").with_attr("id", node_id).with_child(set);
+    Element::new("node_state").with_attr("id", node_id).with_child(transient)
+}
+
 /// The command that brings one value into the CIB, or removes it.
 fn change(attribute: &Attribute, value: Option<&str>, node_id: &str) -> Command {
-    let (set, nvpair) = (set_id(attribute, node_id), nvpair_id(attribute, node_id));
     let mut command = match value {
         Some(value) => {
-            let nvpair = Element::new("nvpair")
-                .with_attr("id", nvpair)
-                .with_attr("name", &attribute.name)
-                .with_attr("value", value);
-            let set = Element::new(attribute.set_type.clone()).with_attr("id", set).with_child(nvpair);
-            let transient = Element::new("transient_attributes").with_attr("id", node_id).with_child(set);
-            let state = Element::new("node_state").with_attr("id", node_id).with_child(transient);
+            let state = node_state(attribute, value, node_id);
             Command::new("cib_modify", 0, option::CAN_CREATE).section("status").data(state)
         }
         None => {
+            let (set, nvpair) = (set_id(attribute, node_id), nvpair_id(attribute, node_id));
             let id = |id: &str| xpath_string(id).unwrap_or_else(|| "''".to_owned());
             let name = xpath_string(&attribute.name).map(|name| format!(" and @name={name}"));
             let xpath = format!(
@@ -204,6 +211,7 @@ impl Attrd {
     ) {
         match purpose {
             Purpose::Alerts => self.alerts_read(now, rc, data),
+            Purpose::AclCheck => self.acl_checked(now, rc),
             Purpose::Erase(node) if rc.is_ok() => {
                 self.log(Level::Info, format!("Cleared transient node attributes for {node} from CIB"));
             }

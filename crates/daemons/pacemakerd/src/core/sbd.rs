@@ -6,7 +6,7 @@
 
 use super::child::Process;
 use super::{CHECK_INTERVAL, Pacemakerd, Phase, STOP_REMINDER};
-use messages::core::{ClientId, Level};
+use messages::core::{ClientId, Level, Service};
 use model::Now;
 
 impl Pacemakerd {
@@ -30,8 +30,13 @@ impl Pacemakerd {
         self.phase = Phase::Running;
         self.next_check = Some(now.instant + CHECK_INTERVAL);
         for child in 0..self.children.len() {
-            if self.children.get(child).is_some_and(|child| child.process == Process::None) {
-                self.start(child, false);
+            let Some([own, later @ ..]) = self.children.get(child..) else { continue };
+            // A daemon that starts after the attribute manager and stops before it has survived: the node has not restarted,
+            // and keeps its transient attributes.
+            let respawned =
+                own.service == Service::Attrd && later.iter().any(|other| other.process != Process::None);
+            if own.process == Process::None {
+                self.start(child, respawned);
             }
         }
     }

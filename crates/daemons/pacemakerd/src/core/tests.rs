@@ -210,6 +210,18 @@ fn what_runs_already_is_adopted_watched_and_stopped() {
 }
 
 #[test]
+fn the_attribute_manager_is_respawned_if_a_later_daemon_has_survived() {
+    for (survivor, start) in
+        [(Service::Controld, "start pacemaker-attrd again"), (Service::Based, "start pacemaker-attrd")]
+    {
+        let mut machine = Machine::off();
+        machine.running.insert(survivor, (77, None));
+        machine.settle();
+        assert!(machine.story.iter().any(|line| line == start), "{:#?}", machine.story);
+    }
+}
+
+#[test]
 fn an_adopted_daemon_is_stopped_and_its_end_noticed() {
     let mut machine = Machine::off();
     machine.running.insert(Service::Controld, (77, None));

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! ACLs for requests that change attributes.
+//!
+//! A user who is subject to ACLs needs the right to write the `nvpair` of every value that the request would change,
+//! private ones included. The CIB manager decides, by a dry run of those writes as that user, before any peer sees the
+//! request. Pacemaker checks only the eventual write, and as the user who first set the attribute.
+
+use super::cib::Purpose;
+use super::clients::Request;
+use super::table::{Attribute, key};
+use super::write::node_state;
+use super::{Attrd, HELD_MAX};
+use messages::attrd::{Body, INSTANCE_ATTRIBUTES, PROTOCOL_ATTRIBUTE, UTILIZATION, Update};
+use messages::cib::{Command, option};
+use messages::core::{ClientId, Level};
+use messages::failures::is_failure;
+use model::{ExitCode, LegacyRc, Now};
+use std::collections::VecDeque;
+use xml::Element;
+
+/// The value of the dry run. Writing a value that the CIB already has would need no permission.
+const PROBE_VALUE: &str = "#acl-check";
+
+/// Requests that await a decision, in order of arrival. Only the first is being checked.
+#[derive(Debug, Default)]
+pub(super) struct AclChecks {
+    queue: VecDeque<(String, Request)>,
+    /// The status section of the dry run in progress.
+    in_progress: Option<Element>,
+}
+
+impl AclChecks {
+    /// Forgets the dry run in progress, whose result will never arrive.
+    pub fn cib_lost(&mut self) {
+        self.in_progress = None;
+    }
+}
+
+impl Attrd {
+    /// Returns the user whose ACLs apply to a client's message; `None` if it is unrestricted. A privileged client may act
+    /// for another user, as the controller does for clients on remote nodes.
+    pub(super) fn restricted_user(&self, client: ClientId, message: &Element) -> Option<String> {
+        match self.clients.get(&client) {
+            _ if self.config.stand_alone => None,
+            Some(credentials) if credentials.privileged => {
+                let mut users =
+                    [message].into_iter().chain(message.elements()).filter_map(|e| e.attr("attr_user"));
+                users.find(|user| !matches!(*user, "" | "root" | "hacluster")).map(str::to_owned)
+            }
+            Some(credentials) => Some(credentials.user.to_string()),
+            None => Some("#unprivileged".to_owned()),
+        }
+    }
+
+    /// Executes a request once the CIB manager has allowed it, even if the client has disconnected by then.
+    pub(super) fn authorize(&mut self, now: Now, user: String, request: Request) {
+        if self.acl.queue.len() >= HELD_MAX {
+            return self.acknowledge(request.answer, ExitCode::TEMPFAIL);
+        }
+        self.acl.queue.push_back((user, request));
+        self.check_next(now);
+    }
+
+    pub(super) fn check_next(&mut self, now: Now) {
+        while self.acl.in_progress.is_none() && self.cib.is_up() {
+            let Some((user, request)) = self.acl.queue.front() else { return };
+            let (user, status) = (user.clone(), self.writes_of(&request.body));
+            if status.first_element().is_none() {
+                self.execute_first(now);
+                continue;
+            }
+            let call = self.cib.next_call();
+            let options = option::CAN_CREATE | option::DRY_RUN;
+            let mut command =
+                Command::new("cib_modify", call, options).section("status").data(status.clone());
+            command.user = Some(user);
+            self.acl.in_progress = Some(status);
+            self.cib_call(now, call, Purpose::AclCheck, command.to_xml());
+        }
+    }
+
+    pub(super) fn acl_checked(&mut self, now: Now, rc: LegacyRc) {
+        let checked = self.acl.in_progress.take();
+        if rc.is_ok() {
+            // A pattern may match more by now; then it is checked again.
+            if self.acl.queue.front().map(|(_, request)| self.writes_of(&request.body)) == checked {
+                self.execute_first(now);
+            }
+        } else if let Some((user, request)) = self.acl.queue.pop_front() {
+            let task = request.body.task();
+            self.log(Level::Warning, format!("Rejecting {task} request from user {user}: {}", rc.text()));
+            self.acknowledge(request.answer, rc.exit_code());
+        }
+        self.check_next(now);
+    }
+
+    fn execute_first(&mut self, now: Now) {
+        let Some((_, mut request)) = self.acl.queue.pop_front() else { return };
+        // All nodes' values of an attribute are written together, so one user's rights must not apply to that write.
+        match &mut request.body {
+            Body::Update(updates) => updates.iter_mut().for_each(|update| update.user = None),
+            Body::ClearFailure(clear) => clear.user = None,
+            _ => {}
+        }
+        self.execute(now, request);
+    }
+
+    /// Returns a status section with an `nvpair` for every value that a request would change.
+    fn writes_of(&self, body: &Body) -> Element {
+        let mut updates = Vec::new();
+        match body {
+            Body::Update(requested) => {
+                // An invalid update is refused when it is executed.
+                requested.iter().for_each(|update| drop(self.complete(update.clone(), &mut updates)));
+            }
+            Body::ClearFailure(clear) => {
+                updates =
+                    self.existing(clear.host.as_deref(), |attribute| is_failure(&attribute.name, clear));
+            }
+            Body::PeerRemove { host, host_id, .. } => {
+                if let Some(node) = self.node_to_remove(host.clone(), host_id.as_deref()) {
+                    updates = self.existing(Some(&node), |_| true);
+                    // The node's entry in the CIB is erased even if no value is known here.
+                    updates.push(Update::unset(PROTOCOL_ATTRIBUTE).on(&node));
+                }
+            }
+            // Ends the dampening of pending values; all others are written as they are.
+            Body::Refresh => updates = self.existing(None, |attribute| attribute.write_at.is_some()),
+            Body::Query { .. } | Body::SyncResponse(_) | Body::Confirm => {}
+        }
+        Element::new("status").with_children(updates.iter().filter_map(|update| self.write_of(update)))
+    }
+
+    /// Returns the values of the selected attributes, on one node or on all.
+    fn existing(&self, node: Option<&str>, is_selected: impl Fn(&Attribute) -> bool) -> Vec<Update> {
+        let node = node.map(key);
+        let mut updates = Vec::new();
+        for attribute in self.attributes.values().filter(|attribute| is_selected(attribute)) {
+            let values =
+                attribute.values.iter().filter(|(of, _)| node.as_ref().is_none_or(|node| node == *of));
+            updates.extend(values.map(|(_, value)| attribute.update(value, None)));
+        }
+        updates
+    }
+
+    fn write_of(&self, update: &Update) -> Option<Element> {
+        let (name, node) = (update.name.as_ref()?, update.host.as_ref()?);
+        // A private attribute may name any set type.
+        let set_type =
+            update.set_type.as_deref().filter(|kind| *kind == UTILIZATION).unwrap_or(INSTANCE_ATTRIBUTES);
+        let new =
+            Attribute::new(&Update { set_type: Some(set_type.to_owned()), ..update.clone() }, name).ok()?;
+        let attribute = self.attributes.get(name).filter(|known| !known.is_private).unwrap_or(&new);
+        // The ID of a remote node is its name.
+        Some(node_state(attribute, PROBE_VALUE, self.ids.of(node).unwrap_or(node)))
+    }
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The journal: the values that no other attribute manager is responsible for, kept for this one's successor.
+//!
+//! Those are the values of the local node and of remote nodes; other cluster nodes resend their own. Each line is a
+//! `sync-response` message, and later values replace earlier ones. The shell keeps the text in the runtime directory.
+
+use super::table::{Attribute, Value, key};
+use super::{Attrd, Effect};
+use messages::attrd::{Body, Message, PROTOCOL_ATTRIBUTE, Update};
+use messages::core::{EffectId, Output};
+use std::collections::BTreeSet;
+
+/// A journal is compacted once this many bytes, and more than its compacted size, have been appended.
+const COMPACTION_BYTES: usize = 64 << 10;
+
+/// The state of the journal's text relative to the table.
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    /// Attribute names and node keys of the values that are not recorded yet.
+    changed: BTreeSet<(String, String)>,
+    needs_rewrite: bool,
+    compacted_bytes: usize,
+    appended_bytes: usize,
+    last_effect: u64,
+}
+
+impl Journal {
+    /// Notes that a value, or its attribute's dampening, has changed.
+    pub fn changed(&mut self, attribute: &str, node: &str) {
+        self.changed.insert((attribute.to_owned(), key(node)));
+    }
+
+    /// Notes that values were removed, which only a rewrite can record.
+    pub fn invalidate(&mut self) {
+        self.needs_rewrite = true;
+    }
+}
+
+/// Returns the recorded values, oldest first. A line that a crash cut short is skipped.
+pub(super) fn read(text: &str) -> Vec<Update> {
+    let values = |line| match Message::from_xml(&xml::parse(line).ok()?).ok()?.body {
+        Body::SyncResponse(values) => Some(values),
+        _ => None,
+    };
+    text.lines().filter_map(values).flatten().collect()
+}
+
+impl Attrd {
+    /// Records the changes of the current input, ahead of the replies and messages that depend on them.
+    pub(super) fn flush_journal(&mut self) {
+        let journal = &mut self.journal;
+        let changed = std::mem::take(&mut journal.changed);
+        let rewrite = std::mem::take(&mut journal.needs_rewrite)
+            || journal.appended_bytes > journal.compacted_bytes.max(COMPACTION_BYTES);
+        if self.config.stand_alone || self.is_shutting_down {
+            return;
+        }
+        let effect = if rewrite {
+            let all = self.attributes.values().flat_map(|a| a.values.values().map(move |value| (a, value)));
+            let line = self.journal_line(all).unwrap_or_default();
+            (self.journal.compacted_bytes, self.journal.appended_bytes) = (line.len(), 0);
+            Effect::ReplaceJournal(line)
+        } else {
+            let values = changed.iter().filter_map(|(name, node)| {
+                let attribute = self.attributes.get(name)?;
+                Some((attribute, attribute.values.get(node)?))
+            });
+            let Some(line) = self.journal_line(values) else { return };
+            self.journal.appended_bytes += line.len();
+            Effect::AppendToJournal(line)
+        };
+        self.journal_effect(effect);
+    }
+
+    pub(super) fn journal_effect(&mut self, effect: Effect) {
+        self.journal.last_effect += 1;
+        self.outputs.push_front(Output::Effect { id: EffectId(self.journal.last_effect), effect });
+    }
+
+    /// Returns `None` if none of the values belongs in the journal.
+    fn journal_line<'a>(&self, values: impl Iterator<Item = (&'a Attribute, &'a Value)>) -> Option<String> {
+        let values = values
+            // The successor announces its own protocol version.
+            .filter(|(attribute, _)| attribute.name != PROTOCOL_ATTRIBUTE)
+            .filter(|(_, value)| self.is_local(&value.node) || !self.machines.contains_key(&key(&value.node)))
+            .map(|(attribute, value)| attribute.update(value, self.ids.of(&value.node)));
+        let values: Vec<Update> = values.collect();
+        if values.is_empty() {
+            return None;
+        }
+        let message = self.body(Body::SyncResponse(values)).to_xml("journal");
+        Some(xml::write_compact(&message) + "\n")
+    }
+}
