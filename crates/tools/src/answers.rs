@@ -6,6 +6,7 @@
 
 use crate::acceptable::acceptable;
 use crate::cib_access::acl_facts;
+use crate::filtered::without_definition_changes;
 use crate::output::{Entry, value};
 use crate::status::{Daemons, FencingHistory, Sections, Show, View};
 use ::cib::{Context, Operation, Request, acl};
@@ -89,7 +90,7 @@ fn place(section: &str, entry: &Entry) -> Option<(String, String)> {
     }
 }
 
-/// The CIB as a user may see it; if that is nothing, why.
+/// The CIB as a user may see it, in which hidden parameters do not count as changes; if that is nothing, why.
 pub fn seen_by(cib: &Element, user: &str) -> Result<Element, String> {
     if !acl::is_restricted(user) {
         return Ok(cib.clone());
@@ -97,7 +98,8 @@ pub fn seen_by(cib: &Element, user: &str) -> Result<Element, String> {
     let command = Command { user: Some(user.to_owned()), ..Command::new(Operation::Query.as_str(), 0, 0) };
     let context = Context { acl: acl_facts(cib), cib_is_valid: true, ..Context::default() };
     let request = Request::from_message(&command.to_xml()).map_err(|refusal| refusal.to_string())?;
-    ::cib::query(cib, &request, &context).map_err(|refusal| refusal.to_string())
+    let view = ::cib::query(cib, &request, &context).map_err(|refusal| refusal.to_string())?;
+    Ok(if view == *cib { view } else { without_definition_changes(view, context.acl.now) })
 }
 
 /// What `systole explain` says of a resource; without one, the overview.

@@ -31,6 +31,7 @@ pub mod crm_verify;
 pub mod crmadmin;
 mod date;
 mod failure;
+mod filtered;
 pub mod fold;
 pub mod iso8601;
 mod live;

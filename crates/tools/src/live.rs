@@ -5,6 +5,7 @@
 
 use crate::cib_access::{AccessError, CibAccess, CibPlace};
 use crate::failure::Failure;
+use crate::filtered;
 use ::cib::Operation;
 use messages::cib::{Command, option};
 use messages::controller::{Envelope, References};
@@ -54,7 +55,21 @@ impl LiveError {
 
 /// The CIB that the environment says.
 pub(crate) fn query_cib() -> Result<Element, LiveError> {
-    let mut cib = CibAccess::open("systole")?;
+    query(&mut CibAccess::open("systole")?)
+}
+
+/// The same CIB, for scheduling: parameters that ACLs hide do not count as changes.
+pub(crate) fn query_for_scheduling(now: WallTime) -> Result<Element, LiveError> {
+    let mut access = CibAccess::open("systole")?;
+    let view = query(&mut access)?;
+    Ok(if filtered::is_filtered(&mut access, &view) {
+        filtered::without_definition_changes(view, now)
+    } else {
+        view
+    })
+}
+
+fn query(cib: &mut CibAccess) -> Result<Element, LiveError> {
     let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL);
     let answer = cib.call(query, TIMEOUT)?;
     if !answer.rc.is_ok() {

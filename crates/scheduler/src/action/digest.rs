@@ -29,9 +29,9 @@ pub(crate) enum DigestVerdict {
 #[derive(Clone, Debug)]
 pub(crate) struct Definition {
     /// The digest of all parameters.
-    all: String,
+    pub all: String,
     /// That of those that take a restart.
-    restart: Option<String>,
+    pub restart: Option<String>,
     /// What was said of it last. What is given to one operation only takes a restart.
     verdict: DigestVerdict,
 }
@@ -236,7 +236,7 @@ impl Cluster {
     }
 
     /// Which parameters take a restart is as the first entry of the history says that is looked at.
-    fn define(
+    pub(crate) fn define(
         &mut self,
         resource: ResourceId,
         node: NodeId,

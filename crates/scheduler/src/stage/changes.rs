@@ -60,7 +60,7 @@ impl Cluster {
     }
 
     /// The primitives a history may be of, by its id.
-    fn history_owners(&self) -> HashMap<Arc<str>, Vec<ResourceId>> {
+    pub(super) fn history_owners(&self) -> HashMap<Arc<str>, Vec<ResourceId>> {
         let mut owners: HashMap<Arc<str>, Vec<ResourceId>> = HashMap::new();
         let mut open: Vec<ResourceId> = self.top.iter().rev().copied().collect();
         while let Some(id) = open.pop() {

@@ -7,6 +7,7 @@ mod assign;
 pub(crate) mod changes;
 pub(crate) mod colocation;
 mod criteria;
+mod current_digests;
 mod fence;
 pub(crate) mod graph;
 mod graph_attributes;

@@ -57,7 +57,8 @@ struct Document {
 /// A CIB from a file (`-`: the standard input), or else the one that the environment says, as it is there.
 fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
     let Some(path) = file else {
-        let tree = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
+        let tree =
+            live::query_for_scheduling(now()).map_err(|error| Failure::new(error.exit_code(), error))?;
         return Ok(Document { tree, text: None });
     };
     let read = read_bytes_or_stdin(path, stdin).and_then(|bytes| {

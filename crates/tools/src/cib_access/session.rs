@@ -68,6 +68,11 @@ impl CibSession {
         })
     }
 
+    /// Returns whether ACLs have removed anything from a CIB that was just read.
+    pub fn is_filtered(&mut self, view: &Element) -> bool {
+        crate::filtered::is_filtered(&mut self.0, view)
+    }
+
     /// Merges into what is there.
     pub fn modify(&mut self, section: &str, data: Element) -> Result<(), Failure> {
         self.change(Operation::Modify, option::NONE, section, data)

@@ -9,6 +9,7 @@ use super::{PROGRAM, find, usage};
 use crate::acceptable::acceptable;
 use crate::cib_access::{CibSession, Refused};
 use crate::failure::Failure;
+use crate::filtered::without_definition_changes;
 use crate::log::{Level, Log, Source};
 use crate::output::Output;
 use model::{ExitCode, WallTime};
@@ -91,6 +92,7 @@ pub(super) fn read(
         out.error(format_args!("Could not upgrade the current CIB XML: {refusal}"));
         Failure::bare(ExitCode::CONFIG)
     })?;
+    let cib = if session.is_filtered(&kept) { without_definition_changes(cib, now) } else { cib };
     let (cluster, issues) = scheduler::unpack(&cib, now);
     log(&issues, verbose, out);
     Ok((kept, cluster))
