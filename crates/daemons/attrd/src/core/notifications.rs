@@ -31,7 +31,13 @@ impl Attrd {
         if notification.rc.is_ok() && changes(patchset, "/cib/configuration", "alerts") {
             self.read_alerts(now);
         }
-        if !notification.rc.is_ok() || !self.is_writer() || self.is_trusted(&notification) {
+        if !notification.rc.is_ok() || !self.is_writer() {
+            return;
+        }
+        if self.is_trusted(&notification) {
+            if matches!(notification.client_name.as_deref(), Some("attrd" | "pacemaker-attrd")) {
+                erased_nodes(patchset).for_each(|id| self.write_node(now, id));
+            }
             return;
         }
         if changes(patchset, "/cib", "status") || changes(patchset, "/cib/configuration", "nodes") {
@@ -55,6 +61,17 @@ impl Attrd {
             (None, Profile::V2_1) => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
         }
     }
+}
+
+/// Returns the IDs of the nodes whose transient attributes a patchset erases. A starting manager erases its node's, and that
+/// request can reach the CIB after the writer has written the node's first new values.
+fn erased_nodes(patchset: &Element) -> impl Iterator<Item = &str> {
+    let deletions =
+        patchset.elements_named("change").filter(|change| change.attr("operation") == Some("delete"));
+    deletions.filter_map(|change| {
+        let (_, last) = change.attr("path")?.rsplit_once('/')?;
+        last.strip_prefix("transient_attributes[@id='")?.strip_suffix("']")
+    })
 }
 
 /// Whether a patchset changes transient attributes, or takes away what may have had some.

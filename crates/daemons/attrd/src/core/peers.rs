@@ -213,6 +213,7 @@ impl Attrd {
             );
             value.current.clone_from(&update.value);
             self.journal.changed(name, host);
+            self.sessions.observe(host, name, update.value.as_deref());
             attribute.is_changed = true;
             let is_delayed = !attribute.delay.is_zero();
             if is_delayed {
@@ -244,7 +245,7 @@ impl Attrd {
         for attribute in self.attributes.values_mut() {
             attribute.values.remove(&key(node));
         }
-        self.sessions.end_absence(node);
+        self.sessions.forget(node);
         self.journal.invalidate();
         if self.is_writer() {
             self.erase(now, node);

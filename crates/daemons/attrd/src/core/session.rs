@@ -6,7 +6,7 @@
 //! 1. A node announces its session in the private attribute [`SESSION_ATTRIBUTE`]. A respawned manager resumes the
 //!    session in its journal; any other begins a new one.
 //! 2. When a peer's manager leaves, its values are kept for [`RESPAWN_GRACE`], provided that the node has announced a
-//!    session, is still a cluster member and has not requested shutdown.
+//!    session, is still a cluster member and has not requested shutdown in this session.
 //! 3. When a node announces a different session, all its values are removed. Values that others still send with the
 //!    old session are ignored.
 //! 4. Restored values miss the updates made while no manager ran. They yield to the first complete sync, after which
@@ -50,12 +50,18 @@ pub(super) struct Sessions {
     local: Local,
     /// Node name and end of the grace period, by node key.
     absent: BTreeMap<String, (Arc<str>, Instant)>,
+    /// Keys of the nodes that have requested shutdown. The DC deletes the attribute before their managers leave.
+    leaving: BTreeSet<String>,
 }
 
 impl Sessions {
     /// `journal` is the predecessor's, or empty.
     pub fn new(journal: &str) -> Sessions {
-        Sessions { local: Local::Pending(journal::read(journal)), absent: BTreeMap::new() }
+        Sessions {
+            local: Local::Pending(journal::read(journal)),
+            absent: BTreeMap::new(),
+            leaving: BTreeSet::new(),
+        }
     }
 
     pub fn is_new(&self) -> bool {
@@ -73,6 +79,19 @@ impl Sessions {
     /// Ends a node's grace period. Returns whether it had one.
     pub fn end_absence(&mut self, node: &str) -> bool {
         self.absent.remove(&key(node)).is_some()
+    }
+
+    /// Notes an attribute's new value, which may be a shutdown request.
+    pub fn observe(&mut self, node: &str, attribute: &str, value: Option<&str>) {
+        if attribute == "shutdown" && !matches!(value, None | Some("" | "0")) {
+            self.leaving.insert(key(node));
+        }
+    }
+
+    /// Forgets a node whose values have been removed.
+    pub fn forget(&mut self, node: &str) {
+        self.end_absence(node);
+        self.leaving.remove(&key(node));
     }
 
     pub fn next_timeout(&self) -> Option<Instant> {
@@ -133,7 +152,7 @@ impl Attrd {
         let is_member =
             membership.nodes.iter().any(|m| m.is_member() && m.node.name.eq_ignore_ascii_case(node));
         // Pacemakerd respawns nothing during shutdown.
-        let is_leaving = self.value("shutdown", node).is_some_and(|since| !matches!(since, "" | "0"));
+        let is_leaving = self.sessions.leaving.contains(&key(node));
         if is_member && !is_leaving && self.value(SESSION_ATTRIBUTE, node).is_some() {
             self.log(
                 Level::Notice,

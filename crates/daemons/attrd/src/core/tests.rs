@@ -768,6 +768,21 @@ fn foreign_changes_of_the_status_are_put_right() {
 }
 
 #[test]
+fn a_late_erasure_by_a_starting_manager_is_put_right() {
+    let mut world = World::new(2);
+    world.update(1, Update::set("new", "2"));
+    let before = world.real.clone();
+    world.real = empty_cib(2);
+    let path = "/cib/status/node_state[@id=&apos;2&apos;]/transient_attributes[@id=&apos;2&apos;]";
+    let text = format!(
+        "<notify t='cib_notify' subt='cib_diff_notify' cib_op='cib_delete' cib_rc='0' cib_clientname='attrd'>\
+         <cib_update_result><diff format='2'><change operation='delete' path='{path}'/></diff></cib_update_result></notify>"
+    );
+    world.feed(0, Input::ServiceEvent { service: Service::Based, message: xml::parse(&text).unwrap() });
+    assert_eq!(world.real.child("status"), before.child("status"));
+}
+
+#[test]
 fn only_the_privileged_say_whose_permissions_count() {
     let mut world = World::new(1);
     let other = ClientId(2);

@@ -7,7 +7,7 @@
 use super::Attrd;
 use super::cib::{Purpose, xpath_string};
 use super::ids::{nvpair_id, set_id};
-use super::table::Attribute;
+use super::table::{Attribute, Value};
 use messages::cib::{Command, option, transaction};
 use messages::core::Level;
 use model::{LegacyRc, Now, Profile};
@@ -85,6 +85,16 @@ impl Attrd {
             if scope == Scope::All || attribute.is_changed {
                 self.write(now, &name, no_delay);
             }
+        }
+    }
+
+    /// Writes the attributes that have a value for the node with this ID.
+    pub(super) fn write_node(&mut self, now: Now, id: &str) {
+        let is_set =
+            |value: &Value| value.current.is_some() && self.ids.of_value(value).as_deref() == Some(id);
+        let attributes = self.attributes.values().filter(|a| !a.is_private && a.values.values().any(is_set));
+        for name in attributes.map(|attribute| attribute.name.clone()).collect::<Vec<_>>() {
+            self.write(now, &name, false);
         }
     }
 

@@ -149,7 +149,9 @@ fn a_new_session_starts_empty() {
 fn values_are_not_kept_for_a_node_that_shuts_down_or_is_lost() {
     let mut world = World::new(3);
     world.update(1, Update::set("a", "1"));
-    world.update(2, Update::set("shutdown", "1700000000"));
+    world.update(2, Update::set("a", "1"));
+    world.update(0, Update::set("shutdown", "1700000000").on("node3"));
+    world.update(0, Update::unset("shutdown").on("node3"));
     world.crash(2);
     assert_eq!(world.written("node3"), []);
     world.crash(1);
