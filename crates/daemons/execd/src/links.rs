@@ -5,8 +5,9 @@
 
 use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
+use nix::sys::socket::{setsockopt, sockopt};
 use remote::{Connection, Guests, Host, LinkError, Settings, TlsSide};
-use shell::Outcomes;
+use shell::{Outcomes, Paths};
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -15,15 +16,18 @@ use xml::Element;
 /// So long a stranger may take to show the key, as with Pacemaker.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// The default of `SBD_WATCHDOG_TIMEOUT`.
+const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
+
 /// All connections.
 #[derive(Default)]
 pub(crate) struct Links(Guests);
 
 impl Links {
     /// Begins to take connections.
-    pub fn listen(&mut self, id: EffectId, settings: Settings, outcomes: &Outcomes<Event>) {
+    pub fn listen(&mut self, id: EffectId, settings: Settings, paths: Paths, outcomes: &Outcomes<Event>) {
         let (address, port) = (settings.address.clone(), settings.port());
-        self.0.receive(address, port, 1, Door { id, settings, outcomes: outcomes.clone() });
+        self.0.receive(address, port, 1, Door { id, settings, paths, outcomes: outcomes.clone() });
     }
 
     pub fn stop_listening(&mut self) {
@@ -40,10 +44,21 @@ impl Links {
     }
 }
 
+/// Makes the kernel close a connection whose peer acknowledges nothing for this long, also an idle one (tcp(7)). A node with SBD
+/// is reset after a longer outage anyway.
+fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
+    let timeout_ms = u32::try_from(timeout.max(KEEPALIVE_TIMEOUT_MIN).as_millis()).unwrap_or(u32::MAX);
+    setsockopt(stream, sockopt::KeepAlive, &true)?;
+    setsockopt(stream, sockopt::TcpKeepIdle, &1)?;
+    setsockopt(stream, sockopt::TcpKeepInterval, &1)?;
+    setsockopt(stream, sockopt::TcpUserTimeout, &timeout_ms)
+}
+
 /// Tells the core of whoever comes.
 struct Door {
     id: EffectId,
     settings: Settings,
+    paths: Paths,
     outcomes: Outcomes<Event>,
 }
 
@@ -65,6 +80,10 @@ impl Host for Door {
     }
 
     async fn admit(&self, stream: TcpStream, _from: SocketAddr) -> Result<(Connection, ()), String> {
+        if shell::sbd::locate(&self.paths).is_some() {
+            keep_alive(&stream, shell::sbd::watchdog_timeout())
+                .map_err(|error| format!("TCP keepalive: {error}"))?;
+        }
         // Read for each, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
         let agreed = Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, PATIENCE).await;

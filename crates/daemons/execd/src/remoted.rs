@@ -9,7 +9,7 @@ use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use remote::Settings;
-use shell::{Daemon, Effects, Environment, Guise, Outcomes, command_line};
+use shell::{Daemon, Effects, Environment, Guise, Outcomes, Paths, command_line};
 use std::ffi::OsString;
 
 const GUISE: Guise = Guise {
@@ -43,9 +43,10 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         .into_iter()
         .find_map(|prefix| std::env::var(format!("{prefix}_node_start_state")).ok());
     let (agents, orphans) = Agents::new(&environment, GUISE.program);
-    let config = Config { node_name: environment.local_node_name(), start_state, orphans };
+    let sbd = Some(shell::sbd::state(&environment.paths));
+    let config = Config { node_name: environment.local_node_name(), start_state, orphans, sbd };
     let core = Remoted::new(config, environment.now());
-    let machine = Machine { agents, links: Links::default(), settings };
+    let machine = Machine { agents, links: Links::default(), settings, paths: environment.paths.clone() };
     let daemon = Daemon { service: Service::Execd, clients_of: &[], cluster: false };
     shell::run_as(GUISE, daemon, &environment, core, machine)
 }
@@ -54,6 +55,7 @@ struct Machine {
     agents: Agents,
     links: Links,
     settings: Settings,
+    paths: Paths,
 }
 
 impl Effects<Remoted> for Machine {
@@ -63,7 +65,8 @@ impl Effects<Remoted> for Machine {
                 let outcomes = outcomes.clone();
                 self.agents.start(id, effect, move |id, event| outcomes.send(id, Event::Agent(event)));
             }
-            Effect::Listen => self.links.listen(id, self.settings.clone(), outcomes),
+            Effect::InspectSbd => outcomes.send(id, Event::SbdInspected(shell::sbd::state(&self.paths))),
+            Effect::Listen => self.links.listen(id, self.settings.clone(), self.paths.clone(), outcomes),
             Effect::StopListening => self.links.stop_listening(),
             Effect::Send { to, message } => self.links.send(to, message),
             Effect::HangUp { on } => self.links.hang_up(on),

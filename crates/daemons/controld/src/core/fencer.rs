@@ -164,15 +164,18 @@ impl Context {
         for (call, message) in std::mem::take(&mut self.fencer.unsent) {
             self.call_numbered(Service::Fenced, call, false, message);
         }
+        self.publish_watchdogs();
         self.log(Level::Notice, "Fencer successfully connected");
         self.sync_fencing_history_in(Duration::from_secs(30));
     }
 
-    /// A response of the fencer: only that to the registration says anything.
+    /// Handles a response of the fencer.
     pub fn fencer_response(&mut self, call: i32, message: &xml::Element) {
         if self.fencer.register_call == Some(call) {
             self.fencer.register_call = None;
             self.fencer.client_id = message.attr("st_clientid").map(str::to_owned);
+        } else {
+            self.watchdog_targets_listed(call, message);
         }
     }
 

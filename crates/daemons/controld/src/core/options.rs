@@ -35,6 +35,8 @@ pub(super) struct Options {
     pub shutdown_lock_limit: Option<Duration>,
     /// `enable-acl`.
     pub enable_acl: bool,
+    /// `fencing-watchdog-timeout`, if it enables watchdog fencing.
+    pub watchdog_timeout: Option<String>,
     /// The configured properties, as they were read (their ids matter when they are changed).
     pub crm_config: Option<Element>,
 }
@@ -84,6 +86,7 @@ impl Options {
             shutdown_lock_limit: Some(Duration::from_millis(cluster.options.shutdown_lock_limit_ms))
                 .filter(|limit| !limit.is_zero()),
             enable_acl: value("enable-acl").and_then(model::parse_bool) == Some(true),
+            watchdog_timeout: cluster.watchdog_timeout().map(str::to_owned),
             crm_config: crm_config.cloned(),
         }
     }

@@ -66,6 +66,8 @@ pub struct World {
     pub fenced: Vec<String>,
     /// What was to be waited before each.
     pub fencing_delays_s: Vec<i32>,
+    /// What controllers have reported to their fencers about remote nodes.
+    pub watchdog_reports: Vec<fencer::RemoteReport>,
     /// The power switch fails so many times.
     pub stuck: u32,
     pub attributes: Vec<(String, String, String)>,
@@ -108,6 +110,7 @@ impl World {
             without_executor: BTreeSet::new(),
             fenced: Vec::new(),
             fencing_delays_s: Vec::new(),
+            watchdog_reports: Vec::new(),
             stuck: 0,
             attributes: Vec::new(),
             to_clients: Vec::new(),
@@ -576,6 +579,9 @@ impl World {
 
     fn fenced(&mut self, index: usize, message: &Element) -> Option<Element> {
         let command = fencer::Command::from_xml(message).unwrap();
+        if let fencer::Request::RemoteWatchdog { report, .. } = command.request {
+            self.watchdog_reports.push(report);
+        }
         let fencer::Request::Fence(fence) = &command.request else {
             return Some(fencer::registered(&format!("client-{index}")));
         };

@@ -12,6 +12,7 @@ mod occupied;
 mod operation;
 mod output;
 mod queue;
+mod remote_sbd;
 pub mod remoted;
 
 use alerts::{Alerts, End};

@@ -5,9 +5,11 @@
 //! Decides: which controller local programs are served by, when this node may end. Given: connections whose other end has the
 //! cluster's key. Leaves to others: resources ([`Executor`]), the connections themselves (the shell).
 
+use super::remote_sbd::{Held, RemoteSbd};
 use super::{Effect as AgentEffect, Event as AgentEvent, Executor, Orphan};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Level, Output};
 use messages::execd::{Command, IS_PROXIED, Proxied, ProxiedWhat, Request, WANTS_RESPONSE};
+use messages::fencer::SbdState;
 use messages::ids::Ids;
 use model::{ExitCode, Instant, Now};
 use std::collections::{BTreeMap, VecDeque};
@@ -25,6 +27,8 @@ pub struct LinkId(pub u64);
 pub enum Effect {
     /// As on any node.
     Agent(AgentEffect),
+    /// Read the state of SBD. One [`Event::SbdInspected`] follows.
+    InspectSbd,
     /// Take connections.
     Listen,
     /// Take no more; those there are stay.
@@ -48,6 +52,8 @@ pub enum Effect {
 pub enum Event {
     /// As on any node.
     Agent(AgentEvent),
+    /// The state of SBD.
+    SbdInspected(SbdState),
     /// Connections can be made now.
     Listening {
         /// To there.
@@ -100,6 +106,8 @@ pub struct Config {
     pub start_state: Option<String>,
     /// Agents that a remote executor before this one has left.
     pub orphans: Vec<Orphan>,
+    /// The state of SBD; `None` on a machine that cannot have one.
+    pub sbd: Option<SbdState>,
 }
 
 /// The executor of a remote node.
@@ -107,6 +115,7 @@ pub struct Config {
 pub struct Remoted {
     config: Config,
     executor: Executor,
+    sbd: RemoteSbd,
     ids: Ids,
     /// Who is connected by the network, and from where.
     links: BTreeMap<ClientId, String>,
@@ -130,6 +139,7 @@ impl Remoted {
         let executor = Executor::new(super::Config { node_name: config.node_name.clone(), orphans }, now);
         let ids = Ids::new("remoted", &config.node_name);
         let mut remoted = Remoted {
+            sbd: RemoteSbd::new(config.sbd, now.instant),
             config,
             executor,
             ids,
@@ -185,8 +195,10 @@ impl Remoted {
             return self.send(client, "reply", request, fine.to_xml());
         }
         if message.attr("lrmd_op") == Some("lrmd_check") {
-            // About a watchdog that would fence this node: there is none here, and nobody waits for an answer.
-            return;
+            return self.check_watchdog(&message);
+        }
+        if message.attr(SbdState::ATTRIBUTE).is_some() {
+            self.sbd.subscribe(client, now.instant);
         }
         let mut message = message;
         if let Ok(Command {
@@ -200,13 +212,44 @@ impl Remoted {
             let request = Request::Register { client_name, protocol_version, is_ipc_provider: false };
             message = Command { request, options, timeout_ms }.to_xml();
         }
-        self.executor.handle(now, Input::ClientMessage { client, request, wants_response: true, message });
+        let is_about_resource =
+            Command::from_xml(&message).is_ok_and(|command| command.request.resource().is_some());
+        let request = (client, request, message);
+        if let Some(request) = if is_about_resource { self.sbd.hold(request) } else { Some(request) } {
+            self.execute(now, request);
+        }
+    }
+
+    fn execute(&mut self, now: Now, (client, request, message): Held) {
+        if self.links.contains_key(&client) {
+            self.executor
+                .handle(now, Input::ClientMessage { client, request, wants_response: true, message });
+        }
+    }
+
+    /// Handles Pacemaker's `lrmd_check`, which has no reply.
+    fn check_watchdog(&mut self, check: &Element) {
+        let timeout = check.descendants().find_map(|element| element.attr("lrmd_watchdog"));
+        if let Some(problem) = timeout.and_then(|timeout| self.sbd.reject_timeout(timeout)) {
+            self.log(Level::Critical, format!("Shutting down: {problem}"));
+            self.outputs.push_back(Output::Exit { code: ExitCode::FATAL });
+        }
+    }
+
+    /// Announces a change of SBD's state, if there is one, and then executes the requests that have waited for it.
+    fn announce_sbd(&mut self, now: Now, released: Option<Vec<Held>>) {
+        let Some(released) = released else { return };
+        for subscriber in self.sbd.subscribers() {
+            self.send(subscriber, "notify", 0, self.sbd.notification());
+        }
+        released.into_iter().for_each(|request| self.execute(now, request));
     }
 
     fn gone(&mut self, now: Now, link: LinkId, reason: &str) {
         let client = client_of(link);
         let Some(from) = self.links.remove(&client) else { return };
         self.log(Level::Notice, format!("Cleaning up after remote client {from} disconnected: {reason}"));
+        self.sbd.unsubscribe(client);
         // An older connection may be that of a controller whose machine has died; the cluster stops only the newest.
         let was_newest = self.providers.last() == Some(&client);
         self.providers.retain(|known| *known != client);
@@ -293,6 +336,8 @@ impl Remoted {
     // --- the end ------------------------------------------------------------------------------------------------
 
     fn shut_down(&mut self, now: Now) {
+        let released = self.sbd.withdraw(now.instant);
+        self.announce_sbd(now, released);
         let Some(provider) = self.providers.last().copied() else {
             return self.executor.handle(now, Input::Shutdown);
         };
@@ -311,6 +356,7 @@ impl Remoted {
                 Output::Respond { client, request, mut message } if self.links.contains_key(&client) => {
                     if message.attr("lrmd_op") == Some("register") {
                         message.set_attr_opt("node_start_state", self.config.start_state.as_ref());
+                        message.set_attr(SbdState::ATTRIBUTE, self.sbd.state());
                     }
                     self.send(client, "reply", request, message);
                 }
@@ -350,6 +396,10 @@ impl Core for Remoted {
                 self.log(Level::Error, text);
                 self.outputs.push_back(Output::Exit { code: ExitCode::FATAL });
             }
+            Input::Done { event: Event::SbdInspected(state), .. } if !self.is_leaving => {
+                let released = self.sbd.inspected(state, now.instant);
+                self.announce_sbd(now, released);
+            }
             Input::Done { event: Event::Connected { link, from }, .. } => self.connected(now, link, from),
             Input::Done { event: Event::Said { link, message }, .. } => self.said(now, link, message),
             Input::Done { event: Event::Gone { link, reason }, .. } => self.gone(now, link, &reason),
@@ -360,6 +410,11 @@ impl Core for Remoted {
                 }
             }
         }
+        let released = self.sbd.expire_hold(now.instant);
+        self.announce_sbd(now, released);
+        if self.sbd.take_due_inspection(now.instant) {
+            self.effect(Effect::InspectSbd);
+        }
         self.drain();
     }
 
@@ -368,6 +423,6 @@ impl Core for Remoted {
     }
 
     fn next_timeout(&self) -> Option<Instant> {
-        self.executor.next_timeout()
+        self.executor.next_timeout().into_iter().chain(self.sbd.next_timeout()).min()
     }
 }

@@ -7,6 +7,7 @@
 
 use super::monitor::Monitor;
 use super::nodes::Registration;
+use super::watchdog::Watchdog;
 use super::{Line, Remote};
 use crate::core::cib_calls::{CibReply, Purpose};
 use crate::core::context::Context;
@@ -14,6 +15,7 @@ use crate::core::executor::{Executor, quotable};
 use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
 use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request};
+use messages::fencer::{RemoteReport, SbdState};
 use model::{ExecStatus, Instant, Interval, LegacyRc, OcfCode, WallTime};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -134,7 +136,7 @@ impl Context {
         {
             let name: Arc<str> = Arc::from(resource.as_str());
             let (line, agent, executor) = (Line::Down, Agent::default(), Executor::default());
-            let fresh = Remote { name: Arc::clone(&name), line, agent, executor };
+            let fresh = Remote { name: Arc::clone(&name), line, agent, watchdog: None, executor };
             self.remotes.known.entry(resource.to_ascii_lowercase()).or_insert(fresh).name = name;
         }
         let name = Arc::clone(&self.remotes.of_resource(command.request.resource()?)?.name);
@@ -274,7 +276,11 @@ impl Context {
             is_ipc_provider: true,
         };
         let call = self.next_call();
-        self.remote_say(effect, call, Command::new(register).to_xml());
+        self.remote_say(
+            effect,
+            call,
+            Command::new(register).to_xml().with_attr(SbdState::ATTRIBUTE, "wanted"),
+        );
         if let Some(remote) = self.remotes.get_mut(name) {
             remote.line = Line::Introducing(effect, call);
         }
@@ -291,6 +297,10 @@ impl Context {
             Ok(reply) if reply.rc >= 0 => {
                 remote.line = Line::Up(effect);
                 remote.executor = Executor::connected_by(effect, reply.call_id);
+                let parameters = remote.agent.start.as_ref().map(|start| &start.op.exec.parameters);
+                let is_guest =
+                    parameters.is_some_and(|parameters| parameters.contains_key("CRM_meta_container"));
+                remote.watchdog = (!is_guest).then(|| Watchdog::of(message));
                 self.read_node_state(name, Registration::of(message));
             }
             refusal => {
@@ -330,6 +340,7 @@ impl Context {
         } else {
             self.remote_node_moved_here(name, state);
         }
+        self.publish_watchdog(name);
         self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
     }
 
@@ -356,6 +367,7 @@ impl Context {
 
     /// Closes the socket; anything still in transit is ignored. The caller settles the operations in flight.
     pub(super) fn hang_up(&mut self, name: &str) {
+        self.watchdog_disconnected(name, RemoteReport::Lost);
         let Some(remote) = self.remotes.get_mut(name) else { return };
         let effect = std::mem::take(&mut remote.line).effect();
         remote.agent.is_active = false;
@@ -377,6 +389,7 @@ impl Context {
     }
 
     fn connection_stop(&mut self, name: &str, op: &Op) {
+        self.watchdog_disconnected(name, RemoteReport::Stopped);
         self.disconnect(name);
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if agent.is_taken_over() {

@@ -10,6 +10,7 @@ mod agent;
 mod monitor;
 mod nodes;
 mod proxy;
+mod watchdog;
 
 use super::context::Context;
 use super::executor::{Executor, Site};
@@ -19,11 +20,13 @@ pub(super) use agent::is_connection;
 use agent::{Agent, Said};
 use messages::core::{EffectId, Level, Output};
 use messages::execd::{Notify, Proxied};
+use messages::fencer::SbdState;
 use model::Instant;
 use nodes::Nodes;
 use proxy::Conversations;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+use watchdog::Watchdog;
 use xml::Element;
 
 /// Effects of this part have numbers from here; the others' are small.
@@ -58,6 +61,7 @@ struct Remote {
     name: Arc<str>,
     line: Line,
     agent: Agent,
+    watchdog: Option<Watchdog>,
     /// What it does. While something is done about it, this changes places with the local node's.
     executor: Executor,
 }
@@ -174,6 +178,9 @@ impl Context {
         }
         if let Some(proxied) = Proxied::from_xml(message) {
             return self.program_said(name, effect, proxied);
+        }
+        if message.attr("lrmd_op") == Some(SbdState::ATTRIBUTE) {
+            return self.watchdog_announced(name, message);
         }
         match Notify::from_xml(message) {
             Some(Notify::Executed(result)) => {

@@ -97,6 +97,7 @@ impl Context {
     }
 
     fn begin_conversation(&mut self, node: &str, by: EffectId, session: String, server: String) {
+        self.check_unannounced_watchdog(node);
         let with_us = server == "crmd";
         let is_known = with_us || DAEMONS.iter().any(|(name, _)| *name == server);
         if !is_known || self.remotes.conversations.all.len() >= CONVERSATIONS_MAX {

@@ -6,7 +6,8 @@ use crate::world::World;
 use controld::core::Event;
 use execd::core::remoted::{self, Remoted};
 use messages::controller::Envelope;
-use messages::core::Input;
+use messages::core::{EffectId, Input};
+use messages::fencer::{RemoteReport, SbdState};
 use model::{Profile, WallTime};
 use std::time::Duration;
 use xml::Element;
@@ -345,4 +346,42 @@ fn a_guest_keeps_its_connection_through_a_refresh_and_names_its_container() {
     assert!(
         site.world.cib.descendants().filter(is_connection).any(|entry| entry.attr("container") == Some("vm"))
     );
+}
+
+#[test]
+fn no_resource_starts_before_the_watchdog_is_announced() {
+    const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
+    let mut site = Site::new();
+    site.remote.feed(&mut site.world, Input::Shutdown);
+    site.remote.is_off = true;
+    site.run_for(5);
+    site.drop_connections();
+    let config = remoted::Config { sbd: Some(SbdState::Starting), ..remoted::Config::default() };
+    (site.remote.core, site.remote.is_off) = (Remoted::new(config, site.world.now()), false);
+    let mut site = site.cleared();
+    site.world.watchdog_reports.clear();
+    site.run_for(5);
+    assert!(site.remote.ran.is_empty(), "{:?}", site.remote.ran);
+    site.remote.feed(
+        &mut site.world,
+        Input::Done { effect: EffectId(0), event: remoted::Event::SbdInspected(ARMED) },
+    );
+    site.run_for(5);
+    assert_eq!(site.changes(), ["web_start"]);
+    site.remote.feed(&mut site.world, Input::Shutdown);
+    site.remote.is_off = true;
+    site.run_for(5);
+    let states = [SbdState::Starting, ARMED, SbdState::Stopped].map(RemoteReport::State);
+    assert_eq!(site.world.watchdog_reports, [&states[..], &[RemoteReport::Stopped]].concat());
+}
+
+#[test]
+fn a_node_without_sbd_loses_its_resources_when_the_watchdog_is_its_only_fencing() {
+    let mut site = Site::new();
+    let option = "<nvpair id='w' name='stonith-watchdog-timeout' value='10s'/>";
+    site.configure("crm_config", &format!("<cluster_property_set id='sbd'>{option}</cluster_property_set>"));
+    assert!(site.changes().is_empty(), "the power switch can fence it");
+    let hosts = "<instance_attributes id='p'><nvpair id='l' name='pcmk_host_list' value='n1 n2 n3'/></instance_attributes>";
+    site.configure("resources", &format!("<primitive id='power'>{hosts}</primitive>"));
+    assert_eq!(site.changes(), ["web_stop"]);
 }

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Passes a remote node's SBD state on: to the fencer as evidence, and to the scheduler as a node attribute.
+//!
+//! A node that announces nothing is treated as Pacemaker treats it (`crmd_remote_proxy_cb` in `controld_execd_state.c`): when a
+//! program there connects to the cluster, its executor gets `fencing-watchdog-timeout` to validate, and exits if it cannot.
+
+use crate::core::attributes::Attribute;
+use crate::core::context::Context;
+use messages::core::Service;
+use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
+use scheduler::WATCHDOG_PROBLEM;
+use xml::Element;
+
+/// The last announcement of a connected remote node. Guests have none: they are fenced through their container.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Watchdog {
+    state: SbdState,
+    /// SBD is still starting, and the node no longer holds requests back for it.
+    is_overdue: bool,
+    /// The call that asks the fencer whether watchdog fencing applies to the node.
+    list_call: Option<i32>,
+}
+
+impl Watchdog {
+    /// Reads the executor's reply to the registration, or a later notification.
+    pub fn of(message: &Element) -> Watchdog {
+        Watchdog {
+            state: SbdState::of(message),
+            is_overdue: message.attr("overdue") == Some("true"),
+            list_call: None,
+        }
+    }
+
+    /// Returns why the node should get no resources if the watchdog is its only fencing.
+    fn problem(self) -> Option<&'static str> {
+        match self.state {
+            SbdState::Starting if !self.is_overdue => None,
+            SbdState::Unannounced | SbdState::Stopped => None,
+            state => state.problem(),
+        }
+    }
+}
+
+impl Context {
+    pub(super) fn watchdog_announced(&mut self, name: &str, notification: &Element) {
+        let Some(remote) = self.remotes.get_mut(name).filter(|remote| remote.watchdog.is_some()) else {
+            return;
+        };
+        remote.watchdog = Some(Watchdog::of(notification));
+        if remote.agent.is_active && !remote.agent.is_taken_over() {
+            self.publish_watchdog(name);
+        }
+    }
+
+    pub(super) fn publish_watchdog(&mut self, name: &str) {
+        let Some(watchdog) = self.remotes.get_mut(name).and_then(|remote| remote.watchdog) else { return };
+        self.report_watchdog(name, RemoteReport::State(watchdog.state));
+        if watchdog.state != SbdState::Unannounced {
+            self.set_attributes(&[match watchdog.problem() {
+                Some(problem) => Attribute::set(name, WATCHDOG_PROBLEM, problem),
+                None => Attribute::unset(name, WATCHDOG_PROBLEM),
+            }]);
+        }
+    }
+
+    /// Repeats what a restarted fencer may have missed.
+    pub fn publish_watchdogs(&mut self) {
+        for name in self.remotes.hosted() {
+            self.publish_watchdog(&name);
+        }
+    }
+
+    /// Reports the end of a connection, unless another controller hosts it now.
+    pub(super) fn watchdog_disconnected(&mut self, name: &str, report: RemoteReport) {
+        let Some(remote) = self.remotes.get_mut(name) else { return };
+        if remote.watchdog.take().is_some() && !remote.agent.is_taken_over() {
+            self.report_watchdog(name, report);
+        }
+    }
+
+    fn report_watchdog(&mut self, name: &str, report: RemoteReport) {
+        if self.fencer.connected {
+            let request = Request::RemoteWatchdog { node: name.to_owned(), report };
+            self.call(Service::Fenced, false, Command::new(request, 0, options::DISCARD_REPLY, 0).to_xml());
+        }
+    }
+
+    /// Begins the validation on a node that announces nothing.
+    pub(super) fn check_unannounced_watchdog(&mut self, name: &str) {
+        if self.options.watchdog_timeout.is_none() || !self.fencer.connected {
+            return;
+        }
+        let call = self.next_call();
+        let watchdog = self.remotes.get_mut(name).and_then(|remote| remote.watchdog.as_mut());
+        let Some(watchdog) = watchdog.filter(|watchdog| watchdog.state == SbdState::Unannounced) else {
+            return;
+        };
+        watchdog.list_call = Some(call);
+        let list =
+            Request::Execute { device: WATCHDOG_ID.to_owned(), action: "list".to_owned(), target: None };
+        self.call_numbered(Service::Fenced, call, true, Command::new(list, call, options::SYNC, 0).to_xml());
+    }
+
+    /// Continues the validation, if this is the fencer's list of the nodes that use watchdog fencing. An empty list means all.
+    pub fn watchdog_targets_listed(&mut self, call: i32, message: &Element) -> Option<()> {
+        let mut remotes = self.remotes.known.values();
+        let remote = remotes
+            .find(|remote| remote.watchdog.is_some_and(|watchdog| watchdog.list_call == Some(call)))?;
+        let result = Reply::from_xml(message)?.result;
+        let targets: Vec<&str> = result.output.as_deref().unwrap_or_default().split_whitespace().collect();
+        if result.is_ok()
+            && (targets.is_empty() || targets.iter().any(|name| name.eq_ignore_ascii_case(&remote.name)))
+        {
+            let line = self.line_to(&remote.name)?;
+            let data =
+                Element::new("lrmd_op").with_attr("lrmd_watchdog", self.options.watchdog_timeout.as_ref()?);
+            let check =
+                Element::new("lrmd_command").with_attr("t", "lrmd").with_attr("lrmd_op", "lrmd_check");
+            let call = self.next_call();
+            self.remote_say(line, call, check.with_child(Element::new("lrmd_calldata").with_child(data)));
+        }
+        Some(())
+    }
+}
