@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // tests
 
 mod alerts;
+mod authorization;
 mod handover;
 mod limits;
 mod locks;

@@ -463,6 +463,7 @@ impl World {
             ..cib::Context::default()
         };
         match cib::perform(&self.cib, &request, &context) {
+            Ok(_) if request.options.has(cib::CallOptions::DRY_RUN) => LegacyRc::OK,
             Ok(outcome) => {
                 self.cib = outcome.cib;
                 if let Some(patch) = outcome.patch {

@@ -147,11 +147,9 @@ impl Context {
                 }
             }
         }
-        if talk.server == "attrd"
-            && message.attr("attr_name").is_some()
-            && message.attr("attr_host").is_none()
-        {
-            // It means its own node.
+        let is_update = matches!(message.attr("task"), Some("update" | "update-both" | "update-delay"));
+        if talk.server == "attrd" && is_update && message.attr("attr_host").is_none() {
+            // An update without a node means the client's own; a query without one means all (`lib/lrmd/proxy_common.c`).
             message.set_attr("attr_host", &node);
             message.set_attr("attr_is_remote", 1);
         }
