@@ -12,6 +12,7 @@ mod keeper;
 mod leash;
 mod names;
 pub mod place;
+mod procedures;
 mod race;
 pub mod request;
 mod root;
@@ -81,6 +82,8 @@ enum What {
     Tour(tour::Options),
     /// Have two machines lose sight of each other, many times: exactly one has to survive
     Race(race::Options),
+    /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
+    Procedures(procedures::Options),
     /// End the lab, and keep the images
     Down,
     /// End the lab, and remove all images as well
@@ -115,6 +118,7 @@ pub fn run(options: &Options) -> Result<()> {
         What::Switch { manner } => lab.ask(&Request::Switch(*manner)).map(|_| ()),
         What::Tour(options) => tour::run(&place, options),
         What::Race(options) => race::run(&place, options),
+        What::Procedures(options) => procedures::run(&place, options),
         What::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         What::Down => lab.down(),
         What::Forget => {

@@ -35,6 +35,11 @@ impl Place {
         &self.name
     }
 
+    /// The place of another lab with the same images, named after this one.
+    pub fn sibling(&self, number: usize) -> Result<Place> {
+        Place::new(&self.folder, &format!("{}-{number}", self.name))
+    }
+
     /// The arguments with which we do something in this place.
     pub fn arguments(&self, what: &str) -> Vec<String> {
         let folder = self.folder.display().to_string();

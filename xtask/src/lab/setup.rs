@@ -65,24 +65,37 @@ impl Setup {
 
     /// The lab's own corosync.conf.
     pub fn corosync_conf(&self) -> String {
-        let (members, token) = (self.members(), self.token);
-        let two_node = if members == 2 { "\ttwo_node: 1\n" } else { "" };
-        let mut text = format!(
-            "totem {{\n\tversion: 2\n\tcluster_name: lab\n\ttransport: knet\n\ttoken: {token}\n\
-             \tcrypto_cipher: none\n\tcrypto_hash: none\n}}\n\
-             quorum {{\n\tprovider: corosync_votequorum\n{two_node}}}\n\
-             logging {{\n\tto_syslog: yes\n}}\n\
-             nodelist {{\n"
-        );
-        for number in 1..=members {
-            let (node, address) = (names::node(number), names::address(number));
-            let _ = writeln!(
-                text,
-                "\tnode {{\n\t\tring0_addr: {address}\n\t\tname: {node}\n\t\tnodeid: {number}\n\t}}"
-            );
-        }
-        text + "}\n"
+        let members: Vec<_> = (1..=self.members()).map(|number| (number, names::node(number))).collect();
+        corosync_conf(self.token, &members, None)
     }
+}
+
+/// Returns a corosync.conf. `members` are machine numbers with their node names; `qnetd` is the number of the machine that runs
+/// corosync-qnetd, if the cluster has a quorum device.
+pub fn corosync_conf(token_ms: u32, members: &[(usize, String)], qnetd: Option<usize>) -> String {
+    let quorum = match qnetd.map(names::address) {
+        Some(host) => format!(
+            "\tdevice {{\n\t\tmodel: net\n\t\tvotes: 1\n\
+             \t\tnet {{\n\t\t\thost: {host}\n\t\t\talgorithm: ffsplit\n\t\t\ttls: off\n\t\t}}\n\t}}\n"
+        ),
+        None if members.len() == 2 => "\ttwo_node: 1\n".to_owned(),
+        None => String::new(),
+    };
+    let mut text = format!(
+        "totem {{\n\tversion: 2\n\tcluster_name: lab\n\ttransport: knet\n\ttoken: {token_ms}\n\
+         \tcrypto_cipher: none\n\tcrypto_hash: none\n}}\n\
+         quorum {{\n\tprovider: corosync_votequorum\n{quorum}}}\n\
+         logging {{\n\tto_syslog: yes\n}}\n\
+         nodelist {{\n"
+    );
+    for (number, node) in members {
+        let address = names::address(*number);
+        let _ = writeln!(
+            text,
+            "\tnode {{\n\t\tring0_addr: {address}\n\t\tname: {node}\n\t\tnodeid: {number}\n\t}}"
+        );
+    }
+    text + "}\n"
 }
 
 #[cfg(test)]

@@ -8,9 +8,9 @@
 mod acts;
 mod cases;
 pub mod event;
-mod judge;
+pub mod judge;
 mod rest;
-mod scene;
+pub mod scene;
 pub mod stage;
 
 use super::image;
@@ -22,7 +22,7 @@ use judge::Wrong;
 use scene::Scene;
 use stage::Stage;
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 /// Debian's own packages, as a stack.
@@ -92,14 +92,13 @@ pub fn image(place: &Place, stack: Option<&str>) -> Result<String> {
 }
 
 fn image_for(place: &Place, stack: Option<&str>, scene: &Scene) -> Result<String> {
-    let made = crate::root().join("target/deb");
     // Labs that run side by side may have different packages.
     let ours = format!("tour-of-{}", place.name());
     let (name, package) = match stack {
         Some(DEBIAN) => ("tour-debian".to_owned(), "pacemaker".to_owned()),
         Some(file) if file.ends_with(".deb") => (ours, file.to_owned()),
         Some(other) => bail!("'{other}' is neither a package's file nor '{DEBIAN}'"),
-        None => (ours, newest(&made)?.display().to_string()),
+        None => (ours, newest_package()?.display().to_string()),
     };
     let mut things = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
     let (mut name, mut script) = (name, include_str!("tour/agents.sh").to_owned());
@@ -116,8 +115,9 @@ fn image_for(place: &Place, stack: Option<&str>, scene: &Scene) -> Result<String
 }
 
 /// The package made last.
-fn newest(folder: &Path) -> Result<PathBuf> {
-    let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+pub fn newest_package() -> Result<PathBuf> {
+    let folder = crate::root().join("target/deb");
+    let files = std::fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let packages = files.filter(|path| path.extension().is_some_and(|extension| extension == "deb"));
     let newest = packages.max_by_key(|path| path.metadata().and_then(|about| about.modified()).ok());
     newest.with_context(|| format!("there is no package in {}: cargo xtask deb", folder.display()))

@@ -7,7 +7,7 @@ cat > /usr/lib/ocf/tell << 'END'
 asked=$1
 real=/usr/lib/ocf/told/${0#/usr/lib/ocf/resource.d/}
 case $asked in
-start | stop | promote | demote | monitor) ;;
+start | stop | promote | demote | monitor | reload | reload-agent) ;;
 *) exec "$real" "$@" ;;
 esac
 read -r node < /proc/sys/kernel/hostname

@@ -23,6 +23,14 @@ struct Part {
     promoted: bool,
 }
 
+/// A resource on a machine, or its promoted role there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Instance {
+    pub resource: String,
+    pub promoted: bool,
+    pub node: String,
+}
+
 /// What has been against the promise.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Wrong {
@@ -222,6 +230,20 @@ impl Judge {
     /// Who has it promoted.
     pub fn promoted(&self, resource: &str) -> Vec<&str> {
         self.sure(resource, true)
+    }
+
+    /// All instances that are known to be active.
+    pub fn active(&self) -> Vec<Instance> {
+        let instances = |part: &Part| -> Vec<Instance> {
+            let Part { resource, promoted } = part;
+            let on = |node: &str| Instance {
+                resource: resource.clone(),
+                promoted: *promoted,
+                node: node.to_owned(),
+            };
+            self.sure(resource, *promoted).into_iter().map(on).collect()
+        };
+        self.held.keys().flat_map(instances).collect()
     }
 
     fn sure(&self, resource: &str, promoted: bool) -> Vec<&str> {

@@ -78,3 +78,18 @@ pub static CONTAINERS: Scene = Scene {
     copies: &[Copies { name: "web", number: None, has_promoted: false }],
     contained: &[("web", "farm-podman-"), ("inside", "box")],
 };
+
+/// The resources of `lab procedures`, which generates their configuration for each topology.
+pub static PROCEDURES: Scene = Scene {
+    name: "procedures",
+    is_large: false,
+    disk_mb: 8,
+    on_each: "",
+    on_first: "",
+    configuration: "",
+    addition: "",
+    together: &[],
+    alone: &["data"],
+    copies: &[Copies { name: "store", number: None, has_promoted: true }],
+    contained: &[("data", "farm-podman-"), ("data", "box")],
+};

@@ -69,9 +69,15 @@ impl Stage {
             disk: Some(scene.disk_mb),
             watchdog: 5,
         };
-        let lab = Lab::new(place.clone()).up(&setup)?;
+        Stage::boot(place, &setup, scene)
+    }
+
+    /// Boots the machines of a setup, and configures nothing.
+    pub fn boot(place: &Place, setup: &Setup, scene: &'static Scene) -> Result<Stage> {
+        let (members, machines) = (setup.members(), setup.images.len());
+        let lab = Lab::new(place.clone()).up(setup)?;
         lab.wait_until_booted(BOOT_LIMIT)?;
-        let remotes = (members + 1..=members + others).map(names::node).collect();
+        let remotes = (members + 1..=machines).map(names::node).collect();
         let members: Vec<String> = (1..=members).map(names::node).collect();
         let trace = File::open(place.trace()).context("the lab writes no trace")?;
         let shared = place.shared();
@@ -259,7 +265,7 @@ impl Stage {
     pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
         std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
         std::fs::write(folder.join("trace"), self.history()?)?;
-        for node in &self.members {
+        for node in self.members.iter().chain(&self.remotes) {
             let journal = File::create(folder.join(format!("{node}.journal")))?;
             let mut command = self.lab.journal(node);
             command.args(["--no-pager", "--output=short-precise"]).stdout(journal).stderr(Stdio::null());

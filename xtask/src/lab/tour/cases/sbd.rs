@@ -100,7 +100,7 @@ fn with(
     }
     let own = matches!(sbd, Sbd::Own);
     let settings = format!(
-        "nodes='{nodes}'\ndisks='{}'\nown={}\n{}",
+        "nodes='{nodes}'\ndisks='{}'\nown={}\nwatchdog=5\ndebian_delay=yes\n{}",
         names.join(";"),
         u8::from(own),
         include_str!("sbd/arm.sh")

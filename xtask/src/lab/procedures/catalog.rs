@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The list of procedures, and the cells that they form with the topologies.
+
+use super::cluster::{Cluster, Extra};
+use super::topology::{HOST, Topology};
+use super::{nodes, upkeep};
+use anyhow::{Result, ensure};
+use upkeep::Scope;
+
+/// The cluster that a procedure needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Needs {
+    /// Any in its initial state: the procedure undoes its changes.
+    Shared,
+    /// One of its own: the procedure changes the set of nodes, or has one fenced.
+    Own(Extra),
+}
+
+#[derive(Clone, Copy)]
+pub struct Procedure {
+    pub name: &'static str,
+    pub about: &'static str,
+    pub needs: Needs,
+    /// All nodes stop at once, so whether a resource briefly moves to another node is a race.
+    pub is_simultaneous: bool,
+    /// A node is lost, and has to be fenced.
+    pub loses_node: bool,
+    /// The only topology in which the procedure makes sense; `None` for all.
+    only: Option<Topology>,
+    pub run: fn(&mut Cluster) -> Result<()>,
+}
+
+impl Procedure {
+    fn new(name: &'static str, about: &'static str, run: fn(&mut Cluster) -> Result<()>) -> Procedure {
+        Procedure {
+            name,
+            about,
+            needs: Needs::Shared,
+            is_simultaneous: false,
+            loses_node: false,
+            only: None,
+            run,
+        }
+    }
+
+    fn simultaneous(self) -> Procedure {
+        Procedure { is_simultaneous: true, ..self }
+    }
+
+    fn own(self, extra: Extra) -> Procedure {
+        Procedure { needs: Needs::Own(extra), ..self }
+    }
+
+    fn losing_node(self) -> Procedure {
+        Procedure { loses_node: true, ..self.own(Extra::Absent) }
+    }
+
+    fn remote_only(self) -> Procedure {
+        Procedure { only: Some(Topology::Remote), ..self }
+    }
+}
+
+pub fn procedures() -> Vec<Procedure> {
+    let new = Procedure::new;
+    vec![
+        // First on its cluster: after a refresh or a clean-up, Pacemaker 2.1 restarts the resource instead of reloading it.
+        new(
+            "reload-parameter",
+            "change a reloadable parameter of ocf:heartbeat:Dummy",
+            upkeep::reload_parameter,
+        ),
+        new(
+            "refresh",
+            "crm_resource --refresh, while the service needs a transient attribute",
+            upkeep::refresh,
+        ),
+        new("cleanup", "the service fails once; crm_resource --cleanup", upkeep::cleanup),
+        new(
+            "replace-configuration",
+            "replace the configuration, then restore a backup",
+            upkeep::replace_configuration,
+        ),
+        new(
+            "change-fence-device",
+            "change a parameter of the fence device, then replace it",
+            upkeep::change_fence_device,
+        ),
+        new("standby", "put the active node into standby, and back", upkeep::standby),
+        new(
+            "rolling-restart",
+            "restart the cluster stack on one node after the other",
+            upkeep::rolling_restart,
+        ),
+        new("full-restart", "stop the cluster stack on all nodes, then start it", upkeep::full_restart)
+            .simultaneous(),
+        new("reinstall", "reinstall the package on the active node", upkeep::reinstall),
+        new("maintenance-cluster-one", "maintenance-mode; restart Pacemaker on the active node", |cluster| {
+            upkeep::maintenance(cluster, Scope::Cluster, &[cluster.topology.active()])
+        }),
+        new(
+            "maintenance-cluster-host",
+            "maintenance-mode; restart Pacemaker on the connection's host",
+            |cluster| upkeep::maintenance(cluster, Scope::Cluster, &[HOST]),
+        )
+        .remote_only(),
+        new("maintenance-cluster-all", "maintenance-mode; restart Pacemaker on all nodes", |cluster| {
+            upkeep::maintenance(cluster, Scope::Cluster, &cluster.machines())
+        })
+        .simultaneous(),
+        new("maintenance-node-one", "active node in maintenance; restart Pacemaker there", |cluster| {
+            upkeep::maintenance(cluster, Scope::Node, &[cluster.topology.active()])
+        }),
+        new(
+            "maintenance-node-all",
+            "active node in maintenance; restart Pacemaker on all nodes",
+            |cluster| upkeep::maintenance(cluster, Scope::Node, &cluster.machines()),
+        )
+        .simultaneous(),
+        new(
+            "maintenance-resource-one",
+            "service in maintenance; restart Pacemaker on the active node",
+            |cluster| upkeep::maintenance(cluster, Scope::Resource, &[cluster.topology.active()]),
+        ),
+        new(
+            "maintenance-resource-all",
+            "service in maintenance; restart Pacemaker on all nodes",
+            |cluster| upkeep::maintenance(cluster, Scope::Resource, &cluster.machines()),
+        )
+        .simultaneous(),
+        new("add-node", "add a node, then restart Pacemaker on another", nodes::add).own(Extra::Spare),
+        new("remove-node", "remove a node, then restart Pacemaker on the others", nodes::remove)
+            .own(Extra::Joined),
+        new("rename-node", "rename a node, then restart Pacemaker on node2", nodes::rename)
+            .own(Extra::Absent),
+        new(
+            "cut-cable",
+            "cut the active node off the network until the service has moved",
+            nodes::cut_active,
+        )
+        .losing_node(),
+        new(
+            "cut-cable-host",
+            "cut the connection's host off the network until it is fenced",
+            nodes::cut_host,
+        )
+        .losing_node()
+        .remote_only(),
+    ]
+}
+
+/// A procedure in a topology.
+#[derive(Clone, Copy)]
+pub struct Cell {
+    pub topology: Topology,
+    pub procedure: Procedure,
+}
+
+impl Cell {
+    pub fn name(&self) -> String {
+        format!("{}/{}", self.topology.name(), self.procedure.name)
+    }
+
+    /// Whether `pattern` selects this cell. It is `TOPOLOGY/PROCEDURE`, or either alone; each may be a prefix.
+    pub fn matches(&self, pattern: &str) -> bool {
+        // A complete name selects only itself, even if it is the prefix of another.
+        let selects = |part: &str, name: &str| {
+            let mut names = procedures()
+                .into_iter()
+                .map(|procedure| procedure.name)
+                .chain(Topology::ALL.map(Topology::name));
+            if names.any(|name| name == part) { name == part } else { name.starts_with(part) }
+        };
+        let (topology, procedure) = (self.topology.name(), self.procedure.name);
+        match pattern.split_once('/') {
+            Some((first, second)) => selects(first, topology) && selects(second, procedure),
+            None => selects(pattern, topology) || selects(pattern, procedure),
+        }
+    }
+}
+
+pub fn cells() -> Vec<Cell> {
+    let of = |topology| {
+        let applies = move |procedure: &Procedure| procedure.only.is_none_or(|only| only == topology);
+        procedures().into_iter().filter(applies).map(move |procedure| Cell { topology, procedure })
+    };
+    Topology::ALL.into_iter().flat_map(of).collect()
+}
+
+/// Returns the cells that any of the patterns selects; all if there is no pattern.
+pub fn select(patterns: &[String]) -> Result<Vec<Cell>> {
+    let mut cells = cells();
+    for pattern in patterns {
+        ensure!(
+            cells.iter().any(|cell| cell.matches(pattern)),
+            "'{pattern}' selects no cell: expected TOPOLOGY, PROCEDURE or TOPOLOGY/PROCEDURE, see --list"
+        );
+    }
+    cells.retain(|cell| patterns.is_empty() || patterns.iter().any(|pattern| cell.matches(pattern)));
+    Ok(cells)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn selected(patterns: &[&str]) -> Result<Vec<String>> {
+        let patterns: Vec<String> = patterns.iter().map(|pattern| (*pattern).to_owned()).collect();
+        Ok(select(&patterns)?.iter().map(Cell::name).collect())
+    }
+
+    #[test]
+    fn patterns_select_by_topology_procedure_or_both() {
+        assert_eq!(selected(&["remote/cut-cable"]).unwrap(), ["remote/cut-cable"]);
+        assert_eq!(selected(&["remote/cut"]).unwrap(), ["remote/cut-cable", "remote/cut-cable-host"]);
+        assert_eq!(selected(&["sbd/standby"]).unwrap(), ["sbd-diskless/standby", "sbd-disk/standby"]);
+        assert_eq!(selected(&["sbd-disk/standby"]).unwrap(), ["sbd-disk/standby"]);
+        assert_eq!(selected(&["standby"]).unwrap().len(), Topology::ALL.len());
+        assert!(selected(&["guest"]).unwrap().iter().all(|name| name.starts_with("guest/")));
+    }
+
+    #[test]
+    fn a_pattern_that_selects_nothing_is_refused() {
+        let error = selected(&["standby", "guest/cut-cable-host"]).unwrap_err();
+        assert!(error.to_string().starts_with("'guest/cut-cable-host' selects no cell"), "{error}");
+    }
+}
