@@ -4,7 +4,7 @@
 //! Decides: which actions are waited for, timed and counted. Given: synapses and actions of the graph.
 
 use super::ActionId;
-use crate::{Action, ActionKind, Synapse};
+use crate::{Action, ActionKind, GraphResource, Synapse};
 use model::Instant;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -42,10 +42,23 @@ pub(super) struct Step {
     pub(super) state: StepState,
     pub(super) inputs_left: BTreeSet<ActionId>,
     pub(super) actions: Vec<Progress>,
-    /// Pseudo actions go on after an abort: they cost nothing, and others may wait for them.
+    /// An abort cancels it.
     pub(super) obeys_aborts: bool,
     /// No limit holds it back: it costs nothing, or services wait for a node to be fenced.
     pub(super) unlimited: bool,
+}
+
+/// Whether an action goes on after an abort.
+///
+/// Pseudo actions cost nothing, and others may wait for them. A remote connection's migration is finished because the scheduler
+/// routes actions through the target of a partial one, which is not connected yet: they would fail, and get the node fenced.
+fn survives_abort(action: &Action) -> bool {
+    let is_connection = |resource: &GraphResource| {
+        (resource.provider.as_deref(), resource.agent.as_deref()) == (Some("pacemaker"), Some("remote"))
+    };
+    action.identity.kind == ActionKind::Pseudo
+        || action.identity.operation == "migrate_from"
+            && action.resource.as_deref().is_some_and(is_connection)
 }
 
 impl Step {
@@ -54,7 +67,7 @@ impl Step {
             state: StepState::Waiting,
             inputs_left: synapse.inputs.iter().map(|input| input.id).collect(),
             actions: vec![Progress::Waiting; synapse.actions.len()],
-            obeys_aborts: synapse.actions.iter().any(|action| action.identity.kind != ActionKind::Pseudo),
+            obeys_aborts: !synapse.actions.iter().all(survives_abort),
             unlimited: synapse
                 .actions
                 .iter()

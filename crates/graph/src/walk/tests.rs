@@ -162,6 +162,28 @@ fn an_abort_lets_pseudo_and_more_important_actions_pass() {
 }
 
 #[test]
+fn an_abort_does_not_interrupt_the_migration_of_a_connection() {
+    for (agent, next) in [("remote", Run(2)), ("Dummy", Finished(Ending::Stopped))] {
+        let mut graph = graph("", "1 r_migrate_to_0 n1\n2 r_migrate_from_0 n2 after 1");
+        for action in graph.synapses.iter_mut().flat_map(|synapse| &mut synapse.actions) {
+            action.resource = Some(std::sync::Arc::new(crate::GraphResource {
+                element: "primitive".into(),
+                id: "r".into(),
+                long_id: None,
+                class: Some("ocf".into()),
+                provider: Some("pacemaker".into()),
+                agent: Some(agent.into()),
+            }));
+        }
+        let mut walk = Walk::new(graph, Limits::default());
+        assert_eq!(drain(&mut walk, 0), [Run(1)]);
+        walk.abort(1_000_000, Next::Restart, "Transient attribute change");
+        walk.confirm(1, Outcome::Done);
+        assert_eq!(drain(&mut walk, 0), [next]);
+    }
+}
+
+#[test]
 fn no_more_at_once_than_the_batch_limit() {
     let lines = "1 a_start_0 n1\n2 b_start_0 n1\n3 c_start_0 n2\n4 d_start_0 n2";
     let mut walk = Walk::new(graph("batch-limit='2'", lines), Limits::default());
