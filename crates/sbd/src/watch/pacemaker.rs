@@ -133,35 +133,40 @@ impl Servant<'_> {
         answers
     }
 
-    /// Takes in what changes until then, and judges it.
+    /// Applies the changes that arrive until then, and judges the result.
     fn follow_cib(&mut self, until: Instant, voice: &Voice<'_>) {
-        if self.source.is_none() {
-            self.source = Source::open(&self.context.client_options);
-        }
-        let Some(source) = &mut self.source else { return };
-        if !source.follow(until) {
-            self.source = None;
+        // A remote node's connection that has migrated is usable at once, and may be stopped within the second.
+        for _attempt in 0..2 {
+            let source = self.source.take().or_else(|| Source::open(&self.context.client_options));
+            let Some(mut source) = source else { return };
+            let is_connected = source.follow(until);
+            // The last changes before a disconnect tell whether it is a clean stop.
+            if std::mem::take(&mut source.is_new) {
+                self.judge(&source.cib, voice);
+            }
+            if is_connected {
+                self.source = Some(source);
+                return;
+            }
             self.context.log.write("sbd", Level::Warning, "Disconnected from CIB");
-            return;
         }
-        if std::mem::take(&mut source.is_new) {
-            let (cluster, _) = scheduler::unpack(&source.cib, self.context.now().wall);
-            let (node, has_disks) = (&self.context.node, !self.context.settings.disks.is_empty());
-            let opinion = health::of_node(&cluster, node, has_disks, &mut self.past);
-            self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
-            if self.past.had_quorum {
-                voice.formed();
-            }
-            if opinion == health::UNKNOWN_NODE {
-                voice.unknown_node();
-            }
-            voice.active(
-                cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()),
-            );
-            if std::mem::replace(&mut self.opinion, opinion) != opinion {
-                let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
-                self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
-            }
+    }
+
+    fn judge(&mut self, cib: &Element, voice: &Voice<'_>) {
+        let (cluster, _) = scheduler::unpack(cib, self.context.now().wall);
+        let (node, has_disks) = (&self.context.node, !self.context.settings.disks.is_empty());
+        let opinion = health::of_node(&cluster, node, has_disks, &mut self.past);
+        self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
+        if self.past.had_quorum {
+            voice.formed();
+        }
+        if opinion == health::UNKNOWN_NODE {
+            voice.unknown_node();
+        }
+        voice.active(cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()));
+        if std::mem::replace(&mut self.opinion, opinion) != opinion {
+            let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
+            self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
         }
     }
 }
