@@ -168,9 +168,12 @@ impl Context {
         if !ACTIONS.contains(&exec.action.as_str()) {
             return LegacyRc::EOPNOTSUPP.value();
         }
-        let op = self.new_op(exec.clone());
+        let mut op = self.new_op(exec.clone());
         let call_id = op.call_id;
         let Some(remote) = self.remotes.get_mut(name) else { return LegacyRc::ENOTCONN.value() };
+        if let Some(watchdog) = remote.watchdog.filter(|_| exec.action == "stop") {
+            op.not_before = op.not_before + watchdog.stop_delay();
+        }
         remote.agent.queue.push_back(op);
         self.connection_tick(name);
         call_id

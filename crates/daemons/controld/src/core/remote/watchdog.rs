@@ -9,7 +9,12 @@ use crate::core::context::Context;
 use messages::core::Service;
 use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
 use scheduler::WATCHDOG_PROBLEM;
+use std::time::Duration;
 use xml::Element;
+
+/// Time for the CIB's last changes to reach an armed SBD through the connection. SBD resets the node unless it has seen that the
+/// resources have stopped, and the DC learns of that at the same moment.
+const STOP_DELAY: Duration = Duration::from_secs(1);
 
 /// The last announcement of a connected remote node. Guests have none: they are fenced through their container.
 #[derive(Clone, Copy, Debug)]
@@ -29,6 +34,11 @@ impl Watchdog {
             is_overdue: message.attr("overdue") == Some("true"),
             list_call: None,
         }
+    }
+
+    /// Returns how long the connection's stop has to wait.
+    pub const fn stop_delay(self) -> Duration {
+        if matches!(self.state, SbdState::Armed { .. }) { STOP_DELAY } else { Duration::ZERO }
     }
 
     /// Returns why the node should get no resources if the watchdog is its only fencing.

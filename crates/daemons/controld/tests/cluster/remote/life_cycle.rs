@@ -385,3 +385,18 @@ fn a_node_without_sbd_loses_its_resources_when_the_watchdog_is_its_only_fencing(
     site.configure("resources", &format!("<primitive id='power'>{hosts}</primitive>"));
     assert_eq!(site.changes(), ["web_stop"]);
 }
+
+#[test]
+fn an_armed_sbd_gets_time_to_see_that_the_resources_have_stopped() {
+    let mut site = Site::new();
+    let event = remoted::Event::SbdInspected(SbdState::Armed { timeout_s: 5 });
+    site.remote.feed(&mut site.world, Input::Done { effect: EffectId(0), event });
+    let disabled =
+        "<meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>";
+    site.world
+        .modify("resources", &format!("<resources><primitive id='r1'>{disabled}</primitive></resources>"));
+    site.remote.run_for(&mut site.world, Duration::from_millis(750));
+    assert_eq!((site.changes(), site.remote.links.len()), (vec!["web_stop"], 1));
+    site.run_for(2);
+    assert!(site.remote.links.is_empty());
+}
