@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const DAEMONS: [&str; 7] = ["pacemakerd", "based", "attrd", "execd", "fenced", "schedulerd", "controld"];
 
 /// Each room, and the rooms it may name. What is not here may not be.
-const ROOMS: [(&str, &[&str]); 25] = [
+const ROOMS: [(&str, &[&str]); 26] = [
     ("model", &[]),
     ("xml", &["model"]),
     ("cib", &["model", "xml", "rules"]),
@@ -24,7 +24,8 @@ const ROOMS: [(&str, &[&str]); 25] = [
     ("alerts", &["model", "xml", "rules", "messages"]),
     ("levels", &["model", "xml", "rules", "messages"]),
     ("remote", &["model", "xml", "memory"]),
-    ("shell", &["model", "xml", "messages", "ipc", "cluster"]),
+    ("compat", &["model"]),
+    ("shell", &["model", "compat", "xml", "messages", "ipc", "cluster"]),
     (
         "tools",
         &[
@@ -35,6 +36,7 @@ const ROOMS: [(&str, &[&str]); 25] = [
             "graph",
             "scheduler",
             "advice",
+            "compat",
             "messages",
             "ipc",
             "agents",
@@ -60,6 +62,7 @@ const ROOMS: [(&str, &[&str]); 25] = [
             "election",
             "alerts",
             "levels",
+            "compat",
             "remote",
             "shell",
         ],

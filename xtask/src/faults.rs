@@ -94,5 +94,5 @@ pub fn run(options: &Options) -> Result<()> {
 
 /// A case's CIB in today's words.
 fn upgraded(case: &Case) -> Result<xml::Element> {
-    Ok(cib::upgrade::upgrade(&case.cib()?, None, model::Profile::V3_0).cib)
+    Ok(cib::upgrade::upgrade(&case.cib()?, None, model::CompatLevel::NEWEST).cib)
 }

@@ -6,7 +6,7 @@ use crate::configured::Recipient;
 use crate::timestamp;
 use messages::execd::{OpResult, Parameters};
 use messages::fencer::FenceNotice;
-use model::{ExecStatus, OcfCode, Profile, WallTime};
+use model::{CompatLevel, ExecStatus, OcfCode, WallTime};
 
 /// Something that has happened to a node.
 #[derive(Clone, Copy, Debug)]
@@ -70,12 +70,12 @@ impl Event<'_> {
         recipient: &Recipient,
         now: WallTime,
         local: &LocalTime,
-        profile: Profile,
+        compat: CompatLevel,
     ) -> Parameters {
-        let mut told = self.own(profile);
+        let mut told = self.own(compat);
         let micros = now.nanos / 1000;
         told.push(("kind", self.what.kind().to_owned()));
-        told.push(("version", profile.version().to_owned()));
+        told.push(("version", compat.release().to_owned()));
         told.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
         let timestamp = timestamp::format(&recipient.timestamp_format, &local.date_time(now), micros);
         told.extend(timestamp.map(|text| ("timestamp", text)));
@@ -83,7 +83,7 @@ impl Event<'_> {
         told.push(("timestamp_usec", format!("{micros:06}")));
         let mut variables = Parameters::new();
         for (name, value) in told {
-            if profile == Profile::V2_1 {
+            if compat.has_legacy_alert_variables() {
                 // For agents from before Pacemaker 1.1.15; the names went with Pacemaker 3.
                 variables.insert(format!("CRM_notify_{name}"), value.clone());
             }
@@ -94,7 +94,7 @@ impl Event<'_> {
     }
 
     /// What is told of that kind of event only.
-    fn own(&self, profile: Profile) -> Vec<(&'static str, String)> {
+    fn own(&self, compat: CompatLevel) -> Vec<(&'static str, String)> {
         let mut told = vec![("node", self.node.to_owned())];
         match &self.what {
             What::Node { id, is_member } => {
@@ -110,8 +110,8 @@ impl Event<'_> {
                 let timed_out = result.status == ExecStatus::Timeout && result.exec_time_ms == 0;
                 let exec_time_ms = if timed_out { result.timeout_ms } else { result.exec_time_ms };
                 let desc = match result.status {
-                    ExecStatus::Done => code_text(result.rc, profile),
-                    status => status_text(status, profile),
+                    ExecStatus::Done => code_text(result.rc, compat),
+                    status => status_text(status, compat),
                 };
                 told.push(("rsc", result.resource.clone()));
                 told.push(("task", result.action.clone()));
@@ -149,28 +149,30 @@ fn description(notice: &FenceNotice) -> String {
 }
 
 /// What agents are told of a code. Pacemaker 2 has words of its own for those of agents.
-fn code_text(rc: OcfCode, profile: Profile) -> &'static str {
-    match (profile, rc) {
-        (Profile::V3_0, rc) => rc.as_str(),
-        (Profile::V2_1, OcfCode::OK) => "ok",
-        (Profile::V2_1, OcfCode::UNKNOWN_ERROR) => "error",
-        (Profile::V2_1, OcfCode::INVALID_PARAM) => "invalid parameter",
-        (Profile::V2_1, OcfCode::UNIMPLEMENT_FEATURE) => "unimplemented feature",
-        (Profile::V2_1, OcfCode::INSUFFICIENT_PRIV) => "insufficient privileges",
-        (Profile::V2_1, OcfCode::NOT_INSTALLED) => "not installed",
-        (Profile::V2_1, OcfCode::NOT_CONFIGURED) => "not configured",
-        (Profile::V2_1, OcfCode::NOT_RUNNING) => "not running",
-        (Profile::V2_1, OcfCode::RUNNING_PROMOTED) => "promoted",
-        (Profile::V2_1, OcfCode::FAILED_PROMOTED) => "promoted (failed)",
-        (Profile::V2_1, OcfCode::DEGRADED) => "OCF_DEGRADED",
-        (Profile::V2_1, OcfCode::DEGRADED_PROMOTED) => "promoted (degraded)",
-        (Profile::V2_1, _) => "unknown",
+fn code_text(rc: OcfCode, compat: CompatLevel) -> &'static str {
+    if !compat.has_legacy_alert_variables() {
+        return rc.as_str();
+    }
+    match rc {
+        OcfCode::OK => "ok",
+        OcfCode::UNKNOWN_ERROR => "error",
+        OcfCode::INVALID_PARAM => "invalid parameter",
+        OcfCode::UNIMPLEMENT_FEATURE => "unimplemented feature",
+        OcfCode::INSUFFICIENT_PRIV => "insufficient privileges",
+        OcfCode::NOT_INSTALLED => "not installed",
+        OcfCode::NOT_CONFIGURED => "not configured",
+        OcfCode::NOT_RUNNING => "not running",
+        OcfCode::RUNNING_PROMOTED => "promoted",
+        OcfCode::FAILED_PROMOTED => "promoted (failed)",
+        OcfCode::DEGRADED => "OCF_DEGRADED",
+        OcfCode::DEGRADED_PROMOTED => "promoted (degraded)",
+        _ => "unknown",
     }
 }
 
-fn status_text(status: ExecStatus, profile: Profile) -> &'static str {
-    match (profile, status) {
-        (Profile::V2_1, ExecStatus::Timeout) => "Timed Out",
-        (_, status) => status.as_str(),
+fn status_text(status: ExecStatus, compat: CompatLevel) -> &'static str {
+    match status {
+        ExecStatus::Timeout if compat.has_legacy_alert_variables() => "Timed Out",
+        status => status.as_str(),
     }
 }

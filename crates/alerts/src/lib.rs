@@ -15,7 +15,7 @@ pub use local_time::LocalTime;
 
 use configured::Recipient;
 use messages::execd::Alert;
-use model::{LegacyRc, Profile, WallTime};
+use model::{CompatLevel, LegacyRc, WallTime};
 use xml::Element;
 
 /// All that want to hear of something.
@@ -61,11 +61,11 @@ impl Alerts {
     }
 
     /// What the executor has to send because of an event.
-    pub fn of(&self, event: &Event<'_>, now: WallTime, local: &LocalTime, profile: Profile) -> Vec<Alert> {
+    pub fn of(&self, event: &Event<'_>, now: WallTime, local: &LocalTime, compat: CompatLevel) -> Vec<Alert> {
         let wanting = self.recipients.iter().filter(|recipient| recipient.wants(&event.what));
         let mut alerts = Vec::new();
         for recipient in wanting {
-            let variables = event.variables(recipient, now, local, profile);
+            let variables = event.variables(recipient, now, local, compat);
             alerts.push(Alert {
                 id: recipient.id.clone(),
                 path: recipient.path.clone(),

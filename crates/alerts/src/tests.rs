@@ -14,7 +14,7 @@ fn read(inside: &str) -> (Alerts, Vec<String>) {
 }
 
 fn told(alerts: &Alerts, what: What<'_>) -> Vec<Alert> {
-    alerts.of(&Event { node: "n1", what }, NOW, &LocalTime::default(), Profile::V3_0)
+    alerts.of(&Event { node: "n1", what }, NOW, &LocalTime::default(), CompatLevel::NEWEST)
 }
 
 fn recipients(alerts: &Alerts, what: What<'_>) -> Vec<String> {
@@ -110,8 +110,8 @@ fn agents_are_told_by_all_names_they_may_know() {
     let failed = result("monitor", 10_000);
     let event = Event { node: "n1", what: What::Resource { result: &failed, target_rc: OcfCode::OK } };
     assert!(event.is_news());
-    let variables = |profile| alerts.of(&event, NOW, &LocalTime::default(), profile).remove(0).variables;
-    let new = variables(Profile::V3_0);
+    let variables = |compat| alerts.of(&event, NOW, &LocalTime::default(), compat).remove(0).variables;
+    let new = variables(CompatLevel::NEWEST);
     let text: Vec<String> = new.iter().map(|(name, value)| format!("{name}={value}")).collect();
     assert_eq!(
         text,
@@ -133,7 +133,7 @@ fn agents_are_told_by_all_names_they_may_know() {
             "CRM_alert_version=3.0.2",
         ]
     );
-    let old = variables(Profile::V2_1);
+    let old = variables(CompatLevel::V2_1_5);
     assert_eq!(
         (old.len(), &*old["CRM_notify_desc"], &*old["CRM_alert_desc"]),
         (30, "not running", "not running")

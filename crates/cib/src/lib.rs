@@ -11,6 +11,7 @@
 
 pub mod acl;
 mod change;
+pub mod compat;
 mod depth;
 mod empty;
 mod operation;
@@ -26,7 +27,7 @@ mod time;
 pub mod upgrade;
 mod version;
 
-pub use empty::{empty, newest_schema};
+pub use empty::empty;
 pub use operation::{CallOptions, Operation};
 pub use perform::{Context, Outcome, Perform, perform, query};
 pub use refusal::Refusal;

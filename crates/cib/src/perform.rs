@@ -6,7 +6,7 @@ use crate::change::{self, Touched};
 use crate::upgrade::Event;
 use crate::version::{FIELDS, number, raise};
 use crate::{CallOptions, Operation, Refusal, Request, Version, depth, patch, schema};
-use model::{FeatureSet, Profile};
+use model::{CompatLevel, FeatureSet};
 use std::cmp::Ordering;
 use xml::{Element, Escaping, Name};
 
@@ -15,7 +15,7 @@ use xml::{Element, Escaping, Name};
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Context {
     /// Which Pacemaker we pass for.
-    pub profile: Profile,
+    pub compat: CompatLevel,
     /// CIBs that need more than this are refused; `None` for files, which may be anybody's.
     pub feature_set: Option<FeatureSet>,
     /// When the change happens, as [`crate::last_written`] writes it.
@@ -30,11 +30,8 @@ pub struct Context {
 }
 
 impl Context {
-    pub(crate) const fn escaping(&self) -> Escaping {
-        match self.profile {
-            Profile::V3_0 => Escaping::Modern,
-            Profile::V2_1 => Escaping::Legacy,
-        }
+    pub(crate) fn escaping(&self) -> Escaping {
+        if self.compat.has_modern_escaping() { Escaping::Modern } else { Escaping::Legacy }
     }
 }
 
@@ -64,10 +61,10 @@ pub type Perform = fn(&Element, &Request, &Context) -> Result<Outcome, Refusal>;
 /// Reads what the asking user may see.
 pub fn query(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
     match Acl::enforced(cib, request.origin.user.as_deref(), &context.acl) {
-        None => change::query(cib, request, context.profile),
+        None => change::query(cib, request, context.compat),
         Some(acl) => {
             let visible = acl::filter(&acl, cib).ok_or_else(|| Refusal::denied(&acl, Vec::new()))?;
-            change::query(&visible, request, context.profile)
+            change::query(&visible, request, context.compat)
         }
     }
 }
@@ -102,7 +99,7 @@ fn change_and_finish(
         return Err(Refusal::TooDeep { limit: depth::CIB });
     }
     if let Some(acl) = acl {
-        let change = change::seen_by_acl(cib, request, context.profile)?;
+        let change = change::seen_by_acl(cib, request, context.compat)?;
         let (allowed, decided) = acl::check(acl, cib, &new, &change);
         notes.extend(decided);
         if !allowed {
@@ -110,6 +107,9 @@ fn change_and_finish(
         }
     }
     check_feature_set(&new, context)?;
+    if context.feature_set.is_some() && !request.keeps_version {
+        crate::compat::check_schema(cib, &new)?;
+    }
     if !context.may_go_back {
         check_version(cib, &new)?;
     }

@@ -87,6 +87,17 @@ pub enum Refusal {
         /// Ours.
         ours: FeatureSet,
     },
+    /// The result has a schema that the cluster's compatibility level lacks.
+    #[error(
+        "schema {found} is newer than those of compatibility level {level}; use an older schema, or raise the level with \
+         `systole compat-level --raise`"
+    )]
+    SchemaAboveLevel {
+        /// The result's schema.
+        found: crate::schema::SchemaVersion,
+        /// The cluster's level.
+        level: model::CompatLevel,
+    },
     /// The outcome says not which schema it follows.
     #[error("the CIB would have no 'validate-with'")]
     NoSchema,
@@ -177,6 +188,7 @@ impl Refusal {
             Refusal::Digest { .. } | Refusal::NoTransaction => LegacyRc::ERROR_GENERIC,
             Refusal::Old { .. } | Refusal::Outvoted { .. } => LegacyRc::OLD_DATA,
             Refusal::Patch(error) => error.rc(),
+            Refusal::SchemaAboveLevel { .. } => LegacyRc::SCHEMA_VALIDATION,
             Refusal::FeatureSet { .. } => LegacyRc::EPROTONOSUPPORT,
             Refusal::NoSchema => LegacyRc::CIB_CORRUPT,
             Refusal::Upgrade { trouble, .. } => match trouble {

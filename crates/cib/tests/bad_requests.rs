@@ -6,7 +6,7 @@
 
 use cib::patch::PatchError;
 use cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, perform};
-use model::{LegacyRc, Profile};
+use model::{CompatLevel, LegacyRc};
 use xml::Element;
 
 fn parse(text: &str) -> Element {
@@ -313,7 +313,7 @@ fn a_huge_transaction_is_done_in_time_or_not_at_all() {
             .with_attr("cib_callopt", 0)
             .with_child(Element::new("cib_calldata").with_child(input))
     };
-    let context = Context { cib_is_valid: true, profile: Profile::V3_0, ..Context::default() };
+    let context = Context { cib_is_valid: true, compat: CompatLevel::NEWEST, ..Context::default() };
     let steps =
         |numbers: std::ops::Range<usize>| Element::new("cib_transaction").with_children(numbers.map(step));
     let commit = |transaction| {

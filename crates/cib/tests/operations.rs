@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 use cib::{CallOptions, Context, Operation, Origin, Outcome, Refusal, Request, Version, perform, query};
-use model::{LegacyRc, Profile};
+use model::{CompatLevel, LegacyRc};
 use proptest::prelude::*;
 use xml::{Element, Escaping, digest_v2};
 
@@ -14,8 +14,8 @@ fn parse(text: &str) -> Element {
 
 fn context() -> Context {
     Context {
-        profile: Profile::V3_0,
-        feature_set: Some(Profile::V3_0.feature_set()),
+        compat: CompatLevel::NEWEST,
+        feature_set: Some(CompatLevel::NEWEST.feature_set()),
         last_written: "Sun Nov 22 04:39:53 2026".to_owned(),
         ..Context::default()
     }
@@ -120,7 +120,7 @@ fn scores_count_when_asked() {
     };
     assert_eq!(value(run(&literal).unwrap()).as_deref(), Some("value++"));
     assert_eq!(value(run(&literal.clone().with(CallOptions::SCORE_UPDATE)).unwrap()).as_deref(), Some("6"));
-    let old = Context { profile: Profile::V2_1, ..context() };
+    let old = Context { compat: CompatLevel::V2_1_5, ..context() };
     let old = Context { feature_set: None, ..old };
     assert_eq!(value(perform(&cib(), &literal, &old).unwrap()).as_deref(), Some("6"));
 }
@@ -226,10 +226,10 @@ fn a_copy_of_another_node_keeps_its_version_and_must_not_be_older() {
 
 #[test]
 fn a_fresh_cib_never_wins() {
-    let mut copy = Request::new(Operation::Replace).input(cib::empty(Profile::V3_0));
+    let mut copy = Request::new(Operation::Replace).input(cib::empty(CompatLevel::NEWEST));
     copy.keeps_version = true;
     assert_eq!(run(&copy).unwrap_err().rc(), LegacyRc::OLD_DATA);
-    let fresh = cib::empty(Profile::V3_0);
+    let fresh = cib::empty(CompatLevel::NEWEST);
     copy.input = Some(cib());
     assert_eq!(version(&perform(&fresh, &copy, &context()).unwrap()), "1.5.3");
 }

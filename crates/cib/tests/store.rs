@@ -5,7 +5,7 @@
 
 use cib::Version;
 use cib::store::{Notes, Source, Store, StoreError};
-use model::Profile;
+use model::CompatLevel;
 use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
@@ -14,12 +14,15 @@ use xml::Element;
 const WHEN: &str = "Sun Nov 22 04:39:53 2026";
 
 fn numbered(epoch: i32) -> Element {
-    cib::empty(Profile::V3_0).with_attr("epoch", epoch).with_attr("num_updates", 7).with_attr("dc-uuid", 1)
+    cib::empty(CompatLevel::NEWEST)
+        .with_attr("epoch", epoch)
+        .with_attr("num_updates", 7)
+        .with_attr("dc-uuid", 1)
 }
 
 fn store() -> (TempDir, Store) {
     let folder = tempfile::tempdir().unwrap();
-    let store = Store::new(folder.path(), Profile::V3_0);
+    let store = Store::new(folder.path(), CompatLevel::NEWEST);
     (folder, store)
 }
 
@@ -27,7 +30,7 @@ fn store() -> (TempDir, Store) {
 fn nothing_on_disk_is_an_empty_cib() {
     let (_folder, store) = store();
     let loaded = store.read().unwrap();
-    assert_eq!((loaded.source, loaded.cib), (Source::Nothing, cib::empty(Profile::V3_0)));
+    assert_eq!((loaded.source, loaded.cib), (Source::Nothing, cib::empty(CompatLevel::NEWEST)));
 }
 
 #[test]
@@ -165,7 +168,7 @@ fn a_write_that_ended_between_its_renames_is_finished() {
 
 #[test]
 fn a_folder_that_cannot_be_written_is_named() {
-    let store = Store::new("/nonexistent/cib", Profile::V3_0);
+    let store = Store::new("/nonexistent/cib", CompatLevel::NEWEST);
     let refusal = store.write(&numbered(1), WHEN).unwrap_err().to_string();
     assert!(refusal.starts_with("create /nonexistent/cib/cib.new: "), "{refusal}");
 }
@@ -184,7 +187,7 @@ fn a_file_that_stays_half_written_leaves_the_old_cib() {
         cib
     };
     if let Some(folder) = std::env::var_os(LIMITED) {
-        let store = Store::new(folder, Profile::V3_0);
+        let store = Store::new(folder, CompatLevel::NEWEST);
         let refusal = store.write(&large(), WHEN).unwrap_err().to_string();
         assert!(refusal.starts_with("write ") && refusal.contains("too large"), "{refusal}");
         return;

@@ -8,7 +8,7 @@ mod random_cib;
 use cib::schema::is_valid_for;
 use cib::upgrade::upgrade;
 use cib::{CallOptions, Context, Operation, Request, perform};
-use model::Profile;
+use model::CompatLevel;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
@@ -24,18 +24,18 @@ proptest! {
     /// nothing; and where it goes nowhere, nothing has changed.
     #[test]
     fn an_upgrade_keeps_its_word(cib in random_cib::cib(), pick in 0..30usize, claim in 0..26usize) {
-        for profile in [Profile::V3_0, Profile::V2_1] {
+        for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
             let any = cib::schema::SchemaVersion::ALL[claim].to_string();
-            let follows = claiming(&cib, pick, profile);
+            let follows = claiming(&cib, pick, compat);
             for old in [Some(cib.clone().with_attr("validate-with", any)), follows].into_iter().flatten() {
-                let new = upgrade(&old, None, profile);
+                let new = upgrade(&old, None, compat);
                 prop_assert!(new.to >= new.from);
                 if !new.advanced() {
                     prop_assert_eq!(&new.cib, &old);
                     continue;
                 }
-                prop_assert!(is_valid_for(&new.cib, new.to.unwrap(), profile));
-                let again = upgrade(&new.cib, None, profile);
+                prop_assert!(is_valid_for(&new.cib, new.to.unwrap(), compat));
+                let again = upgrade(&new.cib, None, compat);
                 prop_assert!(!again.advanced() && again.cib == new.cib);
             }
         }
@@ -43,14 +43,14 @@ proptest! {
 }
 
 /// Random configurations that follow what they claim, the same in every run.
-fn samples(count: usize, profile: Profile) -> Vec<Element> {
+fn samples(count: usize, compat: CompatLevel) -> Vec<Element> {
     let mut runner = TestRunner::deterministic();
     let strategy = (random_cib::cib(), 0..30usize);
     let mut samples = Vec::new();
     // Most follow some version; should that change, the test must not run for ever.
     for _ in 0..count * 10 {
         let (cib, pick) = strategy.new_tree(&mut runner).unwrap().current();
-        samples.extend(claiming(&cib, pick, profile));
+        samples.extend(claiming(&cib, pick, compat));
         if samples.len() == count {
             break;
         }
@@ -60,11 +60,11 @@ fn samples(count: usize, profile: Profile) -> Vec<Element> {
 
 #[test]
 fn most_valid_configurations_reach_the_newest_schema() {
-    let samples = samples(200, Profile::V3_0);
+    let samples = samples(200, CompatLevel::NEWEST);
     assert_eq!(samples.len(), 200);
     let arrived = |old: &&Element| {
-        let new = upgrade(old, None, Profile::V3_0);
-        new.to == Some(cib::schema::SchemaVersion::newest(Profile::V3_0))
+        let new = upgrade(old, None, CompatLevel::NEWEST);
+        new.to == Some(cib::schema::SchemaVersion::newest(CompatLevel::NEWEST))
     };
     let arrived = samples.iter().filter(arrived).count();
     assert!(arrived >= 180, "only {arrived}");
@@ -106,9 +106,9 @@ fn debians_pacemaker_comes_to_the_same() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let context = Context { profile: Profile::V2_1, ..Context::default() };
+    let context = Context { compat: CompatLevel::V2_1_5, ..Context::default() };
     let mut transformed = 0;
-    for old in samples(60, Profile::V2_1) {
+    for old in samples(60, CompatLevel::V2_1_5) {
         let request = Request::new(Operation::Upgrade).with(CallOptions::NO_MTIME);
         let ours = perform(&old, &request, &context).ok().map(|outcome| outcome.cib);
         let theirs = upgraded_by_debian(&old, folder.path());

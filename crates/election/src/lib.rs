@@ -109,6 +109,11 @@ pub struct Election {
 }
 
 impl Election {
+    /// Sets the feature set for later votes.
+    pub fn set_feature_set(&mut self, feature_set: FeatureSet) {
+        self.feature_set = feature_set;
+    }
+
     /// An election among the daemons that talk as `system` (`crmd`, `attrd`).
     pub fn new(system: &str, local: ClusterNode, feature_set: FeatureSet) -> Election {
         Election {

@@ -4,14 +4,14 @@
 
 use cib::schema::{SchemaVersion, is_valid, validate};
 use cib::upgrade::{steps, upgrade};
-use model::Profile;
+use model::CompatLevel;
 use xml::Element;
 
 pub fn run(data: &[u8]) {
     let Ok(tree) = xml::parse_bytes(data) else { return };
     let verdict = said(&tree);
     assert_eq!(verdict, said(&tree));
-    let upgraded = upgrade(&tree, None, Profile::V3_0);
+    let upgraded = upgrade(&tree, None, CompatLevel::NEWEST);
     for event in &upgraded.events {
         assert!(!event.to_string().is_empty());
     }

@@ -6,7 +6,7 @@
 
 use crate::wire::{i32_at, put, u32_at};
 use bzip2::read::{BzDecoder, BzEncoder};
-use model::Profile;
+use model::CompatLevel;
 use std::io::Read;
 use xml::Element;
 
@@ -37,12 +37,9 @@ pub enum Dialect {
 }
 
 impl Dialect {
-    /// The one that a profile's clients speak.
-    pub const fn of(profile: Profile) -> Dialect {
-        match profile {
-            Profile::V3_0 => Dialect::Multipart,
-            Profile::V2_1 => Dialect::Compressed,
-        }
+    /// The one that a compatibility level's clients speak.
+    pub fn of(compat: CompatLevel) -> Dialect {
+        if compat.has_multipart_ipc() { Dialect::Multipart } else { Dialect::Compressed }
     }
 }
 

@@ -2,7 +2,6 @@
 //! What the environment and the caller say about connections: names, dialect, sizes, folders.
 
 use crate::{Dialect, Sockets};
-use model::Profile;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -46,11 +45,10 @@ impl ClientOptions {
     pub fn from_environment() -> ClientOptions {
         ClientOptions {
             name_prefix: std::env::var("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
-            dialect: match std::env::var("SYSTOLE_PROFILE").as_deref() {
-                Ok("2.1") => Some(Dialect::of(Profile::V2_1)),
-                Ok("3.0") => Some(Dialect::of(Profile::V3_0)),
-                _ => None,
-            },
+            dialect: std::env::var("SYSTOLE_PROFILE")
+                .ok()
+                .and_then(|name| name.parse().ok())
+                .map(Dialect::of),
             ..ClientOptions::default()
         }
     }

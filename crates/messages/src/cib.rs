@@ -8,7 +8,7 @@ mod standing;
 
 pub use standing::{Remarks, Standing};
 
-use model::{ExitCode, LegacyRc, Profile};
+use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
 
 /// The options of a call (`cib_callopt`), to be joined with `|`.
@@ -149,12 +149,16 @@ pub fn register(client_name: &str, call_id: i32) -> Element {
         .with_attr("cib_callopt", option::SYNC)
 }
 
+/// Returns the `crm_feature_set` that a patchset leaves on the root, if it changes the root's attributes.
+pub fn feature_set_after(patchset: &Element) -> Option<&str> {
+    let mut changes = patchset.elements_named("change").filter(|change| change.attr("path") == Some("/cib"));
+    changes.find_map(|change| change.descend(&["change-result", "cib"])?.attr("crm_feature_set"))
+}
+
 /// The answer to [`register`].
-pub fn registered(client_id: &str, profile: Profile) -> Element {
-    let name = match profile {
-        Profile::V3_0 => "dispatch_common",
-        Profile::V2_1 => "cib_common_callback_worker",
-    };
+pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
+    let name =
+        if compat.has_reworked_cib_operations() { "dispatch_common" } else { "cib_common_callback_worker" };
     Element::new(name)
         .with_attr("cib_op", "register")
         .with_attr("cib_clientid", client_id)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Feature sets: what a node's software can do, as one version; and the two profiles we speak.
+//! Feature sets: what a node's software can do, as one version.
 
 use std::fmt;
 use std::str::FromStr;
@@ -54,34 +54,6 @@ impl FromStr for FeatureSet {
         }
         let [major, minor, patch] = numbers;
         Ok(FeatureSet { major, minor, patch })
-    }
-}
-
-/// Which Pacemaker we pass for: its feature set, IPC dialect, escaping and names.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Profile {
-    /// Pacemaker 3.0.2.
-    #[default]
-    V3_0,
-    /// Pacemaker 2.1.5, as in Debian 12.
-    V2_1,
-}
-
-impl Profile {
-    /// The feature set this profile announces.
-    pub const fn feature_set(self) -> FeatureSet {
-        match self {
-            Profile::V3_0 => FeatureSet::new(3, 20, 5),
-            Profile::V2_1 => FeatureSet::new(3, 16, 1),
-        }
-    }
-
-    /// The Pacemaker version that tools are told.
-    pub const fn version(self) -> &'static str {
-        match self {
-            Profile::V3_0 => "3.0.2",
-            Profile::V2_1 => "2.1.5",
-        }
     }
 }
 

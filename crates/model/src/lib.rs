@@ -6,6 +6,7 @@
 
 mod census;
 mod codes;
+mod compat;
 mod duration;
 mod feature;
 pub mod flaw;
@@ -13,6 +14,7 @@ mod interval;
 pub mod lenient;
 mod level;
 mod machine_state;
+mod node_compat;
 mod op;
 pub mod options;
 mod role;
@@ -23,12 +25,14 @@ mod time;
 
 pub use census::Census;
 pub use codes::{ExecStatus, ExitCode, LegacyRc, OcfCode, StandardRc};
+pub use compat::{CompatLevel, UnknownRelease};
 pub use duration::{Duration, DurationProblem};
-pub use feature::{FeatureSet, ParseFeatureSetError, Profile};
+pub use feature::{FeatureSet, ParseFeatureSetError};
 pub use flaw::Flaw;
 pub use interval::{Interval, ParseIntervalError};
 pub use level::Level;
 pub use machine_state::MachineState;
+pub use node_compat::NodeCompat;
 pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
 pub use role::{ParseRoleError, Role};
 pub use score::{ParseScoreError, Score};

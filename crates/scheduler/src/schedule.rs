@@ -8,7 +8,7 @@ use crate::issue::ConfigIssue;
 use crate::{Action, ActionId, ScoreLine};
 use crate::{Cluster, NodeId, NodeState, ResourceId, ResourceState};
 use graph::{Dot, TransitionGraph};
-use model::{FeatureSet, Profile};
+use model::{CompatLevel, FeatureSet};
 
 /// How to schedule.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ pub struct Options {
 impl Default for Options {
     fn default() -> Options {
         Options {
-            feature_set: Profile::default().feature_set(),
+            feature_set: CompatLevel::NEWEST.feature_set(),
             transition_id: 1,
             sanitized: false,
             record_utilization: false,
@@ -40,9 +40,9 @@ const FENCING_TIMEOUT_SINCE: FeatureSet = FeatureSet::new(3, 20, 2);
 
 impl Options {
     /// For a graph that a controller carries out of which the feature set may be known: it is never told to be newer than it
-    /// is, nor than a scheduler of this profile could be.
-    pub fn for_controller(profile: Profile, controller: Option<FeatureSet>) -> Options {
-        let own = profile.feature_set();
+    /// is, nor than a scheduler of this compatibility level could be.
+    pub fn for_controller(compat: CompatLevel, controller: Option<FeatureSet>) -> Options {
+        let own = compat.feature_set();
         Options {
             feature_set: controller.map_or(own, |controller| controller.min(own)),
             ..Options::default()

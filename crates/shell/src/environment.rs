@@ -3,7 +3,7 @@
 
 use crate::{SyslogOptions, Traced};
 use ipc::{ClientOptions, ServerOptions};
-use model::{Instant, Now, Profile, WallTime};
+use model::{Instant, NodeCompat, Now, WallTime};
 use std::env;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -112,8 +112,8 @@ fn cpu_time() -> Duration {
 pub struct Environment {
     /// Where things are (`SYSTOLE_ROOT`).
     pub paths: Paths,
-    /// Which Pacemaker to pass for (`SYSTOLE_PROFILE`).
-    pub profile: Profile,
+    /// The compatibility level at start: by `SYSTOLE_PROFILE`, the CIB on disk, or the distribution.
+    pub compat: NodeCompat,
     /// This node's name (`SYSTOLE_NODE`), if the environment says.
     pub node_name: Option<String>,
     /// Put before IPC names (`SYSTOLE_IPC_PREFIX`).
@@ -152,6 +152,7 @@ impl Environment {
             })
         };
         let paths = Paths::below(&lookup("SYSTOLE_ROOT").map(PathBuf::from).unwrap_or_default());
+        let host = compat::Host::new(&paths.root);
         let is_machine = paths.root.as_os_str().is_empty();
         let log_file = match pcmk("logfile") {
             None => Some(paths.log.clone()),
@@ -163,10 +164,10 @@ impl Environment {
             .unwrap_or_default();
         fence_path.push(PathBuf::from("/usr/sbin"));
         Environment {
-            profile: match lookup("SYSTOLE_PROFILE").as_deref() {
-                Some("2.1") => Profile::V2_1,
-                _ => Profile::default(),
-            },
+            compat: host
+                .node_compat(lookup(compat::PIN_VARIABLE).as_deref())
+                .or_else(|_| host.node_compat(None))
+                .unwrap_or_default(),
             node_name: lookup("SYSTOLE_NODE"),
             ipc_prefix: lookup("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
             cluster: lookup("SYSTOLE_CLUSTER"),
@@ -242,7 +243,7 @@ mod tests {
         assert_eq!(environment.paths.run, Path::new("/run/crm"));
         assert_eq!(environment.paths.ipc, Path::new("/dev/shm"));
         assert_eq!(environment.log.file.as_deref(), Some(Path::new("/var/log/pacemaker/pacemaker.log")));
-        assert_eq!(environment.profile, Profile::V3_0);
+        assert!(!environment.compat.is_pinned());
         assert!(!environment.log.debug && !environment.log.stderr && !environment.respawned);
     }
 
@@ -255,7 +256,7 @@ mod tests {
         {
             assert!(path.starts_with("/tmp/n1"), "{}", path.display());
         }
-        assert_eq!(environment.profile, Profile::V2_1);
+        assert_eq!(environment.compat, NodeCompat::pinned(model::CompatLevel::V2_1_5));
         assert_eq!(environment.fence_path, [Path::new("/a"), Path::new("/b"), Path::new("/usr/sbin")]);
     }
 

@@ -9,7 +9,7 @@ use messages::cib::{Command, Reply, option, register};
 use messages::controller::Envelope;
 use messages::core::Service;
 use messages::fencer;
-use model::Profile;
+use model::CompatLevel;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
@@ -124,7 +124,7 @@ impl Operator {
             .with_attr("class", "ocf")
             .with_attr("provider", "pacemaker")
             .with_attr("type", kind);
-        let feature_set = Profile::default().feature_set();
+        let feature_set = CompatLevel::NEWEST.feature_set();
         let attributes = Element::new("attributes").with_attr("crm_feature_set", feature_set);
         let request = Element::new("rsc_op")
             .with_attr("transition-key", "0:1:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
@@ -235,7 +235,7 @@ impl Operator {
             world.tell(node, Service::Based, register("operator", 0));
             requests.push(world.tell(node, Service::Based, query.clone()));
             let ping = Envelope::request("ping", format!("ping-{node}"), "crmd", "operator").to_host(node);
-            let ping = ping.to_xml("operator", Profile::default().feature_set());
+            let ping = ping.to_xml("operator", CompatLevel::NEWEST.feature_set());
             world.tell(node, Service::Controld, ping);
         }
         world.run_for(ANSWER);

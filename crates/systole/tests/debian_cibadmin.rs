@@ -23,29 +23,29 @@ const DEBIAN: &str = "/usr/sbin/cibadmin";
 /// A CIB manager without other nodes, in a network namespace of its own.
 struct Manager {
     process: Child,
-    profile: &'static str,
+    compat: &'static str,
     folder: TempDir,
 }
 
 impl Manager {
-    fn start(profile: &'static str) -> Manager {
-        Manager::start_in(profile, tempfile::Builder::new().prefix("cib-").tempdir().unwrap())
+    fn start(compat: &'static str) -> Manager {
+        Manager::start_in(compat, tempfile::Builder::new().prefix("cib-").tempdir().unwrap())
     }
 
-    fn start_in(profile: &'static str, folder: TempDir) -> Manager {
+    fn start_in(compat: &'static str, folder: TempDir) -> Manager {
         let log = fs::File::create(folder.path().join("out")).unwrap();
         let process = Command::new("unshare")
             .args(["-n", "--", env!("CARGO_BIN_EXE_systole"), "pacemaker-based", "-s", "-w", "-V", "-r"])
             .arg(folder.path().join("cib"))
             .env("SYSTOLE_ROOT", folder.path())
-            .env("SYSTOLE_PROFILE", profile)
+            .env("SYSTOLE_PROFILE", compat)
             .env("PCMK_stderr", "1")
             .stdin(Stdio::null())
             .stdout(log.try_clone().unwrap())
             .stderr(log)
             .spawn()
             .unwrap();
-        let manager = Manager { process, profile, folder };
+        let manager = Manager { process, compat, folder };
         let patience = Instant::now() + Duration::from_secs(20);
         while !manager.run(DEBIAN, &["-Q"]).status.success() {
             assert!(Instant::now() < patience, "no answer; its log:\n{}", manager.log());
@@ -65,7 +65,7 @@ impl Manager {
         if program != DEBIAN {
             command.arg("cibadmin");
         }
-        command.args(args).env("SYSTOLE_PROFILE", self.profile).stdin(Stdio::null()).output().unwrap()
+        command.args(args).env("SYSTOLE_PROFILE", self.compat).stdin(Stdio::null()).output().unwrap()
     }
 
     fn query(&self, program: &str, args: &[&str]) -> Element {
@@ -140,7 +140,7 @@ fn session(manager: &Manager, program: &str) {
     run(&["-M", "-o", "crm_config", "-X", r#"<nvpair id="o-x" value="value++"/>"#], 0);
     let found = run(&["-Q", "--xpath", "//nvpair[@name='x']"], 0);
     // A client of 2.1 does not ask for counting; 2.1's manager counted all the same.
-    let value = if program == DEBIAN && manager.profile == "3.0" { "value++" } else { "6" };
+    let value = if program == DEBIAN && manager.compat == "3.0" { "value++" } else { "6" };
     assert_eq!(found.trim(), format!(r#"<nvpair id="o-x" name="x" value="{value}"/>"#));
     assert!(run(&["-Q", "--xpath", "//nvpair[@name='y']"], 105).contains("No such device or address"));
     // What refers to nothing.
@@ -186,7 +186,7 @@ fn session(manager: &Manager, program: &str) {
 /// What was acknowledged is there after a restart, signed as Debian's tools sign.
 fn survives(manager: Manager, program: &str) {
     let before = manager.query(program, &["-o", "configuration"]);
-    let profile = manager.profile;
+    let compat = manager.compat;
     let folder = manager.stop();
     let live: PathBuf = folder.path().join("cib/cib.xml");
     let signature = fs::read_to_string(folder.path().join("cib/cib.xml.sig")).unwrap();
@@ -196,7 +196,7 @@ fn survives(manager: Manager, program: &str) {
         "{output:?}, signed {signature}"
     );
     assert!(!fs::read_to_string(&live).unwrap().contains("node_state"));
-    let manager = Manager::start_in(profile, folder);
+    let manager = Manager::start_in(compat, folder);
     assert_eq!(manager.query(program, &["-o", "configuration"]), before);
 }
 
@@ -205,8 +205,8 @@ fn debians_cibadmin_reads_and_writes() {
     if !can_run("debians_cibadmin_reads_and_writes") {
         return;
     }
-    for profile in ["3.0", "2.1"] {
-        let manager = Manager::start(profile);
+    for compat in ["3.0", "2.1"] {
+        let manager = Manager::start(compat);
         session(&manager, DEBIAN);
         survives(manager, DEBIAN);
     }

@@ -7,13 +7,13 @@
 use crate::log::{Log, Source};
 use ::cib::schema;
 use ::cib::upgrade::{self, Event, Severity, Unacceptable};
-use model::Profile;
+use model::CompatLevel;
 use xml::Element;
 
 /// The CIB in the newest series of schemas. What was done to it goes to `tell`, line by line, and so does what is wrong
 /// with a CIB that cannot be upgraded.
 pub(crate) fn acceptable(cib: &Element, mut tell: impl FnMut(String)) -> Result<Element, Unacceptable> {
-    match upgrade::acceptable(cib, Profile::default()) {
+    match upgrade::acceptable(cib, CompatLevel::NEWEST) {
         Ok(accepted) => {
             tell_events(&accepted.events, Some(Severity::Debug), &mut tell);
             if accepted.unchecked {

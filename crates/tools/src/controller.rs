@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::controller::{Direction, Envelope, References, hello};
-use model::{ExitCode, FeatureSet, Profile, WallTime};
+use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use std::time::{Duration, Instant, SystemTime};
 use xml::Element;
 
@@ -34,7 +34,7 @@ impl Controller {
     pub fn connect(program: &str) -> Result<Controller, Failure> {
         let mut client = Client::connect("crmd", &ClientOptions::from_environment())
             .map_err(|error| Failure::connecting(CONTROLLER, &error))?;
-        let version = Profile::default().feature_set();
+        let version = CompatLevel::NEWEST.feature_set();
         let mut references = References::default();
         // Unique among this node's clients, which is all it needs to be.
         let uuid = format!("{program}-{}", std::process::id());

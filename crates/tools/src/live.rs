@@ -9,7 +9,7 @@ use crate::filtered;
 use ::cib::Operation;
 use messages::cib::{Command, option};
 use messages::controller::{Envelope, References};
-use model::{ExitCode, LegacyRc, Profile, WallTime};
+use model::{CompatLevel, ExitCode, LegacyRc, WallTime};
 use std::time::Duration;
 use xml::Element;
 
@@ -112,7 +112,7 @@ pub(crate) fn ask_once(
     let lost = |error| Failure::asking(server, &error);
     let reference = References::default().next(task, asker, now);
     let request = Envelope::request(task, reference.clone(), server, asker);
-    client.request(&request.to_xml(asker, Profile::default().feature_set()), timeout).map_err(lost)?;
+    client.request(&request.to_xml(asker, CompatLevel::NEWEST.feature_set()), timeout).map_err(lost)?;
     // The answer follows the acknowledgement; what was asked by others is not for us.
     for _ in 0..8 {
         let Some(event) = client.next_event(timeout).map_err(lost)? else { return Ok(None) };

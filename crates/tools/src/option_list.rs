@@ -3,7 +3,7 @@
 
 use crate::output::{Entry, Message};
 use agents::option_list::{Dialect, Heading, option_list};
-use model::Profile;
+use model::CompatLevel;
 use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES};
 use std::fmt::Write;
 use xml::Element;
@@ -79,7 +79,7 @@ impl Message for OptionList {
     }
 
     fn entries(&self) -> Vec<Entry> {
-        let version = Profile::default().version().to_string();
+        let version = CompatLevel::NEWEST.release().to_string();
         let heading = Heading { name: self.name, version: &version, short: self.short, long: self.long };
         vec![entry(&option_list(&heading, self.options, Dialect::Tools))]
     }

@@ -25,7 +25,7 @@ pub fn verify(cases: &[Case]) -> Result<Vec<(String, String)>> {
 
 fn check(case: &Case) -> Result<()> {
     // What cannot be upgraded is refused before anything is scheduled.
-    let Ok(accepted) = cib::upgrade::acceptable(&case.cib()?, model::Profile::default()) else {
+    let Ok(accepted) = cib::upgrade::acceptable(&case.cib()?, model::CompatLevel::NEWEST) else {
         return Ok(());
     };
     let cib = accepted.cib;

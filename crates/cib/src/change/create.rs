@@ -6,18 +6,17 @@ use super::modify::in_section;
 use super::required_input;
 use crate::section::locate;
 use crate::{Context, Refusal, Request};
-use model::Profile;
 use xml::{Element, Ids, Node};
 
 pub(super) fn create(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
-    let mut input = required_input(request, context.profile)?;
+    let mut input = required_input(request, context.compat)?;
     let section = request.section.as_deref();
     let Some(section) = section.filter(|_| !is_modification(section, &input)) else {
         // Without a section, it has always been a modification.
         return in_section(cib, request, None, &input, context);
     };
-    if context.profile == Profile::V2_1 {
-        input = created(with_named_comments(&input), context.profile);
+    if !context.compat.has_reworked_cib_operations() {
+        input = created(with_named_comments(&input), context.compat);
     }
     let is_made = |node: &Node| !matches!(node, Node::Text(_));
     let made: Vec<Node> = if input.name() == section {

@@ -5,14 +5,14 @@ use super::{remove, required_input, targets};
 use crate::path;
 use crate::section::locate;
 use crate::{CallOptions, Context, Refusal, Request};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, Node};
 
 pub(super) fn delete(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
     if request.options.has(CallOptions::XPATH) {
-        return at_xpath(cib, request, context.profile);
+        return at_xpath(cib, request, context.compat);
     }
-    let input = required_input(request, context.profile)?;
+    let input = required_input(request, context.compat)?;
     let section = request.section.as_deref();
     let Some(place) = locate(cib, section) else { return Ok(cib.clone()) };
     let mut new = cib.clone();
@@ -21,7 +21,7 @@ pub(super) fn delete(cib: &Element, request: &Request, context: &Context) -> Res
             match child {
                 Node::Element(child) => remove_first(&mut new, &place, child),
                 // A comment was the description of any comment.
-                Node::Comment(_) if context.profile == Profile::V2_1 => {
+                Node::Comment(_) if !context.compat.has_reworked_cib_operations() => {
                     remove_first_comment(&mut new, &place)
                 }
                 Node::Comment(_) | Node::Text(_) => {}
@@ -53,9 +53,9 @@ fn remove_first_comment(cib: &mut Element, place: &[usize]) {
     }
 }
 
-fn at_xpath(cib: &Element, request: &Request, profile: Profile) -> Result<Element, Refusal> {
+fn at_xpath(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Element, Refusal> {
     let mut new = cib.clone();
-    for found in targets(cib, request, profile)? {
+    for found in targets(cib, request, compat)? {
         if found.path.is_empty() && found.attribute.is_none() {
             return Err(Refusal::WholeCib(request.section.clone().unwrap_or_default()));
         }

@@ -2,7 +2,7 @@
 //! Merging one element into another: attributes are set, children are merged into those they match, or added.
 
 use crate::{CallOptions, Context, Request};
-use model::{Profile, Score, lenient};
+use model::{CompatLevel, Score, lenient};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Ids, Name, Node};
@@ -23,10 +23,12 @@ pub(super) enum Values {
 impl Values {
     /// As a request wants them. Before 3.0, values were always counted.
     pub(super) fn of(request: &Request, context: &Context) -> Values {
-        match context.profile {
-            Profile::V2_1 => Values::CountedFromZero,
-            Profile::V3_0 if request.options.has(CallOptions::SCORE_UPDATE) => Values::Counted,
-            Profile::V3_0 => Values::Literal,
+        if !context.compat.expands_scores_on_request() {
+            Values::CountedFromZero
+        } else if request.options.has(CallOptions::SCORE_UPDATE) {
+            Values::Counted
+        } else {
+            Values::Literal
         }
     }
 }
@@ -153,17 +155,14 @@ fn has_comment(element: &Element, text: &str) -> bool {
 }
 
 /// What creation adds is the input itself. Before 3.0, it was merged into nothing.
-pub(super) fn created(input: Element, profile: Profile) -> Element {
-    match profile {
-        Profile::V3_0 => input,
-        Profile::V2_1 => fresh(&input, Values::CountedFromZeroById),
-    }
+pub(super) fn created(input: Element, compat: CompatLevel) -> Element {
+    if compat.has_reworked_cib_operations() { input } else { fresh(&input, Values::CountedFromZeroById) }
 }
 
 /// What is put in the place of something is the input itself. Before 3.0, its values were counted.
-pub(super) fn replacement(input: Element, profile: Profile) -> Element {
+pub(super) fn replacement(input: Element, compat: CompatLevel) -> Element {
     let counts = |attribute: &xml::Attribute<'_>| counted(attribute.name(), "0", attribute.value()).is_some();
-    if profile == Profile::V3_0
+    if compat.has_reworked_cib_operations()
         || !input.descendants().any(|element| element.attributes().iter().any(|a| counts(&a)))
     {
         return input;
@@ -175,7 +174,7 @@ pub(super) fn replacement(input: Element, profile: Profile) -> Element {
         }
     }
     let children = input.children().iter().map(|node| match node {
-        Node::Element(child) => replacement(child.clone(), profile).into(),
+        Node::Element(child) => replacement(child.clone(), compat).into(),
         other => other.clone(),
     });
     let children: Vec<Node> = children.collect();

@@ -16,7 +16,7 @@ use crate::acl::{Change, Note};
 use crate::path::Path;
 use crate::upgrade::Event;
 use crate::{CallOptions, Context, Operation, Refusal, Request, patch};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, Found, XPath};
 
 /// What an operation made.
@@ -75,7 +75,7 @@ pub(crate) fn change(cib: &Element, request: &Request, context: &Context) -> Res
         Operation::Create => create::create(cib, request, context).map(copied),
         Operation::Modify => modify::modify(cib, request, context).map(copied),
         Operation::Delete => delete::delete(cib, request, context).map(copied),
-        Operation::Erase => Ok(copied(simple::erase(cib, context.profile))),
+        Operation::Erase => Ok(copied(simple::erase(cib, context.compat))),
         Operation::Bump => Ok(copied(simple::bump(cib))),
         Operation::Upgrade => simple::upgrade(cib, request, context),
         Operation::Replace => replace::replace(cib, request, context),
@@ -86,21 +86,21 @@ pub(crate) fn change(cib: &Element, request: &Request, context: &Context) -> Res
 }
 
 /// How an operation makes its changes, which ACLs judge by.
-pub(crate) fn seen_by_acl(cib: &Element, request: &Request, profile: Profile) -> Result<Change, Refusal> {
+pub(crate) fn seen_by_acl(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Change, Refusal> {
     let removed = match request.operation {
-        Operation::Replace => return replace::seen_by_acl(cib, request, profile),
+        Operation::Replace => return replace::seen_by_acl(cib, request, compat),
         Operation::CommitTransaction | Operation::Upgrade => return Ok(Change::Replaced { at: Vec::new() }),
         Operation::Delete if request.options.has(CallOptions::XPATH) => {
-            places(targets(cib, request, profile)?)
+            places(targets(cib, request, compat)?)
         }
         Operation::Erase => (0..cib.children().len()).map(|index| vec![index]).collect(),
         Operation::ApplyPatch => {
-            let places = input(request, profile).map(|patch| patch::places(cib, &patch));
+            let places = input(request, compat).map(|patch| patch::places(cib, &patch));
             let (removed, written) = places.unwrap_or_default();
             return Ok(Change::InPlace { removed, written, merged: false });
         }
         Operation::Modify | Operation::Create => {
-            let merged = modify::merges(cib, request, profile);
+            let merged = modify::merges(cib, request, compat);
             return Ok(Change::InPlace { removed: Vec::new(), written: Vec::new(), merged });
         }
         _ => Vec::new(),
@@ -110,12 +110,12 @@ pub(crate) fn seen_by_acl(cib: &Element, request: &Request, profile: Profile) ->
 
 /// The input of a request. Of a whole CIB, only the section that was asked for counts (and since 3.0, an XPath is the name
 /// of no section).
-pub(crate) fn input(request: &Request, profile: Profile) -> Option<Element> {
+pub(crate) fn input(request: &Request, compat: CompatLevel) -> Option<Element> {
     let input = request.input.as_ref()?;
     let Some(section) = request.section.as_deref().filter(|_| input.name() == "cib") else {
         return Some(input.clone());
     };
-    if profile == Profile::V2_1
+    if !compat.has_reworked_cib_operations()
         && (request.operation == Operation::ApplyPatch || request.options.has(CallOptions::XPATH))
     {
         return Some(input.clone());
@@ -123,25 +123,28 @@ pub(crate) fn input(request: &Request, profile: Profile) -> Option<Element> {
     crate::find_section(input, Some(section)).cloned()
 }
 
-fn required_input(request: &Request, profile: Profile) -> Result<Element, Refusal> {
-    input(request, profile).ok_or(Refusal::NoInput(request.operation))
+fn required_input(request: &Request, compat: CompatLevel) -> Result<Element, Refusal> {
+    input(request, compat).ok_or(Refusal::NoInput(request.operation))
 }
 
 /// What the XPath of a request finds. Before 3.0, what is no element stands for the one it is in.
-fn found(cib: &Element, request: &Request, profile: Profile) -> Result<Vec<Found>, Refusal> {
+fn found(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Found>, Refusal> {
     let xpath = request.section.as_deref().unwrap_or_default();
     let xpath = XPath::parse(xpath).map_err(Refusal::XPath)?;
     let selected = xpath.select(cib).map_err(Refusal::XPath)?;
-    let found = selected.iter().map(|one| match profile {
-        Profile::V3_0 => one.found(),
-        Profile::V2_1 => Found { path: one.nearest_element().0.to_vec(), attribute: None },
+    let found = selected.iter().map(|one| {
+        if compat.has_reworked_cib_operations() {
+            one.found()
+        } else {
+            Found { path: one.nearest_element().0.to_vec(), attribute: None }
+        }
     });
     Ok(found.collect())
 }
 
 /// What is worked on of that: the first, or all, the last first (so that the places of those still to go stay right).
-fn targets(cib: &Element, request: &Request, profile: Profile) -> Result<Vec<Found>, Refusal> {
-    let mut found = found(cib, request, profile)?;
+fn targets(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Found>, Refusal> {
+    let mut found = found(cib, request, compat)?;
     if request.options.has(CallOptions::MULTIPLE) {
         found.reverse();
     } else {

@@ -6,13 +6,13 @@ use super::{described, found, input, not_found};
 use crate::path::{self, Path};
 use crate::section::{locate, section_path};
 use crate::{CallOptions, Context, Operation, Refusal, Request};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, Found};
 
 pub(super) fn modify(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
-    let input = input(request, context.profile);
+    let input = input(request, context.compat);
     if request.options.has(CallOptions::XPATH) {
-        let found = found(cib, request, context.profile)?;
+        let found = found(cib, request, context.compat)?;
         return at_xpath(cib, request, input.as_ref(), Values::of(request, context), &found);
     }
     let input = input.ok_or(Refusal::NoInput(request.operation))?;
@@ -44,7 +44,7 @@ pub(super) fn in_section(
         }
         None if request.options.has(CallOptions::CAN_CREATE) => {
             if let Some(element) = new.at_mut(&place) {
-                element.push(replacement(input.clone(), context.profile));
+                element.push(replacement(input.clone(), context.compat));
             }
         }
         None => return Err(not_found(request, &described(input))),
@@ -53,12 +53,12 @@ pub(super) fn in_section(
 }
 
 /// Whether a modification (or a creation that is one) merges its input into something, not only adds it.
-pub(super) fn merges(cib: &Element, request: &Request, profile: Profile) -> bool {
+pub(super) fn merges(cib: &Element, request: &Request, compat: CompatLevel) -> bool {
     let section = request.section.as_deref();
     if request.options.has(CallOptions::XPATH) {
         return request.operation == Operation::Modify;
     }
-    let Some(input) = input(request, profile) else { return false };
+    let Some(input) = input(request, compat) else { return false };
     if request.operation == Operation::Create && !super::create::is_modification(section, &input) {
         return false;
     }

@@ -4,12 +4,12 @@
 use super::not_found;
 use crate::section::find_section;
 use crate::{CallOptions, Refusal, Request};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, Node, Target, XPath};
 
-pub(crate) fn query(cib: &Element, request: &Request, profile: Profile) -> Result<Element, Refusal> {
+pub(crate) fn query(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Element, Refusal> {
     if request.options.has(CallOptions::XPATH) {
-        return at_xpath(cib, request, profile);
+        return at_xpath(cib, request, compat);
     }
     let section = request.section.as_deref().filter(|section| !section.eq_ignore_ascii_case("all"));
     let found = find_section(cib, section);
@@ -18,7 +18,7 @@ pub(crate) fn query(cib: &Element, request: &Request, profile: Profile) -> Resul
     Ok(if request.options.has(CallOptions::NO_CHILDREN) { found.without_children() } else { found.clone() })
 }
 
-fn at_xpath(cib: &Element, request: &Request, profile: Profile) -> Result<Element, Refusal> {
+fn at_xpath(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Element, Refusal> {
     let xpath = request.section.as_deref().unwrap_or_default();
     let xpath = XPath::parse(xpath).map_err(Refusal::XPath)?;
     let selected = xpath.select(cib).map_err(Refusal::XPath)?;
@@ -30,7 +30,7 @@ fn at_xpath(cib: &Element, request: &Request, profile: Profile) -> Result<Elemen
     let mut wrapped = selected.len() > 1;
     for one in &selected {
         // Since 3.0, what is no element is answered as what it is.
-        if !addresses && profile == Profile::V3_0 && one.element().is_none() {
+        if !addresses && compat.has_reworked_cib_operations() && one.element().is_none() {
             wrapped = true;
             match one.target() {
                 Target::Attribute(_, attribute) => {

@@ -7,11 +7,11 @@ use crate::acl::Change;
 use crate::path::{self, Path};
 use crate::section::locate;
 use crate::{CallOptions, Context, Refusal, Request, Version};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, digest_v2};
 
 pub(super) fn replace(cib: &Element, request: &Request, context: &Context) -> Result<Changed, Refusal> {
-    let input = input(request, context.profile);
+    let input = input(request, context.compat);
     if request.options.has(CallOptions::XPATH) {
         return at_xpath(cib, request, input.as_ref(), context);
     }
@@ -19,9 +19,9 @@ pub(super) fn replace(cib: &Element, request: &Request, context: &Context) -> Re
     if input.name() == "cib" {
         return whole(cib, request, input, context);
     }
-    let place = place(cib, request, &input, context.profile)?;
+    let place = place(cib, request, &input, context.compat)?;
     let mut new = cib.clone();
-    path::put(&mut new, &place, replacement(input, context.profile));
+    path::put(&mut new, &place, replacement(input, context.compat));
     let mut touched = Touched { any: true, ..Touched::by_copies(cib, &new) };
     if let ([_], Some("configuration")) = (place.as_slice(), new.at(&place).map(Element::name)) {
         // The configuration itself: only if it is another one. (Parts of it count as changed even if they are equal.)
@@ -31,14 +31,17 @@ pub(super) fn replace(cib: &Element, request: &Request, context: &Context) -> Re
 }
 
 /// What the input goes in the place of.
-fn place(cib: &Element, request: &Request, input: &Element, profile: Profile) -> Result<Path, Refusal> {
+fn place(cib: &Element, request: &Request, input: &Element, compat: CompatLevel) -> Result<Path, Refusal> {
     let section = request.section.as_deref();
     let anywhere =
         section.is_none_or(|section| section.eq_ignore_ascii_case("all") || section == input.name());
     let section = section.filter(|_| !anywhere);
-    let unknown = || match profile {
-        Profile::V3_0 => Refusal::UnknownSection(section.unwrap_or("cib").to_owned()),
-        Profile::V2_1 => not_found(request, &described(input)),
+    let unknown = || {
+        if compat.has_reworked_cib_operations() {
+            Refusal::UnknownSection(section.unwrap_or("cib").to_owned())
+        } else {
+            not_found(request, &described(input))
+        }
     };
     let mut place = locate(cib, section).ok_or_else(unknown)?;
     let root = cib.at(&place).ok_or_else(unknown)?;
@@ -51,14 +54,14 @@ fn place(cib: &Element, request: &Request, input: &Element, profile: Profile) ->
     Ok(place)
 }
 
-pub(super) fn seen_by_acl(cib: &Element, request: &Request, profile: Profile) -> Result<Change, Refusal> {
+pub(super) fn seen_by_acl(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Change, Refusal> {
     if request.options.has(CallOptions::XPATH) {
-        let removed = places(targets(cib, request, profile)?);
+        let removed = places(targets(cib, request, compat)?);
         let whole = removed.first().is_some_and(Path::is_empty);
         return Ok(if whole { Change::Replaced { at: Path::new() } } else { Change::removing(removed) });
     }
-    let input = required_input(request, profile)?;
-    let at = if input.name() == "cib" { Path::new() } else { place(cib, request, &input, profile)? };
+    let input = required_input(request, compat)?;
+    let at = if input.name() == "cib" { Path::new() } else { place(cib, request, &input, compat)? };
     Ok(Change::Replaced { at })
 }
 
@@ -73,8 +76,8 @@ fn whole(cib: &Element, request: &Request, input: Element, context: &Context) ->
     if offered < current && !context.may_go_back {
         return Err(Refusal::Old { current, offered });
     }
-    let mut new = replacement(input, context.profile);
-    if context.profile == Profile::V2_1 && new.attr("validate-with").is_none() {
+    let mut new = replacement(input, context.compat);
+    if !context.compat.requires_schema_name() && new.attr("validate-with").is_none() {
         // What it follows it then follows still.
         new.set_attr_opt("validate-with", cib.attr("validate-with"));
     }
@@ -89,7 +92,7 @@ fn at_xpath(
     input: Option<&Element>,
     context: &Context,
 ) -> Result<Changed, Refusal> {
-    let targets = targets(cib, request, context.profile)?;
+    let targets = targets(cib, request, context.compat)?;
     let first = targets.first();
     let first = first.ok_or_else(|| not_found(request, request.section.as_deref().unwrap_or_default()))?;
     if first.path.is_empty() && first.attribute.is_none() {
@@ -111,7 +114,7 @@ fn at_xpath(
             && let Some(input) = input
             && let Some(parent) = new.at_mut(parent)
         {
-            parent.push(replacement(input.clone(), context.profile));
+            parent.push(replacement(input.clone(), context.compat));
         }
     }
     let touched = Touched::by_copies(cib, &new);

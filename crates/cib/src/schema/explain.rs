@@ -138,11 +138,11 @@ impl Explainer<'_> {
 
     /// In which other versions something holds, in words; `None` if in none.
     fn versions(&self, holds: impl Fn(&Grammar) -> bool) -> Option<String> {
-        let Grammar { version: own, profile, .. } = *self.grammar();
+        let Grammar { version: own, compat, .. } = *self.grammar();
         let all: Vec<SchemaVersion> = SchemaVersion::ALL
             .into_iter()
             .filter(|version| {
-                let compiled = super::compiled_for(*version, profile).ok();
+                let compiled = super::compiled_for(*version, compat).ok();
                 compiled.is_some_and(|compiled| holds(&compiled.compiled.grammar))
             })
             .collect();

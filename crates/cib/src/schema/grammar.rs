@@ -13,7 +13,7 @@ use super::table::{
     Attribute, ElementPattern, Guarded, Pattern, Reference, Table, TableError, Times, Type, admitted,
 };
 use super::version::SchemaVersion;
-use model::Profile;
+use model::CompatLevel;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
@@ -26,7 +26,7 @@ pub(super) type AttributeId = usize;
 #[derive(Debug)]
 pub(super) struct Grammar {
     pub version: SchemaVersion,
-    pub profile: Profile,
+    pub compat: CompatLevel,
     /// The kind of the root.
     pub root: KindId,
     pub kinds: Vec<Kind>,
@@ -90,12 +90,12 @@ impl Grammar {
     pub fn new(
         table: &'static Table,
         version: SchemaVersion,
-        profile: Profile,
+        compat: CompatLevel,
     ) -> Result<Grammar, TableError> {
         let mut builder = Builder {
             table,
             version,
-            profile,
+            compat,
             ids: BTreeMap::new(),
             waiting: VecDeque::new(),
             kinds: Vec::new(),
@@ -111,7 +111,7 @@ impl Grammar {
             builder.kinds[kind].content = content;
         }
         let Builder { kinds, attributes, .. } = builder;
-        Ok(Grammar { version, profile, root, kinds, attributes })
+        Ok(Grammar { version, compat, root, kinds, attributes })
     }
 
     /// The kinds of element that can be in one, each once, in the order of the table.
@@ -174,7 +174,7 @@ type Bound = Vec<(&'static str, Closed)>;
 struct Builder {
     table: &'static Table,
     version: SchemaVersion,
-    profile: Profile,
+    compat: CompatLevel,
     /// The kind of an element pattern, with what was put in for its definition's parameter.
     ids: BTreeMap<(usize, String), KindId>,
     /// Kinds whose content is not known yet.
@@ -213,8 +213,8 @@ impl Builder {
         bound: &Bound,
         within: &mut Within,
     ) -> Result<Vec<Content>, TableError> {
-        let (version, profile) = (self.version, self.profile);
-        admitted(parts, version, profile).map(|part| self.content(part, bound, within)).collect()
+        let (version, compat) = (self.version, self.compat);
+        admitted(parts, version, compat).map(|part| self.content(part, bound, within)).collect()
     }
 
     fn definition(&mut self, reference: &Closed, within: &mut Within) -> Result<Content, TableError> {
@@ -265,7 +265,7 @@ impl Builder {
         within: &mut Within,
     ) -> Result<Datatype, TableError> {
         let mut found = Vec::new();
-        for item in admitted(types, self.version, self.profile) {
+        for item in admitted(types, self.version, self.compat) {
             found.push(self.single_datatype(item, within)?);
         }
         match found.pop() {
@@ -280,7 +280,7 @@ impl Builder {
 
     fn single_datatype(&self, item: &'static Type, within: &mut Within) -> Result<Datatype, TableError> {
         let words = |words: &'static [Guarded<String>]| {
-            admitted(words, self.version, self.profile).cloned().collect::<Vec<_>>()
+            admitted(words, self.version, self.compat).cloned().collect::<Vec<_>>()
         };
         Ok(match item {
             Type::Words(list) => Datatype::Words(words(list)),
@@ -321,7 +321,7 @@ impl Builder {
 
     /// What `validate-with` may say.
     fn schema_names(&self) -> Vec<String> {
-        let newest = SchemaVersion::newest(self.profile);
+        let newest = SchemaVersion::newest(self.compat);
         let known = SchemaVersion::ALL.into_iter().filter(|version| *version <= newest);
         std::iter::once("none".to_owned()).chain(known.map(|version| version.to_string())).collect()
     }

@@ -32,7 +32,7 @@ pub use version::{Claim, SchemaVersion, UnknownSchema};
 use compiled::Compiled;
 use grammar::Grammar;
 use machine::Machine;
-use model::Profile;
+use model::CompatLevel;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use table::{Table, TableError};
 use xml::Element;
@@ -62,7 +62,7 @@ pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
         _ if cib.name() != "cib" => false,
         Ok(Some(Claim::Nothing)) => true,
         Ok(Some(Claim::Version(version))) if Claim::of(valid) == Ok(Some(Claim::Version(version))) => {
-            compiled_for(version, Profile::V3_0).is_ok_and(|ready| {
+            compiled_for(version, CompatLevel::NEWEST).is_ok_and(|ready| {
                 ready.with_machine(|machine| change::is_surely_valid(valid, cib, &ready.compiled, machine))
             })
         }
@@ -72,29 +72,29 @@ pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
 
 /// What is wrong with a CIB under a given version, whatever version it claims; nothing if it is valid.
 pub fn validate_against(cib: &Element, version: SchemaVersion) -> Vec<Issue> {
-    issues(cib, version, Profile::V3_0, false)
+    issues(cib, version, CompatLevel::NEWEST, false)
 }
 
 /// Whether a CIB is valid under a given version, whatever version it claims. Cheaper than to list what is wrong.
 pub fn is_valid(cib: &Element, version: SchemaVersion) -> bool {
-    is_valid_for(cib, version, Profile::V3_0)
+    is_valid_for(cib, version, CompatLevel::NEWEST)
 }
 
-/// The same as the software of a profile sees it: Pacemaker 2 does not insist on `validate-with`, and knows other versions.
-pub fn is_valid_for(cib: &Element, version: SchemaVersion, profile: Profile) -> bool {
-    issues(cib, version, profile, true).is_empty()
+/// The same as the software of a compatibility level sees it: Pacemaker 2 does not insist on `validate-with`, and knows other versions.
+pub fn is_valid_for(cib: &Element, version: SchemaVersion, compat: CompatLevel) -> bool {
+    issues(cib, version, compat, true).is_empty()
 }
 
 /// A version as an RNG file, for other programs. (An error means that the table is broken, which tests rule out.)
 pub fn rng_file(version: SchemaVersion) -> Result<String, Problem> {
-    match compiled_for(version, Profile::V3_0) {
+    match compiled_for(version, CompatLevel::NEWEST) {
         Ok(ready) => Ok(rng::write(&ready.compiled.grammar)),
         Err(error) => Err(Problem::BrokenTable(error.to_string())),
     }
 }
 
-fn issues(cib: &Element, version: SchemaVersion, profile: Profile, verdict_only: bool) -> Vec<Issue> {
-    match compiled_for(version, profile) {
+fn issues(cib: &Element, version: SchemaVersion, compat: CompatLevel, verdict_only: bool) -> Vec<Issue> {
+    match compiled_for(version, compat) {
         Ok(ready) => {
             ready.with_machine(|machine| validator::issues(cib, &ready.compiled, machine, verdict_only))
         }
@@ -128,18 +128,20 @@ impl Ready {
     }
 }
 
-/// A version as the software of a profile has it; made ready when it is first asked for.
-fn compiled_for(version: SchemaVersion, profile: Profile) -> Result<&'static Ready, &'static TableError> {
+/// A version as the software of a compatibility level has it; made ready when it is first asked for.
+fn compiled_for(version: SchemaVersion, compat: CompatLevel) -> Result<&'static Ready, &'static TableError> {
     type Slot = OnceLock<Result<Ready, TableError>>;
     static READY: [[Slot; SchemaVersion::ALL.len()]; 2] =
         [const { [const { OnceLock::new() }; SchemaVersion::ALL.len()] }; 2];
-    let row = match profile {
-        Profile::V3_0 => &READY[0],
-        Profile::V2_1 => &READY[1],
+    // A grammar depends on the level only through `validate-with`, and `compat::check_schema` limits its value.
+    let (row, compat) = if compat.requires_schema_name() {
+        (&READY[0], CompatLevel::NEWEST)
+    } else {
+        (&READY[1], CompatLevel::V2_1_10)
     };
     let make = || {
         let table = Table::built_in().map_err(Clone::clone)?;
-        let grammar = Grammar::new(table, version, profile)?;
+        let grammar = Grammar::new(table, version, compat)?;
         Ok(Ready { compiled: Compiled::new(grammar), machines: Mutex::new(Vec::new()) })
     };
     row[version.index()].get_or_init(make).as_ref()

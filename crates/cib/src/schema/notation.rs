@@ -8,7 +8,7 @@ use super::table::{
     Attribute, Definition, ElementPattern, Guard, Guarded, Pattern, Reference, Table, TableError, Times, Type,
 };
 use super::version::SchemaVersion;
-use model::Profile;
+use model::CompatLevel;
 use std::collections::BTreeMap;
 
 /// Parentheses and braces in each other: the table needs four.
@@ -373,13 +373,13 @@ impl<'a> Reader<'a> {
         let Some(end) = rest.find(']') else { return self.fail("the guard has no end; expected ']'") };
         let text = &rest[..end];
         let guard = match text {
-            "2.x" => Guard { profile: Some(Profile::V2_1), ..Guard::ALWAYS },
-            "3.x" => Guard { profile: Some(Profile::V3_0), ..Guard::ALWAYS },
+            "2.x" => Guard { compat: Some(CompatLevel::V2_1_5), ..Guard::ALWAYS },
+            "3.x" => Guard { compat: Some(CompatLevel::NEWEST), ..Guard::ALWAYS },
             _ => {
                 let (since, until) = text.split_once("..").unwrap_or((text, text));
                 let bound =
                     |text: &str| if text.is_empty() { Ok(None) } else { self.version(text).map(Some) };
-                Guard { since: bound(since)?, until: bound(until)?, profile: None }
+                Guard { since: bound(since)?, until: bound(until)?, compat: None }
             }
         };
         if let (Some(since), Some(until)) = (guard.since, guard.until)

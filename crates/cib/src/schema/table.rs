@@ -6,7 +6,7 @@
 
 use super::notation;
 use super::version::SchemaVersion;
-use model::Profile;
+use model::CompatLevel;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -61,18 +61,18 @@ pub(super) struct Guarded<T> {
 pub(super) struct Guard {
     pub since: Option<SchemaVersion>,
     pub until: Option<SchemaVersion>,
-    pub profile: Option<Profile>,
+    pub compat: Option<CompatLevel>,
 }
 
 impl Guard {
     /// Always there.
-    pub const ALWAYS: Guard = Guard { since: None, until: None, profile: None };
+    pub const ALWAYS: Guard = Guard { since: None, until: None, compat: None };
 
     /// Whether it is there.
-    pub fn admits(self, version: SchemaVersion, profile: Profile) -> bool {
+    pub fn admits(self, version: SchemaVersion, compat: CompatLevel) -> bool {
         self.since.is_none_or(|since| since <= version)
             && self.until.is_none_or(|until| version <= until)
-            && self.profile.is_none_or(|wanted| wanted == profile)
+            && self.compat.is_none_or(|wanted| wanted.requires_schema_name() == compat.requires_schema_name())
     }
 }
 
@@ -151,7 +151,7 @@ pub(super) enum Type {
 pub(super) fn admitted<T>(
     items: &[Guarded<T>],
     version: SchemaVersion,
-    profile: Profile,
+    compat: CompatLevel,
 ) -> impl Iterator<Item = &T> {
-    items.iter().filter(move |item| item.guard.admits(version, profile)).map(|item| &item.item)
+    items.iter().filter(move |item| item.guard.admits(version, compat)).map(|item| &item.item)
 }

@@ -9,18 +9,18 @@ use std::collections::BTreeSet;
 
 #[test]
 fn every_version_can_be_made_ready() {
-    for profile in [Profile::V3_0, Profile::V2_1] {
+    for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
         for version in SchemaVersion::ALL {
-            if let Err(error) = compiled_for(version, profile) {
+            if let Err(error) = compiled_for(version, compat) {
                 panic!("{version}: {error}");
             }
         }
     }
 }
 
-/// All versions for one profile.
+/// All versions for one compatibility level.
 fn all() -> impl Iterator<Item = &'static Ready> {
-    SchemaVersion::ALL.into_iter().map(|version| compiled_for(version, Profile::V3_0).unwrap())
+    SchemaVersion::ALL.into_iter().map(|version| compiled_for(version, CompatLevel::NEWEST).unwrap())
 }
 
 fn references<'a>(pattern: &'a Pattern, into: &mut BTreeSet<&'a str>) {
@@ -141,7 +141,7 @@ fn wrong_tables_are_refused_with_their_line() {
     ] {
         let outcome = notation::read(text).and_then(|table| {
             let table: &'static Table = Box::leak(Box::new(table));
-            Grammar::new(table, SchemaVersion::ALL[20], Profile::V3_0)
+            Grammar::new(table, SchemaVersion::ALL[20], CompatLevel::NEWEST)
         });
         let error = outcome.err().unwrap_or_else(|| panic!("nothing is said of {text}"));
         assert!(error.line == line && error.problem.contains(problem), "{text}: {error}");
@@ -206,8 +206,8 @@ const DUMMY: &str = "<primitive id='p' class='ocf' provider='pacemaker' type='Du
 
 #[test]
 fn an_empty_cib_is_valid() {
-    for profile in [Profile::V3_0, Profile::V2_1] {
-        assert_eq!(validate(&crate::empty(profile)), []);
+    for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
+        assert_eq!(validate(&crate::empty(compat)), []);
     }
 }
 
@@ -484,7 +484,7 @@ mod chance {
         fn any_tree_is_judged_the_same_in_both_ways(mut root in tree(), version in 0..SchemaVersion::ALL.len(), whole: bool) {
             let version = SchemaVersion::ALL[version];
             if whole {
-                let mut cib = crate::empty(Profile::V3_0);
+                let mut cib = crate::empty(CompatLevel::NEWEST);
                 cib.child_mut("configuration").unwrap().child_mut("resources").unwrap().push(root);
                 root = cib;
             }

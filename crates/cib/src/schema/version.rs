@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Versions of the schema, and which one a CIB claims to follow.
 
-use model::Profile;
+use model::CompatLevel;
 use std::fmt;
 use std::str::FromStr;
 use xml::Element;
@@ -51,12 +51,10 @@ impl SchemaVersion {
     /// The oldest.
     pub const OLDEST: SchemaVersion = version(1, 0);
 
-    /// The newest that a profile knows.
-    pub const fn newest(profile: Profile) -> SchemaVersion {
-        match profile {
-            Profile::V3_0 => version(4, 0),
-            Profile::V2_1 => version(3, 9),
-        }
+    /// The newest that a compatibility level knows.
+    pub fn newest(compat: CompatLevel) -> SchemaVersion {
+        let (major, minor) = compat.newest_schema();
+        version(major, minor)
     }
 
     /// The version of these numbers, if it was released.
@@ -93,7 +91,7 @@ impl fmt::Display for SchemaVersion {
 
 /// No schema has that name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{0}' is not a known schema; expected one of {first} to {last}, such as {last}", first = SchemaVersion::OLDEST, last = SchemaVersion::newest(Profile::V3_0))]
+#[error("'{0}' is not a known schema; expected one of {first} to {last}, such as {last}", first = SchemaVersion::OLDEST, last = SchemaVersion::newest(CompatLevel::NEWEST))]
 pub struct UnknownSchema(pub String);
 
 impl FromStr for SchemaVersion {
@@ -138,7 +136,7 @@ mod tests {
             assert_eq!(version.to_string().parse(), Ok(version));
             assert_eq!(version.index(), index);
         }
-        assert_eq!(SchemaVersion::ALL.last(), Some(&SchemaVersion::newest(Profile::V3_0)));
+        assert_eq!(SchemaVersion::ALL.last(), Some(&SchemaVersion::newest(CompatLevel::NEWEST)));
         assert_eq!(version(2, 10).next(), Some(version(3, 0)));
         assert_eq!(version(4, 0).next(), None);
         for wrong in [

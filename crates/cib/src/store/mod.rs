@@ -19,7 +19,7 @@ pub use notes::Notes;
 
 use crate::empty;
 use disk::{Disk, RealDisk};
-use model::Profile;
+use model::CompatLevel;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use xml::{Element, Escaping, Limits, TextPolicy, digest_v1, write_indented};
@@ -108,7 +108,7 @@ pub struct Loaded {
 #[derive(Clone, Debug)]
 pub struct Store {
     folder: PathBuf,
-    profile: Profile,
+    compat: CompatLevel,
     keeps_status: bool,
     keeps_reserve: bool,
     owner: Option<Owner>,
@@ -117,9 +117,9 @@ pub struct Store {
 
 impl Store {
     /// The store in a folder.
-    pub fn new(folder: impl Into<PathBuf>, profile: Profile) -> Store {
+    pub fn new(folder: impl Into<PathBuf>, compat: CompatLevel) -> Store {
         let disk = Arc::new(RealDisk);
-        Store { folder: folder.into(), profile, keeps_status: false, keeps_reserve: false, owner: None, disk }
+        Store { folder: folder.into(), compat, keeps_status: false, keeps_reserve: false, owner: None, disk }
     }
 
     /// Gives what it writes to somebody (which only the superuser can).
@@ -148,11 +148,10 @@ impl Store {
         &self.folder
     }
 
-    fn escaping(&self) -> Escaping {
-        match self.profile {
-            Profile::V3_0 => Escaping::Modern,
-            Profile::V2_1 => Escaping::Legacy,
-        }
+    /// Signs as the release of the CIB's level does, which must accept the file on the way back.
+    fn signature(&self, cib: &Element) -> String {
+        let level = crate::compat::level_of(cib).unwrap_or(self.compat);
+        digest_v1(cib, if level.has_modern_escaping() { Escaping::Modern } else { Escaping::Legacy })
     }
 
     /// The newest CIB that can be trusted; the empty one if there is none. An error means that there is one which cannot be
@@ -189,7 +188,7 @@ impl Store {
             }
         }
         warnings.push("Continuing with an empty configuration".to_owned());
-        ((empty(self.profile), Notes::default()), Source::Nothing)
+        ((empty(self.compat), Notes::default()), Source::Nothing)
     }
 
     /// What is on disk says nothing of the present.
@@ -221,8 +220,8 @@ impl Store {
             Err(error) if error.is_absent() => Ok((cib, notes)),
             Err(error) => Err(error),
             Ok(signed) => {
-                let (found, signed) = (digest_v1(&cib, self.escaping()), signed.trim().to_owned());
-                if found == signed {
+                let (found, signed) = (self.signature(&cib), signed.trim().to_owned());
+                if is_signed(&cib, &signed) {
                     return Ok((cib, notes));
                 }
                 Err(StoreError::Modified { path: path.to_owned(), found, signed })
@@ -273,7 +272,7 @@ impl Store {
             Err(error) => return Err(error),
         }
         let text = write_indented(&on_disk) + &notes.write();
-        let signature = digest_v1(&on_disk, self.escaping());
+        let signature = self.signature(&on_disk);
         let (new_cib, new_signature) = (self.folder.join(NEW), self.folder.join(NEW_SIGNATURE));
         files::write_new(&*self.disk, &new_cib, text.as_bytes(), self.owner)?;
         let in_place = self
@@ -291,7 +290,7 @@ impl Store {
 
     /// What was written reads as what was meant.
     fn check_written(&self, path: &Path, signature: &str) -> Result<(), StoreError> {
-        let found = digest_v1(&self.read_cib(path)?.0, self.escaping());
+        let found = self.signature(&self.read_cib(path)?.0);
         if found != signature {
             return Err(StoreError::Modified { path: path.to_owned(), found, signed: signature.to_owned() });
         }
@@ -303,8 +302,7 @@ impl Store {
     fn finish_interrupted(&self, live: &Path) {
         let new_signature = self.folder.join(NEW_SIGNATURE);
         let Ok(signed) = files::read_text(&*self.disk, &new_signature) else { return };
-        let fits =
-            self.read_cib(live).is_ok_and(|(cib, _)| digest_v1(&cib, self.escaping()) == signed.trim());
+        let fits = self.read_cib(live).is_ok_and(|(cib, _)| is_signed(&cib, signed.trim()));
         // If it cannot be renamed, the file counts as modified, and the backup is used: safe, only older.
         if fits && files::rename(&*self.disk, &new_signature, &files::signature_of(live)).is_ok() {
             let _ = files::sync_folder(&*self.disk, &self.folder);
@@ -359,4 +357,9 @@ fn on_disk(cib: &Element, last_written: &str) -> Element {
     on_disk.set_attr("num_updates", 0);
     on_disk.set_attr("cib-last-written", last_written);
     on_disk
+}
+
+/// Accepts both kinds of signature: Pacemaker and a pinned node sign by their own release, whatever the CIB's level.
+fn is_signed(cib: &Element, signature: &str) -> bool {
+    [Escaping::Modern, Escaping::Legacy].into_iter().any(|escaping| digest_v1(cib, escaping) == signature)
 }

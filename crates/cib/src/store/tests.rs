@@ -3,7 +3,7 @@
 
 use super::disk::{Disk, Owner};
 use super::{Notes, Source, Store};
-use model::Profile;
+use model::CompatLevel;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -208,11 +208,11 @@ impl Disk for FakeDisk {
 }
 
 fn store(disk: &Arc<FakeDisk>) -> Store {
-    Store { disk: Arc::clone(disk) as Arc<dyn Disk>, ..Store::new("/cib", Profile::V3_0) }
+    Store { disk: Arc::clone(disk) as Arc<dyn Disk>, ..Store::new("/cib", CompatLevel::NEWEST) }
 }
 
 fn numbered(epoch: usize) -> Element {
-    let mut cib = crate::empty(Profile::V3_0).with_attr("epoch", epoch);
+    let mut cib = crate::empty(CompatLevel::NEWEST).with_attr("epoch", epoch);
     cib.child_or_insert("configuration").push(Element::new("tags").with_attr("x", "y".repeat(epoch)));
     cib
 }

@@ -6,7 +6,7 @@
 
 use super::{Event, Trouble, upgrade};
 use crate::schema::SchemaVersion;
-use model::Profile;
+use model::CompatLevel;
 use std::fmt;
 use xml::Element;
 
@@ -55,12 +55,12 @@ impl fmt::Display for Unacceptable {
     }
 }
 
-/// The CIB in the newest series that a profile knows, upgraded if need be. One that is in it already is not looked at
+/// The CIB in the newest series that a compatibility level knows, upgraded if need be. One that is in it already is not looked at
 /// any closer.
-pub fn acceptable(cib: &Element, profile: Profile) -> Result<Acceptable, Unacceptable> {
-    let newest = SchemaVersion::newest(profile);
+pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
+    let newest = SchemaVersion::newest(compat);
     let needed = SchemaVersion::new(newest.major(), 0).unwrap_or(newest);
-    let new = upgrade_if_older(cib, needed, profile);
+    let new = upgrade_if_older(cib, needed, compat);
     match (new.from, new.to) {
         (None, _) if new.trouble.is_none() => {
             Ok(Acceptable { cib: new.cib, upgraded: None, unchecked: true, events: new.events })
@@ -83,7 +83,7 @@ pub fn acceptable(cib: &Element, profile: Profile) -> Result<Acceptable, Unaccep
     }
 }
 
-fn upgrade_if_older(cib: &Element, needed: SchemaVersion, profile: Profile) -> super::Upgraded {
+fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -> super::Upgraded {
     let claimed = cib.attr("validate-with").and_then(|name| name.parse::<SchemaVersion>().ok());
     match claimed {
         Some(claimed) if claimed >= needed => super::Upgraded {
@@ -93,6 +93,6 @@ fn upgrade_if_older(cib: &Element, needed: SchemaVersion, profile: Profile) -> s
             trouble: None,
             events: Vec::new(),
         },
-        _ => upgrade(cib, None, profile),
+        _ => upgrade(cib, None, compat),
     }
 }

@@ -26,7 +26,7 @@ pub use second::table::{Entry, Place, Table, When};
 pub use steps::{Step, StepError, steps};
 
 use crate::schema::{self, Claim, SchemaVersion, UnknownSchema};
-use model::{Level, Profile};
+use model::{CompatLevel, Level};
 use std::fmt;
 use xml::Element;
 
@@ -171,12 +171,12 @@ impl Upgraded {
     }
 }
 
-/// Takes a CIB to the newest version it can follow, of those that the software of a profile knows, or to an older one that
+/// Takes a CIB to the newest version it can follow, of those that the software of a compatibility level knows, or to an older one that
 /// is wanted. (To want the very oldest is to want the newest, for Pacemaker and so for us.)
-pub fn upgrade(cib: &Element, wanted: Option<SchemaVersion>, profile: Profile) -> Upgraded {
-    let newest = SchemaVersion::newest(profile);
+pub fn upgrade(cib: &Element, wanted: Option<SchemaVersion>, compat: CompatLevel) -> Upgraded {
+    let newest = SchemaVersion::newest(compat);
     let limit = wanted.filter(|wanted| *wanted != SchemaVersion::OLDEST && *wanted <= newest);
-    upgrade_if(cib, limit.unwrap_or(newest), |cib, version| schema::is_valid_for(cib, version, profile))
+    upgrade_if(cib, limit.unwrap_or(newest), |cib, version| schema::is_valid_for(cib, version, compat))
 }
 
 /// The same, by the word of `follows` on whether a CIB follows a version.

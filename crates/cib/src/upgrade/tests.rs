@@ -28,7 +28,7 @@ fn told(upgraded: &Upgraded) -> Vec<String> {
 #[test]
 fn what_follows_the_newest_is_only_said_to() {
     let old = cib("pacemaker-1.2", "", "");
-    let new = upgrade(&old, None, Profile::V3_0);
+    let new = upgrade(&old, None, CompatLevel::NEWEST);
     assert_eq!(
         (new.from, new.to, new.trouble.clone()),
         (Some(version("pacemaker-1.2")), Some(version("pacemaker-4.0")), None)
@@ -43,7 +43,7 @@ fn what_follows_the_newest_is_only_said_to() {
 
 #[test]
 fn what_does_not_follow_the_next_series_is_transformed() {
-    let new = upgrade(&cib("pacemaker-2.9", old_resource(), ""), None, Profile::V3_0);
+    let new = upgrade(&cib("pacemaker-2.9", old_resource(), ""), None, CompatLevel::NEWEST);
     assert_eq!(new.to, Some(version("pacemaker-4.0")));
     assert!(new.cib.descendants().any(|element| element.id() == Some("_2TO3_s-meta-requires")));
     let told = told(&new);
@@ -62,20 +62,20 @@ fn what_does_not_follow_the_next_series_is_transformed() {
 #[test]
 fn it_goes_no_further_than_is_wanted_or_known() {
     let old = cib("pacemaker-2.3", "", "");
-    let to = |wanted, profile| upgrade(&old, wanted, profile).to.unwrap().to_string();
-    assert_eq!(to(Some(version("pacemaker-2.7")), Profile::V3_0), "pacemaker-2.7");
-    assert_eq!(to(None, Profile::V2_1), "pacemaker-3.9");
-    assert_eq!(to(Some(version("pacemaker-4.0")), Profile::V2_1), "pacemaker-3.9");
-    assert_eq!(to(Some(version("pacemaker-1.0")), Profile::V3_0), "pacemaker-4.0");
+    let to = |wanted, compat| upgrade(&old, wanted, compat).to.unwrap().to_string();
+    assert_eq!(to(Some(version("pacemaker-2.7")), CompatLevel::NEWEST), "pacemaker-2.7");
+    assert_eq!(to(None, CompatLevel::V2_1_5), "pacemaker-3.9");
+    assert_eq!(to(Some(version("pacemaker-4.0")), CompatLevel::V2_1_5), "pacemaker-3.9");
+    assert_eq!(to(Some(version("pacemaker-1.0")), CompatLevel::NEWEST), "pacemaker-4.0");
     // What is as new as is wanted stays.
-    let same = upgrade(&old, Some(version("pacemaker-2.3")), Profile::V3_0);
+    let same = upgrade(&old, Some(version("pacemaker-2.3")), CompatLevel::NEWEST);
     assert!(!same.advanced() && same.events.is_empty() && same.cib.ptr_eq(&old));
 }
 
 #[test]
 fn a_claim_that_is_too_low_is_no_hindrance() {
     // There were no tags before 1.3.
-    let new = upgrade(&cib("pacemaker-1.2", "", "<tags/>"), None, Profile::V3_0);
+    let new = upgrade(&cib("pacemaker-1.2", "", "<tags/>"), None, CompatLevel::NEWEST);
     assert_eq!((new.to, new.trouble.clone()), (Some(version("pacemaker-4.0")), None));
     assert_eq!(told(&new)[..2], ["Schema pacemaker-1.2 does not validate", "Schema pacemaker-1.3 validates"]);
 }
@@ -83,19 +83,19 @@ fn a_claim_that_is_too_low_is_no_hindrance() {
 #[test]
 fn what_follows_nothing_stays_and_says_why() {
     let zoo = cib("pacemaker-3.5", "<zoo/>", "");
-    let new = upgrade(&zoo, None, Profile::V3_0);
+    let new = upgrade(&zoo, None, CompatLevel::NEWEST);
     assert!(!new.advanced() && new.cib.ptr_eq(&zoo));
     assert!(matches!(new.trouble, Some(Trouble::FollowsNone { .. })));
     assert_eq!(
-        upgrade(&cib("pacemaker-1.1", "", ""), None, Profile::V3_0)
+        upgrade(&cib("pacemaker-1.1", "", ""), None, CompatLevel::NEWEST)
             .trouble
             .map(|trouble| matches!(trouble, Trouble::Unknown(_))),
         Some(true)
     );
     let mut silent = cib("", "", "");
     silent.remove_attr("validate-with");
-    assert_eq!(upgrade(&silent, None, Profile::V3_0).trouble, Some(Trouble::NoClaim));
-    let unchecked = upgrade(&cib("none", "<zoo/>", ""), None, Profile::V3_0);
+    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(Trouble::NoClaim));
+    let unchecked = upgrade(&cib("none", "<zoo/>", ""), None, CompatLevel::NEWEST);
     assert_eq!((unchecked.advanced(), unchecked.trouble), (false, None));
 }
 
@@ -130,7 +130,7 @@ fn a_step_that_cannot_be_done_ends_it_there() {
 
 #[test]
 fn programs_get_the_newest_series_or_nothing() {
-    let from = |claim: &str, resources: &str| acceptable(&cib(claim, resources, ""), Profile::V3_0);
+    let from = |claim: &str, resources: &str| acceptable(&cib(claim, resources, ""), CompatLevel::NEWEST);
     let old = from("pacemaker-2.4", old_resource()).unwrap();
     assert_eq!(old.upgraded, Some((version("pacemaker-2.4"), version("pacemaker-4.0"))));
     // What is new enough is taken at its word; what asks not to be looked at, too.
@@ -144,7 +144,7 @@ fn programs_get_the_newest_series_or_nothing() {
     );
     assert_eq!(from("pacemaker-9.9", "").unwrap_err().claimed, None);
     // The older software is content with the third series.
-    assert_eq!(acceptable(&cib("pacemaker-3.0", "", ""), Profile::V2_1).unwrap().upgraded, None);
+    assert_eq!(acceptable(&cib("pacemaker-3.0", "", ""), CompatLevel::V2_1_5).unwrap().upgraded, None);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use crate::random::Random;
 use crate::steps::{self, Step};
-use model::Profile;
+use model::CompatLevel;
 use xml::Element;
 
 const USER: &str = "tester";
@@ -56,9 +56,9 @@ fn permission(random: &mut Random, cib: &Element) -> Element {
 
 /// A random step of that user, but for those that Pacemaker cannot deny (it hangs when it may not erase), and those that
 /// make a second section of ACLs (which anywhere in the tree takes all rights from everybody there, but not here).
-pub fn next(random: &mut Random, cib: &Element, profile: Profile) -> Step {
+pub fn next(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     loop {
-        let mut step = steps::next(random, cib, profile);
+        let mut step = steps::next(random, cib, compat);
         let acls = |input: &Element| input.descendants().any(|element| element.name() == "acls");
         if step.request.operation != cib::Operation::Erase && !step.request.input.as_ref().is_some_and(acls) {
             step.request.origin.user = Some(USER.to_owned());

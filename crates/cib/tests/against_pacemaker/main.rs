@@ -33,7 +33,7 @@ mod steps;
 
 use cib::acl::Facts;
 use cib::{CallOptions, Context, perform, query};
-use model::{ExitCode, Profile};
+use model::{CompatLevel, ExitCode};
 use random::Random;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -44,7 +44,7 @@ use xml::{Element, Escaping, Limits, TextPolicy};
 /// The `cibadmin` to compare with.
 struct Theirs {
     program: PathBuf,
-    profile: Profile,
+    compat: CompatLevel,
     folder: tempfile::TempDir,
 }
 
@@ -74,13 +74,13 @@ impl Ending {
 
 fn theirs() -> Option<Theirs> {
     let chosen = env::var_os("SYSTOLE_CIBADMIN").map(PathBuf::from);
-    let profile = match env::var("SYSTOLE_CIBADMIN_PROFILE").as_deref() {
-        Ok("3.0") => Profile::V3_0,
-        _ => Profile::V2_1,
+    let compat = match env::var("SYSTOLE_CIBADMIN_PROFILE").as_deref() {
+        Ok("3.0") => CompatLevel::NEWEST,
+        _ => CompatLevel::V2_1_5,
     };
     let program = chosen.unwrap_or_else(|| PathBuf::from("/usr/sbin/cibadmin"));
     if program.is_file() {
-        return Some(Theirs { program, profile, folder: tempfile::tempdir().unwrap() });
+        return Some(Theirs { program, compat, folder: tempfile::tempdir().unwrap() });
     }
     let missing =
         format!("there is no {}; install pacemaker-cli-utils, or set SYSTOLE_CIBADMIN", program.display());
@@ -119,19 +119,19 @@ impl Theirs {
     }
 
     fn writes_odd_values(&self) -> bool {
-        self.profile == Profile::V3_0
+        self.compat == CompatLevel::NEWEST
     }
 
     fn escaping(&self) -> Escaping {
-        match self.profile {
-            Profile::V3_0 => Escaping::Modern,
-            Profile::V2_1 => Escaping::Legacy,
+        match self.compat.has_modern_escaping() {
+            true => Escaping::Modern,
+            false => Escaping::Legacy,
         }
     }
 
     /// The form in which both are compared.
     fn comparable(&self, mut ending: Ending) -> Ending {
-        if self.profile == Profile::V2_1 {
+        if self.compat == CompatLevel::V2_1_5 {
             for text in [&mut ending.output, &mut ending.file] {
                 if let Ok(mut tree) = xml::parse_with(text, TextPolicy::Drop, Limits::default()) {
                     // Which elements without attributes (and which with) count as a change of the configuration when
@@ -148,12 +148,12 @@ impl Theirs {
     }
 }
 
-fn ours(file: &str, step: &Step, profile: Profile) -> Ending {
+fn ours(file: &str, step: &Step, compat: CompatLevel) -> Ending {
     let mut cib = xml::parse(file).unwrap();
     cib.child_or_insert("status");
     // Pacemaker 3 takes files of any feature set.
-    let feature_set = (profile == Profile::V2_1).then(|| profile.feature_set());
-    let context = Context { profile, feature_set, acl: Facts::default(), ..Context::default() };
+    let feature_set = (compat == CompatLevel::V2_1_5).then(|| compat.feature_set());
+    let context = Context { compat, feature_set, acl: Facts::default(), ..Context::default() };
     let as_it_was = |code: i32| Ending { code, output: String::new(), file: file.to_owned() };
     if step.is_query() {
         return match query(&cib, &step.request, &context) {
@@ -200,7 +200,7 @@ fn compare(
     kind: &str,
     theirs: &Theirs,
     default_steps: u64,
-    next: &dyn Fn(&mut Random, &Element, Profile) -> Step,
+    next: &dyn Fn(&mut Random, &Element, CompatLevel) -> Step,
 ) {
     let (steps, seed) = (number("SYSTOLE_STEPS", default_steps), number("SYSTOLE_SEED", 1));
     let beginnings = beginnings();
@@ -210,13 +210,13 @@ fn compare(
     let (mut changes, mut crashes) = (0, 0);
     for step_number in 0..steps {
         begin_again(step_number, &mut cib, &beginnings, &mut random, kind);
-        let step = next(&mut random, &cib, theirs.profile);
+        let step = next(&mut random, &cib, theirs.compat);
         let file = xml::write_indented(&cib);
         let wanted = theirs.perform(&file, &step);
         let file_after = wanted.file.clone();
         decided.push_str(&wanted.written_down());
         let wanted = theirs.comparable(wanted);
-        let found = theirs.comparable(ours(&file, &step, theirs.profile));
+        let found = theirs.comparable(ours(&file, &step, theirs.compat));
         if wanted.code == CRASHED {
             crashes += 1;
             continue;
@@ -257,19 +257,19 @@ fn begin_again(number: u64, cib: &mut Element, beginnings: &[Element], random: &
 }
 
 /// The same steps as Pacemaker 3 once took, each ending as is written down.
-fn follow(kind: &str, decided: &str, next: &dyn Fn(&mut Random, &Element, Profile) -> Step) {
+fn follow(kind: &str, decided: &str, next: &dyn Fn(&mut Random, &Element, CompatLevel) -> Step) {
     let beginnings = parsed(&[include_str!("cib.xml").to_owned()]);
     let mut random = Random::new(1, true);
     let mut cib = Element::new("cib");
     let mut changes = 0;
     for (number, wanted) in decided.lines().enumerate() {
         begin_again(number as u64, &mut cib, &beginnings, &mut random, kind);
-        let step = next(&mut random, &cib, Profile::V3_0);
+        let step = next(&mut random, &cib, CompatLevel::NEWEST);
         let file = xml::write_indented(&cib);
         if wanted.starts_with(&format!("{CRASHED} ")) {
             continue;
         }
-        let found = ours(&file, &step, Profile::V3_0);
+        let found = ours(&file, &step, CompatLevel::NEWEST);
         let text = found.written_down();
         assert_eq!(text.trim_end(), wanted, "{}", described(number as u64, &step, &file, &found, &found));
         changes += u64::from(found.file != file);
@@ -326,7 +326,7 @@ fn operations_end_alike() {
 fn acls_decide_alike() {
     match env::var_os("SYSTOLE_CIBADMIN")
         .and_then(|_| theirs())
-        .filter(|theirs| theirs.profile == Profile::V3_0)
+        .filter(|theirs| theirs.compat == CompatLevel::NEWEST)
     {
         Some(theirs) => compare("acls", &theirs, 300, &acls::next),
         None => follow("acls", include_str!("acls.decided"), &acls::next),

@@ -5,7 +5,7 @@
 use crate::random::Random;
 use crate::{Theirs, first_difference, number};
 use cib::patch;
-use model::Profile;
+use model::CompatLevel;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -73,7 +73,8 @@ pub fn compare(theirs: &Theirs, beginnings: &[Element]) {
     for pair_number in 0..pairs {
         let (old, new) = pair(&mut random, beginnings);
         // Which digest is meant Pacemaker 2.1 decides by what the CIB says it needs.
-        if theirs.profile == Profile::V2_1 && old.attr("crm_feature_set") != new.attr("crm_feature_set") {
+        if theirs.compat == CompatLevel::V2_1_5 && old.attr("crm_feature_set") != new.attr("crm_feature_set")
+        {
             continue;
         }
         let mut differs = |what: &str, patch: &Element, wanted: Option<&Element>, found: Option<&Element>| {

@@ -3,7 +3,7 @@
 
 use crate::random::Random;
 use cib::{CallOptions, Operation, Request, patch};
-use model::Profile;
+use model::CompatLevel;
 use xml::{Element, Escaping, Node};
 
 /// A request, and how `cibadmin` is asked for it (its input comes with `-x`).
@@ -58,9 +58,9 @@ const SECTIONS: [&str; 16] = [
 ];
 
 /// A random step.
-pub fn next(random: &mut Random, cib: &Element, profile: Profile) -> Step {
+pub fn next(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     loop {
-        let step = any(random, cib, profile);
+        let step = any(random, cib, compat);
         // A CIB in a CIB is beyond what anybody need agree on; and nothing good comes of deleting the document.
         let input = step.request.input.as_ref();
         let nested = |input: &Element| {
@@ -74,7 +74,7 @@ pub fn next(random: &mut Random, cib: &Element, profile: Profile) -> Step {
     }
 }
 
-fn any(random: &mut Random, cib: &Element, profile: Profile) -> Step {
+fn any(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     match random.below(16) {
         0 | 1 => create(random, cib),
         2..=4 => modify(random, cib),
@@ -82,7 +82,7 @@ fn any(random: &mut Random, cib: &Element, profile: Profile) -> Step {
         7..=9 => replace(random, cib),
         10 => of("-E", Request::new(Operation::Erase)).forced(),
         11 => of("-B", Request::new(Operation::Bump)),
-        12 | 13 => apply(random, cib, profile),
+        12 | 13 => apply(random, cib, compat),
         _ => look(random, cib),
     }
 }
@@ -221,7 +221,7 @@ fn replace(random: &mut Random, cib: &Element) -> Step {
     }
 }
 
-fn apply(random: &mut Random, cib: &Element, profile: Profile) -> Step {
+fn apply(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     let mut new = cib.clone();
     for _ in 0..=random.below(4) {
         new = random.edited(&new, cib, 0);
@@ -232,7 +232,7 @@ fn apply(random: &mut Random, cib: &Element, profile: Profile) -> Step {
             1 + cib.attr("num_updates").and_then(|n| n.parse::<i64>().ok()).unwrap_or(0),
         );
     }
-    let escaping = if profile == Profile::V3_0 { Escaping::Modern } else { Escaping::Legacy };
+    let escaping = if compat == CompatLevel::NEWEST { Escaping::Modern } else { Escaping::Legacy };
     let patch = patch::make(cib, &new).unwrap_or_else(|| Element::new("diff").with_attr("format", 2));
     let patch = if random.once_in(2) { patch::with_digest(patch, &new, escaping) } else { patch };
     let patch = if random.once_in(6) { random.edited(&patch, &patch, 0) } else { patch };

@@ -3,7 +3,7 @@
 //! rules, lifetimes, and resources that are gone.
 
 use cib::schema::{SchemaVersion, is_valid_for};
-use model::Profile;
+use model::CompatLevel;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -278,9 +278,9 @@ fn resolved(element: &Element, ids: &BTreeMap<String, Vec<String>>) -> Option<El
 }
 
 /// The CIB claiming a version it follows: the `pick`th of those, if there is any.
-pub fn claiming(cib: &Element, pick: usize, profile: Profile) -> Option<Element> {
-    let newest = SchemaVersion::newest(profile);
-    let follows = |version: &SchemaVersion| *version <= newest && is_valid_for(cib, *version, profile);
+pub fn claiming(cib: &Element, pick: usize, compat: CompatLevel) -> Option<Element> {
+    let newest = SchemaVersion::newest(compat);
+    let follows = |version: &SchemaVersion| *version <= newest && is_valid_for(cib, *version, compat);
     let versions: Vec<SchemaVersion> = SchemaVersion::ALL.into_iter().filter(follows).collect();
     let version = versions.get(pick % versions.len().max(1))?;
     Some(cib.clone().with_attr("validate-with", version))

@@ -17,7 +17,7 @@ use chance::Chance;
 use cib::schema::{self, SchemaVersion};
 use damage::Damager;
 use examples::Example;
-use model::Profile;
+use model::CompatLevel;
 use std::path::{Path, PathBuf};
 use xml::Element;
 use xmllint::Xmllint;
@@ -42,12 +42,13 @@ fn number(variable: &str, default: usize) -> usize {
     std::env::var(variable).map_or(default, |value| value.parse().expect("a number"))
 }
 
-/// Pacemaker's RNG files and the profile that knows as much as they do.
-fn installed() -> Option<(Xmllint, Profile)> {
+/// Pacemaker's RNG files and the compatibility level that knows as much as they do.
+fn installed() -> Option<(Xmllint, CompatLevel)> {
     let folder = std::env::var_os("SYSTOLE_RNG").map_or_else(|| PathBuf::from(INSTALLED), PathBuf::from);
-    let profile = if folder.join("pacemaker-4.0.rng").is_file() { Profile::V3_0 } else { Profile::V2_1 };
+    let compat =
+        if folder.join("pacemaker-4.0.rng").is_file() { CompatLevel::NEWEST } else { CompatLevel::V2_1_5 };
     match Xmllint::with(&folder) {
-        Ok(xmllint) => Some((xmllint, profile)),
+        Ok(xmllint) => Some((xmllint, compat)),
         Err(problem) => {
             missing(&problem);
             None
@@ -73,7 +74,7 @@ fn all_examples() -> Vec<Example> {
 /// Holds trials against both, some hundreds at a time; all differences.
 fn differences(
     xmllint: &Xmllint,
-    profile: Profile,
+    compat: CompatLevel,
     trials: impl Iterator<Item = Trial>,
 ) -> (usize, usize, Vec<String>) {
     let (mut tried, mut valid, mut differences) = (0, 0, Vec::new());
@@ -81,7 +82,7 @@ fn differences(
     while trials.peek().is_some() {
         let batch: Vec<Trial> = trials.by_ref().take(400).collect();
         for (trial, theirs) in batch.iter().zip(xmllint.verdicts(&batch)) {
-            let ours = schema::is_valid_for(&trial.tree, trial.version, profile);
+            let ours = schema::is_valid_for(&trial.tree, trial.version, compat);
             tried += 1;
             valid += usize::from(ours);
             if ours != theirs {
@@ -154,18 +155,18 @@ fn damaged<'a>(
 
 #[test]
 fn the_corpus_is_judged_as_xmllint_does_with_the_installed_schemas() {
-    let Some((xmllint, profile)) = installed() else { return };
+    let Some((xmllint, compat)) = installed() else { return };
     let (examples, versions) = (all_examples(), versions(&xmllint));
-    report("corpus, installed RNG", differences(&xmllint, profile, undamaged(&examples, &versions)));
+    report("corpus, installed RNG", differences(&xmllint, compat, undamaged(&examples, &versions)));
 }
 
 #[test]
 fn damaged_cibs_are_judged_as_xmllint_does_with_the_installed_schemas() {
-    let Some((xmllint, profile)) = installed() else { return };
+    let Some((xmllint, compat)) = installed() else { return };
     let (examples, versions) = (all_examples(), versions(&xmllint));
     let seed = number("SYSTOLE_SEED", 20) as u64;
     let trials = damaged(&examples, &versions, seed, number("SYSTOLE_DAMAGED", 2_000));
-    report("damaged, installed RNG", differences(&xmllint, profile, trials));
+    report("damaged, installed RNG", differences(&xmllint, compat, trials));
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn the_corpus_is_judged_as_xmllint_does_with_the_schemas_we_ship() {
     let Some(xmllint) = shipped() else { return };
     let examples = all_examples();
     let trials = undamaged(&examples, &SchemaVersion::ALL);
-    report("corpus, shipped RNG", differences(&xmllint, Profile::V3_0, trials));
+    report("corpus, shipped RNG", differences(&xmllint, CompatLevel::NEWEST, trials));
 }
 
 #[test]
@@ -182,7 +183,7 @@ fn damaged_cibs_are_judged_as_xmllint_does_with_the_schemas_we_ship() {
     let examples = all_examples();
     let seed = number("SYSTOLE_SEED", 21) as u64;
     let trials = damaged(&examples, &SchemaVersion::ALL, seed, number("SYSTOLE_DAMAGED", 2_000));
-    report("damaged, shipped RNG", differences(&xmllint, Profile::V3_0, trials));
+    report("damaged, shipped RNG", differences(&xmllint, CompatLevel::NEWEST, trials));
 }
 
 /// A change is judged as the whole would be, whatever it changes.

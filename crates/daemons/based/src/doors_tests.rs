@@ -69,7 +69,7 @@ async fn let_in(home: &mut Home, connection: &mut Connection) -> ClientId {
         assert_eq!((&*credentials.user, credentials.privileged), ("nobody", false));
         let Some(ServerEvent::Message { message, .. }) = home.events.recv().await else { panic!("no hello") };
         assert_eq!(message.attr("cib_clientname"), Some("nobody@127.0.0.1"));
-        home.doors.tell(client, cib::registered("abc", model::Profile::V3_0));
+        home.doors.tell(client, cib::registered("abc", model::CompatLevel::NEWEST));
         client
     };
     let (client, heard) = next(async { tokio::join!(answer, connection.next_message()) }).await;

@@ -7,21 +7,12 @@ use crate::load;
 use ::shell::{Daemon, Effects, Environment, Outcomes, command_line};
 use agents::option_list;
 use messages::core::{EffectId, Service};
+use model::ExitCode;
 use model::options::Reader;
-use model::{ExitCode, Profile};
 use std::ffi::OsString;
 
 /// Which build it is.
 const BUILD: &str = concat!("systole-", env!("CARGO_PKG_VERSION"));
-
-/// What `dc-version` says after the version: the build of the release this one passes for. Tools that wait for the cluster
-/// plan by themselves, and compare it with their own build to see whether the DC comes to the same plans.
-const fn release_build(profile: Profile) -> &'static str {
-    match profile {
-        Profile::V3_0 => "c75e25851c",
-        Profile::V2_1 => "a3f44794f94",
-    }
-}
 
 struct Machine {
     lines: Lines,
@@ -42,11 +33,11 @@ impl Effects<Controld> for Machine {
 /// The program `pacemaker-controld`.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Controld.program());
-    let metadata = || option_list::of_daemon(Reader::Controller, environment.profile.version());
+    let metadata = || option_list::of_daemon(Reader::Controller, environment.compat.level().release());
     if let Some(code) = shell::answer(&args, "metadata", metadata) {
         return code;
     }
-    let version = || format!("CRM Version: {} ({BUILD})\n", environment.profile.version());
+    let version = || format!("CRM Version: {} ({BUILD})\n", environment.compat.level().release());
     if let Some(code) = shell::answer(&args, "version", version) {
         return code;
     }
@@ -58,11 +49,12 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         ["PCMK", "HA"].into_iter().find_map(|prefix| std::env::var(format!("{prefix}_{name}")).ok())
     };
     let start_state = setting("node_start_state");
+    let host = compat::Host::new(&environment.paths.root);
     let config = Config {
         respawned: environment.respawned,
-        profile: environment.profile,
+        compat: environment.compat,
         uuid: uuid::Uuid::new_v4().to_string(),
-        build: release_build(environment.profile).to_owned(),
+        highest_level: Some(host.highest_level(compat::Severity::Degraded).min(environment.compat.ceiling())),
         infrastructure: "corosync".to_owned(),
         have_watchdog: ::shell::sbd::locate(&environment.paths).is_some(),
         start_in_standby: match start_state.as_deref() {

@@ -8,7 +8,7 @@ use ipc::{ClientOptions, ConnectError};
 use messages::controller::{Envelope, References};
 use messages::core::Service;
 use messages::pacemakerd::{QuitResponse, Request, SUBSYSTEM};
-use model::{ExitCode, Profile};
+use model::{CompatLevel, ExitCode};
 use nix::unistd::chown;
 use shell::{Daemon, Environment};
 use std::ffi::OsString;
@@ -65,9 +65,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     environment.log.debug |= arguments.verbose;
     let answer = match arguments.task {
         Task::Help => USAGE.to_owned(),
-        Task::Version => format!("Pacemaker {}\n", environment.profile.version()),
-        Task::Features => features(environment.profile),
-        Task::Shutdown => return shut_down(&environment.client_options(), environment.profile),
+        Task::Version => format!("Pacemaker {}\n", environment.compat.level().release()),
+        Task::Features => features(environment.compat.level()),
+        Task::Shutdown => return shut_down(&environment.client_options(), environment.compat.level()),
         Task::Run => {
             // Daemons without a cluster would only end and be started again, a hundred times.
             return match environment.cluster.as_deref().unwrap_or_default().parse::<cluster::Address>() {
@@ -103,8 +103,8 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Arguments, String> {
     Ok(arguments)
 }
 
-fn features(profile: Profile) -> String {
-    let (version, feature_set, own) = (profile.version(), profile.feature_set(), env!("CARGO_PKG_VERSION"));
+fn features(compat: CompatLevel) -> String {
+    let (version, feature_set, own) = (compat.release(), compat.feature_set(), env!("CARGO_PKG_VERSION"));
     format!(
         "Pacemaker {version} (Build: systole-{own})\n Supporting v{feature_set}: corosync-ge-2 local-cluster\n"
     )
@@ -128,7 +128,7 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     }
     let fail_fast =
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);
-    let mut core = Pacemakerd::new(Config { profile: environment.profile, fail_fast });
+    let mut core = Pacemakerd::new(Config { compat: environment.compat.level(), fail_fast });
     if shell::sbd::locate(&environment.paths).is_some() && shell::sbd::syncs_startup() {
         core = core.in_step_with_sbd();
     }
@@ -181,7 +181,7 @@ fn prepare(environment: &Environment) -> Result<(), (PathBuf, io::Error)> {
 }
 
 /// Tells the one that runs to end, and waits until it has.
-fn shut_down(options: &ClientOptions, profile: Profile) -> ExitCode {
+fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
     let mut client = match Client::connect(Service::Pacemakerd.ipc_name(), options) {
         Ok(client) => client,
         Err(error) => {
@@ -192,7 +192,7 @@ fn shut_down(options: &ClientOptions, profile: Profile) -> ExitCode {
             };
         }
     };
-    match ask_to_quit(&mut client, profile) {
+    match ask_to_quit(&mut client, compat) {
         Ok(ExitCode::OK) => {}
         Ok(status) => {
             eprintln!("pacemakerd: refused: {}", status.as_str());
@@ -214,12 +214,12 @@ fn shut_down(options: &ClientOptions, profile: Profile) -> ExitCode {
     ExitCode::TIMEOUT
 }
 
-fn ask_to_quit(client: &mut Client, profile: Profile) -> Result<ExitCode, Box<dyn std::error::Error>> {
+fn ask_to_quit(client: &mut Client, compat: CompatLevel) -> Result<ExitCode, Box<dyn std::error::Error>> {
     let from = format!("{}_pacemakerd", std::process::id());
     let now = shell::Clock::default().now().wall;
     let reference = References::default().next(Request::Quit.task(), &from, now);
     let request = Envelope::request(Request::Quit.task(), reference.clone(), SUBSYSTEM, &from);
-    client.request(&request.to_xml("pacemakerd", profile.feature_set()), None)?;
+    client.request(&request.to_xml("pacemakerd", compat.feature_set()), None)?;
     while let Some(event) = client.next_event(None)? {
         let reply = Envelope::from_xml(&event)?;
         if reply.reference == reference {
@@ -245,6 +245,6 @@ mod tests {
         let standby = parsed("--standby -V --pid-file=/x").unwrap();
         assert!(standby.standby && standby.verbose);
         assert!(parsed("-p").is_err() && parsed("--dance").unwrap_err().contains("--dance"));
-        assert!(features(Profile::V2_1).starts_with("Pacemaker 2.1.5 (Build: systole-"));
+        assert!(features(CompatLevel::V2_1_5).starts_with("Pacemaker 2.1.5 (Build: systole-"));
     }
 }

@@ -188,7 +188,8 @@ fn kill_process(pid: u32) {
 fn ping(node: &Node) -> PingResponse {
     let mut client = node.connect(Service::Pacemakerd);
     let request = Envelope::request("ping", "ping-1".into(), "pacemakerd", "test");
-    let ack = client.request(&request.to_xml("test", model::Profile::V3_0.feature_set()), None).unwrap();
+    let ack =
+        client.request(&request.to_xml("test", model::CompatLevel::NEWEST.feature_set()), None).unwrap();
     assert_eq!((ack.name(), ack.attr("status")), ("ack", Some("112")));
     let reply = client.next_event(None).unwrap().unwrap();
     PingResponse::from_xml(&Envelope::from_xml(&reply).unwrap().payload.unwrap()).unwrap()

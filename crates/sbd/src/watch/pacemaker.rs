@@ -10,7 +10,7 @@ use ipc::blocking::Client;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::controller::{Envelope, References};
 use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM, State};
-use model::{Level, Profile};
+use model::{CompatLevel, Level};
 use std::time::{Duration, Instant};
 use xml::Element;
 
@@ -97,7 +97,7 @@ impl Servant<'_> {
         let from = format!("{}_{NAME}", std::process::id());
         let reference = self.references.next(Request::Ping.task(), &from, self.context.now().wall);
         let request = Envelope::request(Request::Ping.task(), reference.clone(), SUBSYSTEM, &from);
-        let asked = client.request(&request.to_xml(NAME, Profile::default().feature_set()), Some(ANSWER));
+        let asked = client.request(&request.to_xml(NAME, CompatLevel::NEWEST.feature_set()), Some(ANSWER));
         let answer = asked.ok().and_then(|_ack| {
             loop {
                 let reply = Envelope::from_xml(&client.next_event(Some(ANSWER)).ok()??).ok()?;

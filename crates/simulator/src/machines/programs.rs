@@ -6,7 +6,7 @@ use super::{Disk, Machines, What};
 use crate::{AnyCore, AnyEffect, AnyEvent, Physics, World, erase};
 use cib::store::Notes;
 use messages::core::Service;
-use model::{Instant, Now, Profile};
+use model::{CompatLevel, Instant, Now};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
@@ -24,16 +24,16 @@ impl Physics for Machines {
         service: Service,
         respawned: bool,
     ) -> Box<dyn AnyCore> {
-        let profile = Profile::default();
+        let compat = CompatLevel::NEWEST;
         match service {
             Service::Pacemakerd => {
                 if self.dead.remove(node) {
                     self.fact(at, node, What::Booted);
                 }
-                let config = pacemakerd::core::Config { profile, fail_fast: false };
+                let config = pacemakerd::core::Config { compat, fail_fast: false };
                 erase(pacemakerd::core::Pacemakerd::new(config))
             }
-            Service::Based => erase(based::core::Based::new(self.manager(profile, node))),
+            Service::Based => erase(based::core::Based::new(self.manager(compat, node))),
             Service::Fenced => erase(fenced::core::Fencer::new(fenced::core::Config { pid: 100 }, now)),
             Service::Execd => {
                 let orphans = self.orphans(at, node);
@@ -45,20 +45,20 @@ impl Physics for Machines {
                 if !respawned {
                     journal.clear();
                 }
-                let config = attrd::core::Config { profile, stand_alone: false };
+                let config = attrd::core::Config { compat: compat.into(), stand_alone: false };
                 erase(attrd::core::Attrd::new(config).with_journal(journal))
             }
             Service::Schedulerd => erase(schedulerd::core::Schedulerd::new(schedulerd::core::Config {
-                profile,
+                compat,
                 directory: "/var/lib/pacemaker/pengine".to_owned(),
                 numbers: BTreeMap::new(),
             })),
             Service::Controld => {
                 let config = controld::core::Config {
-                    profile,
+                    compat: compat.into(),
                     // Unlike anybody else's, the same in every run, and in the form of a UUID.
                     uuid: uuid_of(node, now),
-                    build: "simulation".to_owned(),
+                    highest_level: None,
                     infrastructure: "corosync".to_owned(),
                     have_watchdog: false,
                     start_in_standby: None,
@@ -137,14 +137,14 @@ impl Physics for Machines {
 
 impl Machines {
     /// What the CIB manager finds on its disk.
-    fn manager(&self, profile: Profile, node: &str) -> based::core::Config {
+    fn manager(&self, compat: CompatLevel, node: &str) -> based::core::Config {
         let installed = self.installed.clone().filter(|_| !self.blank.contains(node));
         let installed = || installed.map(|cib| Disk { cib, notes: Notes::default() });
         let found = self.disks.get(node).cloned().or_else(installed);
         let is_on_disk = self.disks.contains_key(node);
-        let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(profile), notes: Notes::default() });
+        let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(compat), notes: Notes::default() });
         based::core::Config {
-            profile,
+            compat: compat.into(),
             cib: disk.cib,
             notes: disk.notes,
             unreadable: None,

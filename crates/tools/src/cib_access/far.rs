@@ -249,7 +249,7 @@ mod tests {
                 if login.attr("password") != Some(password) {
                     return;
                 }
-                connection.send(&messages::cib::registered("abc", model::Profile::V3_0)).unwrap();
+                connection.send(&messages::cib::registered("abc", model::CompatLevel::NEWEST)).unwrap();
                 let question = connection.next_message().await.unwrap();
                 let asked = question.attr("cib_callid").unwrap().parse().unwrap();
                 for call_id in [1, asked] {

@@ -8,7 +8,7 @@ use super::here_and_now;
 use crate::failure::system_words;
 use ::cib::last_written;
 use ::cib::store::{Owner, Store, StoreError};
-use model::Profile;
+use model::CompatLevel;
 use nix::unistd::geteuid;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -40,7 +40,7 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
     if is_live && folder.join("cib.xml.sig").exists() {
         let (now, offset) = here_and_now();
         let owner = fs::metadata(path).map_err(failed)?;
-        let mut store = Store::new(folder, Profile::default());
+        let mut store = Store::new(folder, CompatLevel::NEWEST);
         if geteuid().as_raw() != owner.uid() {
             // Whoever writes it, the manager must be able to read it.
             store = store.owned_by(Owner { uid: owner.uid(), gid: owner.gid() });

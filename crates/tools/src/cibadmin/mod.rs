@@ -16,10 +16,10 @@ use crate::command_line;
 use crate::failure::Failure;
 use crate::names;
 use crate::output::{Entry, Message, Output};
+use ::cib::schema;
 use ::cib::upgrade::Severity;
-use ::cib::{newest_schema, schema};
 use messages::cib::{Command, option};
-use model::{ExitCode, LegacyRc, Profile};
+use model::{CompatLevel, ExitCode, LegacyRc};
 use options::{Action, Options};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
@@ -89,9 +89,11 @@ fn print_xml(out: &mut Output<'_>, element: &Element) -> Result<(), Failure> {
 
 /// An empty CIB that can be put in place of a running cluster's.
 fn empty(options: &Options) -> Element {
-    let mut empty = ::cib::empty(Profile::default()).with_attr("epoch", 1);
+    let mut empty = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 1);
     let schema = options.empty.as_deref().filter(|schema| !schema.is_empty());
-    empty.set_attr("validate-with", schema.unwrap_or(newest_schema(Profile::default())));
+    if let Some(schema) = schema {
+        empty.set_attr("validate-with", schema);
+    }
     empty
 }
 

@@ -25,7 +25,7 @@ use clap::builder::PossibleValuesParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches};
-use model::{ExitCode, Profile};
+use model::{CompatLevel, ExitCode};
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -327,7 +327,7 @@ pub(crate) struct Version;
 
 impl Message for Version {
     fn text(&self, _quiet: bool) -> String {
-        let pacemaker = Profile::default().version();
+        let pacemaker = CompatLevel::NEWEST.release();
         format!(
             "Pacemaker {pacemaker}\nWritten by the Systole project (Systole {})\n",
             env!("CARGO_PKG_VERSION")
@@ -343,7 +343,7 @@ impl Message for Version {
         Some(
             Entry::new("version")
                 .attr("program", "Pacemaker")
-                .attr("version", Profile::default().version().to_string())
+                .attr("version", CompatLevel::NEWEST.release().to_string())
                 .attr("author", "the Systole project")
                 .attr("build", concat!("systole-", env!("CARGO_PKG_VERSION")))
                 .attr("features", ""),

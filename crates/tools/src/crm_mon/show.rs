@@ -14,7 +14,7 @@ use crate::output::{self, Entry, Message, Output};
 use crate::status;
 use crate::status::{Block, Daemons, Lists, Only, Outline, Page, Sections, View, friendly_state};
 use crate::terminal::printed;
-use model::{ExitCode, Profile, WallTime};
+use model::{CompatLevel, ExitCode, WallTime};
 use std::io::Write;
 
 /// What is said as long as no cluster answers.
@@ -132,7 +132,7 @@ impl Frame<'_> {
         };
         let mut report = Output::new("crm_mon", self.request, format, false, streams.out, streams.err);
         if self.settings.form == Form::LegacyXml {
-            let version = Profile::default().version().to_string();
+            let version = CompatLevel::NEWEST.release().to_string();
             report = report.with_old_root(Entry::new("crm_mon").attr("version", version));
         }
         let ended = match answer {

@@ -13,7 +13,7 @@ use ipc::blocking::Client;
 use messages::attrd::Body;
 use messages::cib::{Command, option, transaction};
 use messages::controller::Envelope;
-use model::Profile;
+use model::CompatLevel;
 use xml::Element;
 
 /// What the node is known by: its name, or its number.
@@ -64,7 +64,7 @@ impl Forgotten {
         let mut request = Envelope::request(TASK, format!("{TASK}-{program}"), "stonith-ng", program);
         request.extra.extend(self.id.map(|id| ("id", id.to_string())));
         request.extra.extend(self.name.clone().map(|name| ("uname", name)));
-        let mut message = request.to_xml(program, Profile::default().feature_set());
+        let mut message = request.to_xml(program, CompatLevel::NEWEST.feature_set());
         message.set_attr("t", "stonith-ng");
         // The fencers' own name for what is asked.
         message.set_attr("st_op", TASK);

@@ -13,7 +13,7 @@ use crate::controller::{Controller, REPLY_TIMEOUT};
 use crate::failure::Failure;
 use crate::output::Output;
 use messages::attrd::{Body, ClearFailure};
-use model::{ExecStatus, ExitCode, OcfCode, Profile};
+use model::{CompatLevel, ExecStatus, ExitCode, OcfCode};
 use scheduler::{NodeId, NodeKind, ResourceId, Variant};
 use std::time::Instant;
 use xml::Element;
@@ -142,7 +142,7 @@ pub(super) fn resource_request(
     // Controllers log the key of whatever they are asked for; this one is of no transition.
     let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", std::process::id());
     let parameters = Element::new("attributes")
-        .with_attr("crm_feature_set", Profile::default().feature_set())
+        .with_attr("crm_feature_set", CompatLevel::NEWEST.feature_set())
         .with_attr("CRM_meta_timeout", 60_000);
     Ok(Element::new("rsc_op")
         .with_attr("transition-key", key)

@@ -8,7 +8,7 @@ use super::{now, site};
 use crate::cib_access::CibSession;
 use crate::failure::Failure;
 use crate::output::Output;
-use model::{ExitCode, Profile};
+use model::{CompatLevel, ExitCode};
 use scheduler::{Action, Cluster, Schedule};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -66,7 +66,7 @@ pub(super) fn until_stable(
 }
 
 fn is_of_other_version(cluster: &Cluster) -> bool {
-    let ours = Profile::default().version().to_string();
+    let ours = CompatLevel::NEWEST.release().to_string();
     let dc = cluster.options.value("dc-version").unwrap_or_default();
     dc.split('-').next() != Some(&ours)
 }

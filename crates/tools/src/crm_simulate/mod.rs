@@ -21,7 +21,7 @@ use crate::log::Log;
 use crate::output::{Entry, Format, Output};
 use crate::status::{Counts, Sections, Show};
 use execute::Recording;
-use model::{ExitCode, Profile, WallTime};
+use model::{CompatLevel, ExitCode, WallTime};
 use options::Options;
 use scheduler::{Cluster, ConfigIssue, Schedule, ScoreLine, UTILIZATION_BY};
 use std::collections::BTreeSet;
@@ -62,7 +62,7 @@ pub(crate) fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
     let mut out = Output::new("crm_simulate", "", Format::Text, true, &mut printed, &mut told);
     let mut telling = Telling::new(&mut out, false);
     let schedule = scheduler::schedule(cluster, &scheduler::Options::default());
-    let recording = Recording { feature_set: Profile::default().feature_set(), at: now };
+    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: now };
     let cib = cluster.cib.clone();
     // What is told goes nowhere, so that cannot fail.
     match execute::execute(&mut telling, cluster, schedule.graph, cib, &[], recording) {
@@ -141,7 +141,7 @@ pub(crate) fn executed(
     let (mut out, mut err) = (io::sink(), io::sink());
     let mut output = Output::new("crm_simulate", "", crate::output::Format::Text, true, &mut out, &mut err);
     let mut telling = Telling::new(&mut output, false);
-    let recording = Recording { feature_set: Profile::default().feature_set(), at };
+    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at };
     let (cib, sound) = execute::execute(&mut telling, cluster, graph, cib, &[], recording).ok()?;
     sound.then_some(cib)
 }
@@ -165,7 +165,7 @@ impl Simulation<'_, '_, '_> {
             // Whether it can be written at all is better known before everything is told.
             source::write_cib(&path, &cib)?;
         }
-        let recording = Recording { feature_set: Profile::default().feature_set(), at: self.moment.now };
+        let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: self.moment.now };
         let mut cluster = self.unpack(&cib);
         let mut printed = self.tell_current(&cluster);
         if self.options.injects() {

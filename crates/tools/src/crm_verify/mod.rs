@@ -21,7 +21,7 @@ use crate::output::Output;
 use ::cib::Operation;
 use ::cib::schema::{self, SchemaVersion};
 use messages::cib::{Command, option};
-use model::{ExitCode, FeatureSet, Profile, WallTime};
+use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use options::Options;
 use scheduler::{About, ConfigIssue, ScoreLine, Severity};
 use std::ffi::OsString;
@@ -232,7 +232,7 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
     let cib = match acceptable(&cib, |line| out.warn(line)) {
         Ok(upgraded) => upgraded,
         Err(refusal) => {
-            let newest = SchemaVersion::newest(Profile::default());
+            let newest = SchemaVersion::newest(CompatLevel::NEWEST);
             out.error(refusal);
             out.error(format_args!(
                 "The cluster will NOT be able to use this configuration.\nPlease manually update the configuration to conform \
@@ -243,7 +243,7 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
         }
     };
     // What a newer cluster has written may mean what is not known here.
-    let own = Profile::default().feature_set();
+    let own = CompatLevel::NEWEST.feature_set();
     let theirs =
         cib.attr("crm_feature_set").filter(|text| text.parse::<FeatureSet>().is_ok_and(|set| set > own));
     if let Some(theirs) = theirs {

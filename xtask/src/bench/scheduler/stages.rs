@@ -5,7 +5,7 @@
 //! here: that of the processor, as for whole runs.
 
 use anyhow::Result;
-use model::{Profile, WallTime};
+use model::{CompatLevel, WallTime};
 use nix::time::{ClockId, clock_gettime};
 use scheduler::Stage;
 use std::path::Path;
@@ -49,7 +49,7 @@ pub fn measure(file: &Path) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let cib = xml::parse(&text)?;
     clock.enter(1);
-    let cib = cib::upgrade::acceptable(&cib, Profile::default()).map_err(anyhow::Error::msg)?.cib;
+    let cib = cib::upgrade::acceptable(&cib, CompatLevel::NEWEST).map_err(anyhow::Error::msg)?.cib;
     anyhow::ensure!(cib::schema::validate(&cib).is_empty(), "{} is not valid", file.display());
     clock.enter(2);
     let (cluster, _) = scheduler::unpack(&cib, WallTime::from_secs(0));

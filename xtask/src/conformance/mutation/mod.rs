@@ -13,7 +13,7 @@ mod site;
 use super::random_cib::{Choices, MOMENT};
 use cib::schema::{SchemaVersion, is_valid};
 use cib::upgrade::upgrade;
-use model::Profile;
+use model::CompatLevel;
 use site::Site;
 use xml::Element;
 
@@ -50,7 +50,7 @@ pub fn mutate(cib: &Element, choices: &mut Choices) -> Element {
     let mut cib = cib.clone();
     // What is new can be said only in new words; and they are read faster.
     if !choices.chance(7) {
-        cib = upgrade(&cib, None, Profile::V3_0).cib;
+        cib = upgrade(&cib, None, CompatLevel::NEWEST).cib;
     }
     if cib.attr("execution-date").is_none() {
         let times =
@@ -79,7 +79,7 @@ pub fn leave_alone(cib: &Element, choices: &mut Choices) -> Element {
 
 /// The CIB with a change, if that can be and what comes of it is valid.
 fn changed(cib: Element, number: usize, change: Change, choices: &mut Choices) -> Element {
-    let newest = SchemaVersion::newest(Profile::V3_0);
+    let newest = SchemaVersion::newest(CompatLevel::NEWEST);
     let version = cib.attr("validate-with").and_then(|text| text.parse().ok()).unwrap_or(newest);
     let mut site = Site::new(&cib, number);
     if change(&mut site, choices).is_some() && is_valid(&site.cib, version) { site.cib } else { cib }

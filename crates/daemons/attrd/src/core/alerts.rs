@@ -87,8 +87,8 @@ impl Attrd {
             let id = id.parse().ok().filter(|_| !value.is_remote).unwrap_or(0);
             let what = What::Attribute { id, name, value: value.current.as_deref() };
             let event = Event { node: &value.node, what };
-            let (local_time, profile) = (&self.alerts.local_time, self.config.profile);
-            alerts.extend(self.alerts.configured.of(&event, now.wall, local_time, profile));
+            let (local_time, compat) = (&self.alerts.local_time, self.config.compat.level());
+            alerts.extend(self.alerts.configured.of(&event, now.wall, local_time, compat));
         }
         for alert in alerts {
             let recipient = alert.variables.get("CRM_alert_recipient").map_or("", String::as_str);

@@ -35,7 +35,7 @@ use election::{Election, Standing};
 use ids::NodeIds;
 use messages::attrd::{Body, Message};
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Level, Output, Service};
-use model::{ExitCode, Instant, MachineState, Now, Profile};
+use model::{ExitCode, Instant, MachineState, NodeCompat, Now};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,8 +53,8 @@ const PATIENCE_WITH_VOTERS: Duration = Duration::from_secs(10);
 /// What an attribute manager needs to know before it starts.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
-    /// Which Pacemaker it passes for.
-    pub profile: Profile,
+    /// The compatibility level, which follows the CIB.
+    pub compat: NodeCompat,
     /// Without a CIB: nothing is ever written.
     pub stand_alone: bool,
 }
@@ -175,7 +175,7 @@ impl Attrd {
     fn joined(&mut self, now: Now, local: ClusterNode) {
         self.log(Level::Info, "Cluster connection active".into());
         self.ids.learn(&local.name, &local.id.to_string());
-        let mut election = Election::new("attrd", local.clone(), self.config.profile.feature_set());
+        let mut election = Election::new("attrd", local.clone(), self.config.compat.level().feature_set());
         election.set_timeout(PATIENCE_WITH_VOTERS);
         self.election = Some(election);
         self.local = Some(local.clone());
@@ -242,7 +242,7 @@ impl Attrd {
 
     /// Tells peers, with what every message to peers carries: our version and what we know of the writer.
     fn send(&mut self, to: Option<&str>, mut message: Message, origin: &'static str) {
-        message.version = Some(self.protocol());
+        message.version = Some(messages::attrd::PROTOCOL);
         message.writer = Some(self.writer_state());
         let message = message.to_xml(origin);
         self.outputs.push_back(Output::Send { to: to.map(Arc::from), message });
@@ -250,13 +250,6 @@ impl Attrd {
 
     fn body(&self, body: Body) -> Message {
         Message::new(self.local.as_ref().map_or("pacemaker-attrd", |local| &local.name), body)
-    }
-
-    fn protocol(&self) -> u32 {
-        match self.config.profile {
-            Profile::V3_0 => messages::attrd::PROTOCOL,
-            Profile::V2_1 => messages::attrd::PROTOCOL_MULTIPLE,
-        }
     }
 
     fn log(&mut self, level: Level, text: String) {

@@ -5,7 +5,7 @@ use super::Attrd;
 use super::write::Scope;
 use messages::cib::{Notification, Reply, SAFE_CLIENTS};
 use messages::core::Level;
-use model::{Now, Profile};
+use model::Now;
 use xml::Element;
 
 impl Attrd {
@@ -28,6 +28,12 @@ impl Attrd {
             Err(error) => return self.log(Level::Warning, format!("Ignoring CIB notification: {error}")),
         };
         let patchset = &notification.patch;
+        if notification.rc.is_ok()
+            && self.config.compat.follow(messages::cib::feature_set_after(patchset))
+            && let Some(election) = &mut self.election
+        {
+            election.set_feature_set(self.config.compat.level().feature_set());
+        }
         if notification.rc.is_ok() && changes(patchset, "/cib/configuration", "alerts") {
             self.read_alerts(now);
         }
@@ -54,11 +60,11 @@ impl Attrd {
         if &*notification.op == "cib_replace" && changes_attributes(&notification.patch) {
             return false;
         }
-        match (&notification.client_name, self.config.profile) {
-            (Some(client), _) => SAFE_CLIENTS.contains(&client.as_str()),
-            (None, Profile::V3_0) => false,
+        match &notification.client_name {
+            Some(client) => SAFE_CLIENTS.contains(&client.as_str()),
+            None if self.config.compat.level().names_client_in_notifications() => false,
             // Older CIB managers do not say who it was: what replaces whole parts is suspicious then.
-            (None, Profile::V2_1) => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
+            None => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
         }
     }
 }

@@ -72,7 +72,7 @@ impl Attrd {
         let update = Update {
             is_private: true,
             host_id: Some(local.id.to_string()),
-            ..Update::set(PROTOCOL_ATTRIBUTE, &self.protocol().to_string()).on(&local.name)
+            ..Update::set(PROTOCOL_ATTRIBUTE, &messages::attrd::PROTOCOL.to_string()).on(&local.name)
         };
         let message = self.body(Body::Update(vec![update]));
         self.send(to, message, "attrd_send_protocol");

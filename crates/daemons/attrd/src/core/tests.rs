@@ -8,6 +8,7 @@ mod respawn;
 use super::*;
 use messages::attrd::{QueryReply, SyncPoint, Update, UpdateKind};
 use messages::core::{Member, Membership};
+use model::CompatLevel;
 use model::{LegacyRc, WallTime};
 use std::time::Duration;
 
@@ -43,7 +44,7 @@ fn node(index: usize) -> ClusterNode {
 }
 
 fn empty_cib(nodes: usize) -> Element {
-    let mut cib = ::cib::empty(Profile::V3_0);
+    let mut cib = ::cib::empty(CompatLevel::NEWEST);
     let state = |index: usize| {
         let node = node(index);
         Element::new("node_state").with_attr("id", node.id).with_attr("uname", node.name)
@@ -299,8 +300,8 @@ fn an_update_reaches_all_nodes_and_the_writer_alone_writes_it() {
 
 #[test]
 fn the_cib_comes_to_hold_what_is_known() {
-    for profile in [Profile::V3_0, Profile::V2_1] {
-        let mut world = World::with(3, Config { profile, stand_alone: false });
+    for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
+        let mut world = World::with(3, Config { compat: compat.into(), stand_alone: false });
         world.update(0, Update::set("a", "1"));
         world.update(1, Update::set("a", "2"));
         world.update(1, Update::set("fail-count-db#start_0", "INFINITY"));
@@ -329,7 +330,7 @@ fn the_cib_comes_to_hold_what_is_known() {
 
 #[test]
 fn without_transactions_the_changes_go_one_by_one() {
-    let mut world = World::with(2, Config { profile: Profile::V2_1, stand_alone: false });
+    let mut world = World::with(2, Config { compat: CompatLevel::V2_1_5.into(), stand_alone: false });
     world.update(0, Update::set("a", "1"));
     world.update(1, Update::set("a", "2"));
     world.cib.clear();
@@ -540,7 +541,7 @@ fn who_was_lost_to_and_never_wins_is_not_the_writer_for_ever() {
         .with_extra("election-id", 99)
         .with_extra("election-age-sec", 1000)
         .with_extra("election-age-nano-sec", 0);
-    let message = vote.to_xml("election_vote", Profile::V3_0.feature_set());
+    let message = vote.to_xml("election_vote", CompatLevel::NEWEST.feature_set());
     world.feed(0, Input::ClusterMessage { from: node(1), message });
     world.update(1, Update::set("ping", "7"));
     world.pass(Duration::from_secs(120));

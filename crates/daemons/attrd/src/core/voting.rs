@@ -79,7 +79,7 @@ impl Attrd {
 
     /// Does what the election wants done.
     pub(super) fn drain_election(&mut self, now: Now) {
-        let version = self.config.profile.feature_set();
+        let version = self.config.compat.level().feature_set();
         while let Some(output) = self.election.as_mut().and_then(election::Election::poll) {
             match output {
                 election::Output::Broadcast(envelope) => {

@@ -10,7 +10,7 @@ use super::ids::{nvpair_id, set_id};
 use super::table::{Attribute, Value};
 use messages::cib::{Command, option, transaction};
 use messages::core::Level;
-use model::{LegacyRc, Now, Profile};
+use model::{LegacyRc, Now};
 use xml::Element;
 
 /// Which attributes to write.
@@ -163,7 +163,7 @@ impl Attrd {
         for change in &mut changes {
             change.call_id = self.cib.next_call();
         }
-        if self.config.profile == Profile::V3_0 {
+        if self.config.compat.level().has_cib_transactions() {
             let mut commit = Command::new("cib_commit_transact", self.cib.next_call(), option::NONE);
             commit.user = user;
             commit.data = Some(transaction(changes));

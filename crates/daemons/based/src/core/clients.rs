@@ -7,7 +7,7 @@ use super::{Based, MAX_WAITING, Pending, ids};
 use ::cib::{CallOptions, Operation, Refusal, Request};
 use messages::cib::{self, Remarks, Reply};
 use messages::core::{ClientId, Credentials, Level, Output};
-use model::{ExitCode, Flaw, LegacyRc, Now, Profile, flaw};
+use model::{ExitCode, Flaw, LegacyRc, Now, flaw};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -84,7 +84,7 @@ impl Based {
         }
         match message.attr("cib_op") {
             Some("register") => {
-                let answer = cib::registered(&known.id, self.config.profile);
+                let answer = cib::registered(&known.id, self.config.compat.level());
                 self.answer(client, request, answer);
             }
             Some("cib_notify") => {
@@ -117,7 +117,10 @@ impl Based {
                 known.wants_diffs = activate;
                 ExitCode::OK
             }
-            Some(old) if self.config.profile == Profile::V2_1 && OLD_NOTIFICATIONS.contains(&old) => {
+            Some(old)
+                if self.config.compat.level().has_legacy_notifications()
+                    && OLD_NOTIFICATIONS.contains(&old) =>
+            {
                 ExitCode::OK
             }
             _ => ExitCode::INVALID_PARAM,
@@ -139,13 +142,23 @@ impl Based {
             return self.refuse(client, request, &message, LegacyRc::EINVAL);
         }
         message.set_attr("src", self.node_name());
-        let parsed = match Request::from_message(&message) {
+        let mut parsed = match Request::from_message(&message) {
             Ok(parsed) => parsed,
             Err(refusal) => {
                 self.log(Level::Error, format!("Pre-processing of command failed: {refusal}"));
                 return self.refuse(client, request, &message, refusal.rc());
             }
         };
+        if let Some(input) = ::cib::compat::fitted_input(&self.cib, &parsed) {
+            let level = self.config.compat.level();
+            self.log(
+                Level::Info,
+                format!("Keeping compatibility level {level} in {} request", parsed.operation),
+            );
+            message =
+                message.without_children().with_child(Element::new("cib_calldata").with_child(input.clone()));
+            parsed.input = Some(input);
+        }
         let Some(known) = self.clients.get_mut(&client) else { return };
         if known.read_only && parsed.operation.privileged() {
             return self.refuse(client, request, &message, LegacyRc::EACCES);

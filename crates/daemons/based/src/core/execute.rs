@@ -12,15 +12,12 @@ use ::cib::{
 };
 use messages::cib::{Notification, Reply};
 use messages::core::{EffectId, Level};
-use model::{FeatureSet, LegacyRc, Now, Profile};
+use model::{CompatLevel, FeatureSet, LegacyRc, Now};
 use std::time::Duration;
 use xml::Element;
 
 /// How long after the last change the primary compares CIBs.
 const PING_AFTER: Duration = Duration::from_secs(5);
-
-/// Since this feature set, all nodes know transactions.
-const TRANSACTIONS: FeatureSet = FeatureSet::new(3, 19, 0);
 
 /// What a client is told.
 #[derive(Debug)]
@@ -120,8 +117,8 @@ impl Based {
 
     fn context(&self, now: Now, message: &Element) -> Context {
         Context {
-            profile: self.config.profile,
-            feature_set: Some(self.config.profile.feature_set()),
+            compat: self.config.compat.level(),
+            feature_set: Some(self.config.compat.level().feature_set()),
             last_written: last_written(now.wall, self.config.utc_offset_secs),
             acl: Facts {
                 now: now.wall,
@@ -136,7 +133,10 @@ impl Based {
     fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
         self.ping.changed();
         let weight = self.weigh(request, message);
-        let context = Context { may_go_back: weight.is_gt(), ..self.context(now, message) };
+        let mut context = Context { may_go_back: weight.is_gt(), ..self.context(now, message) };
+        if request.keeps_version || ::cib::compat::sets_level(request) {
+            context.feature_set = Some(self.config.compat.ceiling().feature_set());
+        }
         let result = (self.config.perform)(&self.cib, request, &context).and_then(|outcome| {
             if weight.is_ge() {
                 return Ok(outcome);
@@ -167,8 +167,11 @@ impl Based {
         let left = self.left.note();
         self.count_change(request, message, &outcome.cib);
         // Ports are no part of the configuration, but whoever sets one wants it to stay; and they are followed on disk.
-        let must_be_written =
-            outcome.must_be_written || self.agreed != agreed || ports(&old) != ports(&outcome.cib);
+        // Daemons read their level from there, too.
+        let must_be_written = outcome.must_be_written
+            || self.agreed != agreed
+            || ports(&old) != ports(&outcome.cib)
+            || old.attr("crm_feature_set") != outcome.cib.attr("crm_feature_set");
         let after = self.activate(&outcome, must_be_written, context.last_written);
         if !must_be_written && (self.census != census || self.left.note() != left) {
             // Nobody waits for that.
@@ -223,6 +226,7 @@ impl Based {
         last_written: String,
     ) -> Option<EffectId> {
         self.cib = outcome.cib.clone();
+        self.config.compat.follow(self.cib.attr("crm_feature_set"));
         self.is_valid = outcome.is_valid;
         (must_be_written && self.config.writes).then(|| self.persist(last_written))
     }
@@ -239,7 +243,7 @@ impl Based {
             patch: patch.clone(),
         };
         let mut notification = notification.to_xml();
-        if self.config.profile == Profile::V2_1 {
+        if self.config.compat.level().has_legacy_notifications() {
             self.add_old_details(&mut notification, request);
         }
         notification
@@ -320,7 +324,7 @@ impl Based {
         copy.set_attr("cib_op", Operation::Replace);
         copy.set_attr_opt(ORIGINAL_OP, message.attr("cib_op"));
         copy.set_attr("cib_update", true);
-        copy.set_attr("crm_feature_set", self.config.profile.feature_set());
+        copy.set_attr("crm_feature_set", self.config.compat.level().feature_set());
         self.remarks().write(&mut copy);
         copy.set_attr(Recent::LAST, self.recent.last());
         // Nobody has agreed on what one alone is given.
@@ -333,11 +337,13 @@ impl Based {
     /// Nodes that know no transactions get what came out of one.
     fn help_old_nodes(&mut self, request: &Request, message: &Element) {
         let feature_set = self.cib.attr("crm_feature_set").and_then(|text| text.parse::<FeatureSet>().ok());
+        let has_transactions =
+            |set| CompatLevel::of_feature_set(set).is_some_and(CompatLevel::has_cib_transactions);
         let from_here = request.origin.node.as_deref().is_some_and(|node| self.is_here(node));
         if request.operation == Operation::CommitTransaction
             && from_here
             && self.local.is_some()
-            && feature_set.is_some_and(|set| set < TRANSACTIONS)
+            && feature_set.is_some_and(|set| !has_transactions(set))
         {
             self.send_copy(message, None);
         }

@@ -38,7 +38,7 @@ use left::Left;
 use lineage::Lineage;
 use messages::cib::Standing;
 use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Membership, Output};
-use model::{Census, ExitCode, Instant, LegacyRc, Now, Profile};
+use model::{Census, ExitCode, Instant, LegacyRc, NodeCompat, Now};
 use ping::Ping;
 use promises::Promise;
 use recent::Recent;
@@ -57,8 +57,8 @@ const REWRITE_AFTER: Duration = Duration::from_secs(60);
 /// What a CIB manager needs to know before it starts.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Which Pacemaker it passes for.
-    pub profile: Profile,
+    /// The compatibility level, which follows the CIB.
+    pub compat: NodeCompat,
     /// The CIB to begin with.
     pub cib: Element,
     /// What is known of it besides.
@@ -174,7 +174,8 @@ pub struct Based {
 
 impl Based {
     /// A CIB manager with the CIB it is given.
-    pub fn new(config: Config) -> Based {
+    pub fn new(mut config: Config) -> Based {
+        config.compat.follow(config.cib.attr("crm_feature_set"));
         let mut based = Based {
             cib: config.cib.clone(),
             agreed: config.notes.agreed,
@@ -257,9 +258,10 @@ impl Based {
 
     /// By which managers compare their CIBs.
     fn digest(&self) -> String {
-        let escaping = match self.config.profile {
-            Profile::V3_0 => Escaping::Modern,
-            Profile::V2_1 => Escaping::Legacy,
+        let escaping = if self.config.compat.level().has_modern_escaping() {
+            Escaping::Modern
+        } else {
+            Escaping::Legacy
         };
         (self.config.digest)(&self.cib, escaping)
     }

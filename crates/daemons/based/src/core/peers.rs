@@ -130,7 +130,7 @@ impl Based {
 
     /// The newest schema that the CIB can follow.
     fn upgraded_schema(&mut self) -> Result<String, Refusal> {
-        let upgraded = upgrade::upgrade(&self.cib, None, self.config.profile);
+        let upgraded = upgrade::upgrade(&self.cib, None, self.config.compat.level());
         self.log_upgrade(&upgraded.events);
         match (upgraded.to, upgraded.trouble) {
             (Some(to), _) if upgraded.to > upgraded.from => Ok(to.to_string()),

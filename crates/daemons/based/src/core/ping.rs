@@ -43,7 +43,7 @@ impl Based {
             .with_attr("t", "cib")
             .with_attr("cib_op", "ping")
             .with_attr("cib_ping_id", self.ping.sequence)
-            .with_attr("crm_feature_set", self.config.profile.feature_set());
+            .with_attr("crm_feature_set", self.config.compat.level().feature_set());
         self.send(None, ping);
     }
 
@@ -56,7 +56,7 @@ impl Based {
         let mut root = Element::new(self.cib.name_shared().clone());
         root.replace_attrs(&self.cib);
         let mut pong = Element::new("ping_response")
-            .with_attr("crm_feature_set", self.config.profile.feature_set())
+            .with_attr("crm_feature_set", self.config.compat.level().feature_set())
             .with_attr("digest", digest);
         pong.set_attr_opt("cib_ping_id", message.attr("cib_ping_id"));
         self.public_remarks().write(&mut pong);

@@ -13,7 +13,7 @@ use messages::cib::{
 use messages::core::{
     ClientId, ClusterNode, Core, Credentials, EffectId, Input, Level, Member, Membership, Output,
 };
-use model::{ExitCode, Instant, LegacyRc, Now, Profile, WallTime};
+use model::{CompatLevel, ExitCode, Instant, LegacyRc, Now, WallTime};
 use std::collections::VecDeque;
 use std::time::Duration;
 use xml::{Element, Escaping, digest_v2};
@@ -48,7 +48,7 @@ struct Node {
 
 fn config(cib: Element) -> Config {
     Config {
-        profile: Profile::V3_0,
+        compat: CompatLevel::NEWEST.into(),
         cib,
         notes: Notes::default(),
         unreadable: None,
@@ -92,7 +92,7 @@ impl Cluster {
 
     /// All with an empty CIB, joined, each with a client that may do anything.
     fn joined(count: usize) -> Cluster {
-        let configs = (0..count).map(|_| config(::cib::empty(Profile::V3_0))).collect();
+        let configs = (0..count).map(|_| config(::cib::empty(CompatLevel::NEWEST))).collect();
         let mut cluster = Cluster::of(configs);
         for index in 0..count {
             cluster.join(index);
@@ -361,7 +361,7 @@ fn refusals_are_the_same_everywhere_and_change_nothing() {
 
 #[test]
 fn readers_may_not_write() {
-    let mut cluster = Cluster::of(vec![config(::cib::empty(Profile::V3_0))]);
+    let mut cluster = Cluster::of(vec![config(::cib::empty(CompatLevel::NEWEST))]);
     cluster.join(0);
     cluster.connect(0, "cib_ro");
     assert_eq!(cluster.call(0, create("p")).rc, LegacyRc::EACCES);
@@ -372,7 +372,7 @@ fn readers_may_not_write() {
 
 #[test]
 fn who_is_not_privileged_speaks_for_himself_only() {
-    let mut cluster = Cluster::of(vec![config(::cib::empty(Profile::V3_0))]);
+    let mut cluster = Cluster::of(vec![config(::cib::empty(CompatLevel::NEWEST))]);
     cluster.join(0);
     let credentials = credentials("alice", false);
     cluster.feed(0, Input::ClientConnected { client: CLIENT, channel: "cib_rw", credentials });
@@ -381,7 +381,8 @@ fn who_is_not_privileged_speaks_for_himself_only() {
     assert!(cluster.call(0, command).rc.is_ok());
     assert_eq!(cluster.nodes[0].core.cib().attr("update-user"), Some("alice"));
     // Nor can a client pass for a manager.
-    let forged = Command::new("cib_replace", 4, option::SYNC).data(::cib::empty(Profile::V3_0)).to_xml();
+    let forged =
+        Command::new("cib_replace", 4, option::SYNC).data(::cib::empty(CompatLevel::NEWEST)).to_xml();
     cluster.say(0, forged.with_attr("cib_update", true), true);
     cluster.deliver();
     let reply = Reply::from_xml(&cluster.nodes[0].heard.last().unwrap().2).unwrap();
@@ -393,7 +394,7 @@ fn a_fresh_node_is_synced_and_never_wins() {
     let mut cluster = Cluster::joined(1);
     cluster.call(0, create("p"));
     let old = cluster.nodes.remove(0).core.cib().clone();
-    let mut cluster = Cluster::of(vec![config(::cib::empty(Profile::V3_0)), config(old)]);
+    let mut cluster = Cluster::of(vec![config(::cib::empty(CompatLevel::NEWEST)), config(old)]);
     for index in 0..2 {
         cluster.join(index);
         cluster.connect(index, "cib_rw");
@@ -406,8 +407,10 @@ fn a_fresh_node_is_synced_and_never_wins() {
     assert_eq!(cluster.nodes[0].core.cib().attr("epoch"), Some("1"));
     assert_eq!(cluster.nodes[0].written.len(), 1);
     // Had the fresh one been asked, the other would have refused.
-    let mut cluster =
-        Cluster::of(vec![config(::cib::empty(Profile::V3_0)), config(cluster.nodes[1].core.cib().clone())]);
+    let mut cluster = Cluster::of(vec![
+        config(::cib::empty(CompatLevel::NEWEST)),
+        config(cluster.nodes[1].core.cib().clone()),
+    ]);
     for index in 0..2 {
         cluster.join(index);
         cluster.connect(index, "cib_rw");
@@ -480,7 +483,7 @@ fn what_was_changed_without_quorum_gives_way() {
 #[test]
 fn syncing_to_all_from_here_is_answered_when_it_is_done() {
     let mut cluster = Cluster::joined(2);
-    cluster.nodes[0].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 5);
+    cluster.nodes[0].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 5);
     cluster.nodes[0].heard.clear();
     let sync = Command::new("cib_sync", 3, option::SYNC).host("node1").to_xml();
     cluster.say(0, sync, true);
@@ -564,7 +567,7 @@ fn a_transaction_is_whole_on_all_nodes() {
 
 #[test]
 fn requests_before_the_cluster_is_there_wait() {
-    let mut cluster = Cluster::of(vec![config(::cib::empty(Profile::V3_0))]);
+    let mut cluster = Cluster::of(vec![config(::cib::empty(CompatLevel::NEWEST))]);
     cluster.connect(0, "cib_rw");
     cluster.say(0, create("p").to_xml(), false);
     assert!(cluster.nodes[0].heard.is_empty() && cluster.order.is_empty());
@@ -577,8 +580,11 @@ fn requests_before_the_cluster_is_there_wait() {
 
 #[test]
 fn alone_it_does_everything_itself() {
-    let alone =
-        Config { stand_alone: true, node_name: Some("solo".into()), ..config(::cib::empty(Profile::V3_0)) };
+    let alone = Config {
+        stand_alone: true,
+        node_name: Some("solo".into()),
+        ..config(::cib::empty(CompatLevel::NEWEST))
+    };
     let mut cluster = Cluster::of(vec![alone]);
     cluster.connect(0, "cib_rw");
     assert!(cluster.call(0, create("p")).rc.is_ok());
@@ -590,7 +596,7 @@ fn alone_it_does_everything_itself() {
 
 #[test]
 fn an_upgrade_is_decided_by_the_primary_for_all() {
-    let old = ::cib::empty(Profile::V3_0).with_attr("validate-with", "pacemaker-3.2");
+    let old = ::cib::empty(CompatLevel::NEWEST).with_attr("validate-with", "pacemaker-3.2");
     let mut cluster = Cluster::of(vec![config(old.clone()), config(old)]);
     for index in 0..2 {
         cluster.join(index);
@@ -606,7 +612,7 @@ fn an_upgrade_is_decided_by_the_primary_for_all() {
 
 #[test]
 fn an_invalid_cib_is_shown_but_not_touched() {
-    let mut broken = ::cib::empty(Profile::V3_0);
+    let mut broken = ::cib::empty(CompatLevel::NEWEST);
     broken.child_mut("configuration").unwrap().push(Element::new("zoo"));
     let mut cluster = Cluster::of(vec![config(broken)]);
     cluster.join(0);
@@ -658,7 +664,7 @@ fn who_waits_for_the_disk_is_answered_although_the_cluster_is_lost() {
 #[test]
 fn it_does_not_start_without_the_cib_that_is_there() {
     let unreadable = Some("read cib.xml: Permission denied".to_owned());
-    let mut cluster = Cluster::of(vec![Config { unreadable, ..config(::cib::empty(Profile::V3_0)) }]);
+    let mut cluster = Cluster::of(vec![Config { unreadable, ..config(::cib::empty(CompatLevel::NEWEST)) }]);
     cluster.join(0);
     let node = &cluster.nodes[0];
     assert_eq!((node.exit, node.written.len()), (Some(ExitCode::FATAL), 0));
@@ -875,7 +881,7 @@ fn nobody_tells_us_his_groups() {
 
 #[test]
 fn a_primary_that_is_behind_takes_the_newer_cib() {
-    let mut ahead = ::cib::empty(Profile::V3_0).with_attr("epoch", 5);
+    let mut ahead = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 5);
     ahead
         .child_mut("configuration")
         .unwrap()
@@ -883,9 +889,9 @@ fn a_primary_that_is_behind_takes_the_newer_cib() {
         .unwrap()
         .push(Element::new("node").with_attr("id", "7").with_attr("uname", "x"));
     let mut cluster = Cluster::of(vec![
-        config(::cib::empty(Profile::V3_0)),
+        config(::cib::empty(CompatLevel::NEWEST)),
         config(ahead),
-        config(::cib::empty(Profile::V3_0)),
+        config(::cib::empty(CompatLevel::NEWEST)),
     ]);
     for index in 0..3 {
         cluster.join(index);

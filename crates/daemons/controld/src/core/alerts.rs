@@ -63,8 +63,8 @@ impl Context {
         if self.alerts.configured.is_empty() || !self.executor.connected || !event.is_news() {
             return;
         }
-        let (profile, local_time) = (self.config.profile, &self.alerts.local_time);
-        for alert in self.alerts.configured.of(event, self.now.wall, local_time, profile) {
+        let (compat, local_time) = (self.config.compat.level(), &self.alerts.local_time);
+        for alert in self.alerts.configured.of(event, self.now.wall, local_time, compat) {
             let told = |name: &str| alert.variables.get(name).cloned().unwrap_or_default();
             let (kind, recipient) = (told("CRM_alert_kind"), told("CRM_alert_recipient"));
             self.log(Level::Info, format!("Sending {kind} alert via {} to {recipient}", alert.id));

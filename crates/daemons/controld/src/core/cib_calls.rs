@@ -7,7 +7,7 @@ use super::authorization::Check;
 use super::context::Context;
 use messages::cib::{Command, DIFF_NOTIFY, Remarks, Reply, option, register, subscribe, transaction};
 use messages::core::Service;
-use model::{FeatureSet, Instant, LegacyRc};
+use model::{Instant, LegacyRc};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
@@ -263,8 +263,7 @@ impl Context {
 
     /// In one change: deletes what an XPath finds, then creates that in a section.
     pub fn cib_replace_found(&mut self, xpath: &str, section: &str, data: Element, purpose: Purpose) {
-        if self.feature_set() < FeatureSet::new(3, 18, 0) {
-            // Before transactions.
+        if !self.compat().has_cib_transactions() {
             self.cib_delete_xpath(xpath, true, None, Purpose::Erase { what: "node history".into() });
             self.cib_create(section, data, purpose);
             return;

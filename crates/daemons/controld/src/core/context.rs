@@ -19,7 +19,7 @@ use super::vigil::Vigil;
 use super::{Config, Effect};
 use messages::controller::{Envelope, References};
 use messages::core::{ClusterNode, Level, Output, Service};
-use model::{FeatureSet, Instant, Now};
+use model::{CompatLevel, FeatureSet, Instant, Now};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use xml::Element;
@@ -141,7 +141,7 @@ impl Context {
     }
 
     pub fn feature_set(&self) -> FeatureSet {
-        self.config.profile.feature_set()
+        self.compat().feature_set()
     }
 
     /// This node's name; empty before it has one.
@@ -162,10 +162,12 @@ impl Context {
         self.leader.as_ref().is_some_and(|leader| leader.name.eq_ignore_ascii_case(name))
     }
 
-    /// Whether `node_state` has moments (true) or words (false) for membership: by the DC's feature set.
+    /// Whether `node_state` has moments (true) or words (false) for membership: only if both this node's level and the DC's have them.
     pub fn states_are_times(&self) -> bool {
-        let version = self.leader.as_ref().map_or(self.feature_set(), |leader| leader.version);
-        version >= FeatureSet::new(3, 18, 0)
+        let has_timestamps =
+            |set| CompatLevel::of_feature_set(set).is_some_and(CompatLevel::has_state_timestamps);
+        let own = self.feature_set();
+        has_timestamps(self.leader.as_ref().map_or(own, |leader| leader.version.min(own)))
     }
 
     /// Says something to a daemon of this node; gives the call's number.

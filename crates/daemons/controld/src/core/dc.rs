@@ -182,16 +182,16 @@ impl Dc {
         headless.into_iter().for_each(|id| self.expect_back(cx, id));
         cx.fencing_cleanup();
         cx.cib_set_primary(true);
-        let version = Element::new("cib").with_attr("crm_feature_set", cx.feature_set());
-        cx.cib_modify("cib", version, Purpose::Takeover);
-        let dc_version = format!("{}-{}", cx.config.profile.version(), cx.config.build);
+        // Other nodes may have a newer CIB than this one, so only a pinned node writes its level before the join.
+        if cx.config.compat.is_pinned() {
+            cx.record_level();
+        }
+        cx.write_dc_version();
         let watchdog = cx.config.have_watchdog.to_string();
         let infrastructure = cx.config.infrastructure.clone();
-        for (name, value) in [
-            ("dc-version", dc_version.as_str()),
-            ("cluster-infrastructure", &infrastructure),
-            ("have-watchdog", &watchdog),
-        ] {
+        for (name, value) in
+            [("cluster-infrastructure", infrastructure.as_str()), ("have-watchdog", &watchdog)]
+        {
             let update = cx.options.property_update(name, value);
             cx.cib_create("crm_config", update, Purpose::Takeover);
         }
@@ -257,6 +257,10 @@ impl Dc {
             cx.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
             return;
         };
+        if model::CompatLevel::of_attribute(cib.attr("crm_feature_set")).is_none() {
+            cx.record_level();
+            cib.set_attr("crm_feature_set", cx.feature_set());
+        }
         cx.delete_superseded_nodes(&mut cib);
         if let Some(nodes) = cib.descend(&["configuration", "nodes"]) {
             cx.peers.learn(nodes);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node's side of the join: announcing itself, asking for the offered place, sending its history.
 
-use super::attributes::{Attribute, FEATURE_SET};
 use super::cib_calls::{CibReply, Purpose};
 use super::context::{Context, Leader};
 use super::peers::Expected;
 use super::state::Signal;
 use messages::controller::Envelope;
 use messages::core::Level;
-use model::{ExitCode, FeatureSet};
+use model::{CompatLevel, ExitCode, FeatureSet};
 use std::sync::Arc;
 use xml::Element;
 
@@ -69,12 +68,18 @@ impl Context {
     /// Whether this node's software can be in that DC's cluster; if not, it ends for good.
     pub fn verify_feature_set(&mut self, offer: &Envelope) {
         let theirs = offer.extra("crm_feature_set").unwrap_or("3.0.14");
-        let ours = self.feature_set();
+        let ours = self.config.compat.ceiling().feature_set();
         if theirs.parse::<FeatureSet>().is_ok_and(|dc| ours.may_join(dc)) {
             return;
         }
         let text = format!("Local feature set ({ours}) is incompatible with DC's ({theirs})");
         self.log(Level::Error, text);
+        if self.config.compat.ceiling() < CompatLevel::NEWEST {
+            self.log(
+                Level::Error,
+                "Run `systole compat-level` to see what limits this node's compatibility level",
+            );
+        }
         self.stay_down = true;
         self.raise_first(Signal::Exit(ExitCode::FATAL));
     }
@@ -109,7 +114,7 @@ impl Context {
         tuple.replace_attrs(cib);
         reply.remarks.write(&mut tuple);
         self.quorate_ring = self.quorate_ring.max(super::unknown::last_ring(&reply.remarks));
-        let version = self.feature_set();
+        let version = self.config.compat.feature_set_for(leader.version);
         let request = self
             .request("join_request", "dc", "crmd")
             .to_host(&leader.name)
@@ -142,8 +147,7 @@ impl Context {
         self.note_leaving(result);
         self.note_silent(result.extra("dc-silent").unwrap_or_default());
         self.note_unwatched(result.extra("dc-unwatched").unwrap_or_default());
-        let (local, version) = (self.local_name(), self.feature_set());
-        self.set_attributes(&[Attribute::set(&local, FEATURE_SET, &version.to_string())]);
+        self.publish_level();
         let Some(state) = self.executor_state("controld_query_executor_state") else {
             self.log(Level::Error, format!("Could not confirm join-{join_id} with {from}: no local state"));
             return;

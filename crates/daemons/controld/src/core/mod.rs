@@ -18,6 +18,7 @@ mod attributes;
 mod authorization;
 mod cib_calls;
 mod clients;
+mod compat;
 mod confirm;
 mod context;
 mod dc;
@@ -61,7 +62,7 @@ use executor::Site;
 use messages::cib::SAFE_CLIENTS;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Output, Service};
-use model::{ExitCode, FeatureSet, Instant, LegacyRc, MachineState, Now, Profile};
+use model::{ExitCode, Instant, LegacyRc, MachineState, NodeCompat, Now};
 use node_id::NodeId;
 use node_state::Facets;
 use options::Options;
@@ -75,12 +76,12 @@ use xml::Element;
 /// What a controller has to know before anything happens.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Which Pacemaker it passes for.
-    pub profile: Profile,
+    /// The compatibility level, which follows the CIB.
+    pub compat: NodeCompat,
     /// Stands for this controller's life in the keys of its transitions; a version 4 UUID.
     pub uuid: String,
-    /// What `dc-version` says after the version.
-    pub build: String,
+    /// The highest level that this node and its programs support; `None` publishes none.
+    pub highest_level: Option<model::CompatLevel>,
     /// What `cluster-infrastructure` says.
     pub infrastructure: String,
     /// This machine has a watchdog that the cluster software feeds.
@@ -320,6 +321,13 @@ impl Controld {
         }
     }
 
+    fn follow_level(&mut self, crm_feature_set: Option<&str>) {
+        self.cx.follow_level(crm_feature_set, matches!(self.state, State::Dc(_)));
+        if let Some(election) = &mut self.election {
+            election.set_feature_set(self.cx.feature_set());
+        }
+    }
+
     fn cib_changed(&mut self, notification: &Element) {
         let touches_options = |change: &Element| {
             let path = change.attr("path").unwrap_or_default();
@@ -328,6 +336,7 @@ impl Controld {
                     && change.descendants().any(|inner| inner.name() == "crm_config")
         };
         let diff = notification.child("cib_update_result").and_then(Element::first_element);
+        self.follow_level(diff.and_then(messages::cib::feature_set_after));
         if diff.is_some_and(|diff| diff.elements_named("change").any(touches_options)) {
             self.cx.read_options();
         }
@@ -352,7 +361,7 @@ impl Controld {
         let safe = client.is_some_and(|name| SAFE_CLIENTS.contains(&name));
         let leads = matches!(self.state, State::Dc(_));
         // Older CIB managers do not say who it was.
-        let unknown = client.is_none() && self.cx.feature_set() < FeatureSet::new(3, 18, 0);
+        let unknown = client.is_none() && !self.cx.compat().names_client_in_notifications();
         if safe || unknown || !leads {
             return;
         }
@@ -379,6 +388,10 @@ impl Controld {
 
     fn cib_reply(&mut self, reply: CibReply) {
         let rc = reply.rc;
+        if matches!(reply.purpose, Purpose::Generation { .. } | Purpose::Schedule) {
+            // The CIB may have changed between the start of this process and its subscription.
+            self.follow_level(reply.data.as_ref().and_then(|cib| cib.attr("crm_feature_set")));
+        }
         let dc = self.state.dc();
         match reply.purpose.clone() {
             Purpose::Unimportant => {}

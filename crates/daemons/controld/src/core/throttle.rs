@@ -256,9 +256,9 @@ mod tests {
     #[test]
     fn the_load_of_a_machine_is_seen_by_its_processors() {
         let config = crate::core::Config {
-            profile: model::Profile::V3_0,
+            compat: model::CompatLevel::NEWEST.into(),
             uuid: "x".into(),
-            build: "x".into(),
+            highest_level: None,
             infrastructure: "x".into(),
             have_watchdog: false,
             start_in_standby: None,

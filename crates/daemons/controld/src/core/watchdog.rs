@@ -24,13 +24,13 @@ mod tests {
     use super::*;
     use crate::core::Config;
     use crate::core::options::Options;
-    use model::{Now, Profile};
+    use model::{CompatLevel, Now};
 
     fn after_loss(have_watchdog: bool, policy: &str) -> Option<Signal> {
         let config = Config {
-            profile: Profile::V3_0,
+            compat: CompatLevel::NEWEST.into(),
             uuid: "u".into(),
-            build: "b".into(),
+            highest_level: None,
             infrastructure: "corosync".into(),
             have_watchdog,
             start_in_standby: None,

@@ -5,7 +5,7 @@ use crate::idle_cluster;
 use crate::world::World;
 use messages::controller::Envelope;
 use messages::core::Input;
-use model::Profile;
+use model::CompatLevel;
 use std::time::Duration;
 
 const WEB: &str =
@@ -96,7 +96,7 @@ fn the_right_to_one_node_does_not_cover_all() {
 fn requests_that_another_controller_has_relayed_unchecked_are_checked() {
     let mut world = cluster("//primitive");
     let mut relay = |request: Envelope, user: &str| {
-        let message = request.with_extra("crm_user", user).to_xml("test", Profile::V3_0.feature_set());
+        let message = request.with_extra("crm_user", user).to_xml("test", CompatLevel::NEWEST.feature_set());
         let (from, cib) = (world.nodes[1].node.clone(), world.cib.clone());
         world.input(0, Input::ClusterMessage { from, message });
         world.cib != cib

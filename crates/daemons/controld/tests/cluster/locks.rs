@@ -12,7 +12,7 @@ use xml::Element;
 fn scheduler(cib: &Element) -> Element {
     let now = cib.attr("execution-date").unwrap().parse().unwrap();
     let (cluster, _) = scheduler::unpack(cib, model::WallTime::from_secs(now));
-    let options = scheduler::Options::for_controller(model::Profile::V3_0, None);
+    let options = scheduler::Options::for_controller(model::CompatLevel::NEWEST, None);
     scheduler::schedule(&cluster, &options).graph.to_xml()
 }
 

@@ -12,7 +12,7 @@ use messages::core::{
 };
 use messages::execd::{self, Notify, OpResult, ParameterLists, Reply, ReplyBody, Request};
 use messages::fencer::{self, ActionResult, FenceNotice, OpState};
-use model::{ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, Profile, WallTime};
+use model::{CompatLevel, ExecStatus, ExitCode, Instant, LegacyRc, Now, OcfCode, WallTime};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use xml::Element;
@@ -93,7 +93,7 @@ impl World {
     pub fn new(names: &[&str], planner: Planner) -> World {
         let mut world = World {
             nodes: Vec::new(),
-            cib: cib::empty(Profile::V3_0),
+            cib: cib::empty(CompatLevel::NEWEST),
             now: Duration::from_secs(10),
             log: Vec::new(),
             executed: Vec::new(),
@@ -155,7 +155,7 @@ impl World {
         let now = self.now();
         let mut config = config(index + 100 * self.generation as usize);
         if self.older.contains(&index) {
-            config.profile = Profile::V2_1;
+            config.compat = CompatLevel::V2_1_5.into();
         }
         self.nodes[index].core = Controld::new(config, now);
         self.nodes[index].up = true;
@@ -340,7 +340,7 @@ impl World {
     }
 
     pub fn ask(&mut self, index: usize, client: ClientId, message: Envelope) {
-        let message = message.to_xml("test", Profile::V3_0.feature_set());
+        let message = message.to_xml("test", CompatLevel::NEWEST.feature_set());
         let input = Input::ClientMessage { client, request: 1, wants_response: true, message };
         self.input(index, input);
     }
@@ -421,7 +421,7 @@ impl World {
 
     fn based(&mut self, index: usize, message: &Element) -> Option<Element> {
         match message.attr("cib_op") {
-            Some("register") => return Some(messages::cib::registered("c", Profile::V3_0)),
+            Some("register") => return Some(messages::cib::registered("c", CompatLevel::NEWEST)),
             Some("cib_notify") => return Some(messages::cib::ack(ExitCode::OK)),
             _ => {}
         }
@@ -457,8 +457,8 @@ impl World {
     fn change_by(&mut self, node: Option<usize>, message: &Element, client: &str) -> LegacyRc {
         let request = cib::Request::from_message(message).unwrap();
         let context = cib::Context {
-            profile: Profile::V3_0,
-            feature_set: Some(Profile::V3_0.feature_set()),
+            compat: CompatLevel::NEWEST.into(),
+            feature_set: Some(CompatLevel::NEWEST.feature_set()),
             last_written: "now".into(),
             ..cib::Context::default()
         };
@@ -679,16 +679,16 @@ impl World {
         graph.set_attr("transition_id", self.plans - self.forgotten);
         let mut reply = request.reply(Some(graph));
         reply.extra.push(("crm-tgraph-in", format!("pe-input-{}.bz2", self.plans)));
-        self.event(index, Service::Schedulerd, reply.to_xml("test", Profile::V3_0.feature_set()));
+        self.event(index, Service::Schedulerd, reply.to_xml("test", CompatLevel::NEWEST.feature_set()));
         Some(ack("pe", ExitCode::INDETERMINATE))
     }
 }
 
 fn config(index: usize) -> Config {
     Config {
-        profile: Profile::V3_0,
+        compat: CompatLevel::NEWEST.into(),
         uuid: format!("00000000-0000-4000-8000-{index:012}"),
-        build: "test".into(),
+        highest_level: None,
         infrastructure: "corosync".into(),
         have_watchdog: false,
         start_in_standby: None,

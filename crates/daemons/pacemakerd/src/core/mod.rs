@@ -23,7 +23,7 @@ mod tests;
 use child::{Child, Process};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Level, Output, Service};
 use messages::pacemakerd::State;
-use model::{ExitCode, Flaw, Instant, Now, Profile, WallTime, flaw};
+use model::{CompatLevel, ExitCode, Flaw, Instant, Now, WallTime, flaw};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ const STOP_REMINDER: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy, Debug)]
 pub struct Config {
     /// Which Pacemaker to pass for.
-    pub profile: Profile,
+    pub compat: CompatLevel,
     /// A daemon that ends takes the machine with it (`PCMK_fail_fast`).
     pub fail_fast: bool,
 }

@@ -65,7 +65,7 @@ impl Pacemakerd {
 
     fn answer(&mut self, client: ClientId, envelope: &Envelope, payload: Element) {
         let reply = envelope.reply(Some(payload));
-        let message = reply.to_xml("pacemakerd", self.config.profile.feature_set());
+        let message = reply.to_xml("pacemakerd", self.config.compat.feature_set());
         self.outputs.push_back(Output::Event { client, message });
     }
 }

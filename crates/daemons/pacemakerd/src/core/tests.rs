@@ -30,7 +30,7 @@ struct Machine {
 
 impl Machine {
     fn off() -> Machine {
-        let core = Pacemakerd::new(Config { profile: Profile::V3_0, fail_fast: false });
+        let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
         Machine {
             core,
             watch: None,
@@ -146,7 +146,7 @@ impl Machine {
         let credentials = Credentials { uid: 1, gid: 1, pid: 1, user: Arc::from("someone"), privileged };
         self.core.handle(self.now, Input::ClientConnected { client, channel: "pacemakerd", credentials });
         let request = Envelope::request(task, "r-1".into(), "pacemakerd", name);
-        let message = request.to_xml("test", Profile::V3_0.feature_set());
+        let message = request.to_xml("test", CompatLevel::NEWEST.feature_set());
         self.core
             .handle(self.now, Input::ClientMessage { client, request: 5, wants_response: true, message });
         self.settle();
@@ -295,7 +295,7 @@ fn panic_takes_the_machine_down() {
 
 #[test]
 fn one_that_cannot_be_started_is_fatal() {
-    let mut core = Pacemakerd::new(Config { profile: Profile::V3_0, fail_fast: false });
+    let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     let (mut lines, mut exit) = (Vec::new(), None);
     while let Some(output) = core.poll() {
         match output {
@@ -322,7 +322,7 @@ fn one_that_cannot_be_started_is_fatal() {
 
 #[test]
 fn a_stranger_at_a_daemons_name_is_fatal() {
-    let mut core = Pacemakerd::new(Config { profile: Profile::V3_0, fail_fast: false });
+    let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::ClusterUp });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
@@ -415,7 +415,7 @@ fn ended_while_it_looks_it_stops_what_it_found() {
 
 #[test]
 fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
-    let mut core = Pacemakerd::new(Config { profile: Profile::V3_0, fail_fast: false });
+    let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     assert!(matches!(core.poll(), Some(Output::Effect { effect: Effect::WatchCluster, .. })));
     assert!(core.poll().is_none());
 
@@ -436,7 +436,7 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
 #[test]
 fn with_sbd_nothing_starts_before_it_pings_and_it_hears_of_the_end() {
     let mut machine = Machine::off();
-    let core = Pacemakerd::new(Config { profile: Profile::V3_0, fail_fast: false });
+    let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     machine.core = core.in_step_with_sbd();
     machine.settle();
     let state = |said: Vec<(String, Element)>| {

@@ -13,7 +13,7 @@ use cib::schema::SchemaVersion;
 use cib::upgrade;
 use messages::controller::{Direction, Envelope, ack};
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output};
-use model::{ExitCode, Instant, Now, Profile};
+use model::{CompatLevel, ExitCode, Instant, Now};
 use scheduler::{About, ConfigIssue, Severity, Summary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xml::{Element, Escaping, digest_v1};
@@ -27,8 +27,8 @@ const TOLD_MAX: usize = 1_000;
 /// What a scheduler daemon needs to know before it starts.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// Which Pacemaker it passes for.
-    pub profile: Profile,
+    /// The compatibility level until the controller names one.
+    pub compat: CompatLevel,
     /// The folder of saved inputs, as the controller is told.
     pub directory: String,
     /// The number of the next input of each series; missing is 0.
@@ -86,10 +86,7 @@ struct Outcome {
 impl Schedulerd {
     /// A daemon that has seen no input yet.
     pub fn new(config: Config) -> Schedulerd {
-        let transition = match config.profile {
-            Profile::V3_0 => 1,
-            Profile::V2_1 => 0,
-        };
+        let transition = config.compat.first_transition();
         Schedulerd {
             config,
             transition,
@@ -137,7 +134,10 @@ impl Schedulerd {
 
     /// Plans, and says what the controller is told.
     fn calculate(&mut self, now: Now, request: &Envelope) -> Element {
-        let version = self.config.profile.feature_set();
+        // The controller follows the cluster's level, and sends it with each request.
+        self.config.compat =
+            CompatLevel::of_attribute(request.version.as_deref()).unwrap_or(self.config.compat);
+        let version = self.config.compat.feature_set();
         let Some(cib) = request.payload.as_ref().filter(|payload| payload.name() == "cib") else {
             let found = request.payload.as_ref().map_or("nothing", Element::name);
             self.log(Level::Error, format!("Cannot schedule: the request holds {found}, expected a <cib>"));
@@ -162,8 +162,9 @@ impl Schedulerd {
 
     /// The CIB as the scheduler knows it; none if it cannot be brought to that.
     fn in_todays_schema(&mut self, cib: &Element) -> Option<Element> {
-        let profile = self.config.profile;
-        let accepted = match upgrade::acceptable(cib, profile) {
+        // The scheduler reads only the newest schema, at every level.
+        let compat = CompatLevel::NEWEST;
+        let accepted = match upgrade::acceptable(cib, compat) {
             Ok(accepted) => accepted,
             Err(refusal) => {
                 self.log_upgrade(&refusal.events);
@@ -173,7 +174,7 @@ impl Schedulerd {
         };
         self.log_upgrade(&accepted.events);
         if let Some((from, to)) = accepted.upgraded {
-            let newest = SchemaVersion::newest(profile);
+            let newest = SchemaVersion::newest(compat);
             let (level, how) = match to == newest {
                 true => (Level::Info, "latest version"),
                 false => (Level::Warning, "acceptable (but not most recent)"),
@@ -202,7 +203,7 @@ impl Schedulerd {
         let asked_by = version.and_then(|version| version.parse().ok());
         let options = scheduler::Options {
             transition_id: transition,
-            ..scheduler::Options::for_controller(self.config.profile, asked_by)
+            ..scheduler::Options::for_controller(self.config.compat, asked_by)
         };
         let schedule = scheduler::schedule(&cluster, &options);
         issues.extend(schedule.issues.iter().cloned());
@@ -283,7 +284,7 @@ impl Schedulerd {
         if self.told.len() >= TOLD_MAX {
             self.told.clear();
         }
-        let is_known = self.config.profile != Profile::V2_1 || !is_deprecation;
+        let is_known = self.config.compat.deprecates_stonith_names() || !is_deprecation;
         is_known && self.told.insert(issue.message.clone())
     }
 

@@ -19,7 +19,7 @@ fn cib(options: &str, epoch: u32) -> Element {
 fn request(task: &str, payload: Option<Element>) -> Element {
     let mut envelope = Envelope::request(task, format!("{task}-tengine-1-1"), "pengine", "tengine");
     envelope.payload = payload;
-    envelope.to_xml("test", Profile::V3_0.feature_set())
+    envelope.to_xml("test", CompatLevel::NEWEST.feature_set())
 }
 
 fn ask(core: &mut Schedulerd, message: Element) -> Vec<Output<Effect>> {
@@ -141,7 +141,7 @@ fn a_node_that_must_be_fenced_is_a_warning() {
 
 #[test]
 fn the_older_profile_counts_from_zero_and_has_its_own_words() {
-    let mut core = Schedulerd::new(Config { profile: Profile::V2_1, ..Config::default() });
+    let mut core = Schedulerd::new(Config { compat: CompatLevel::V2_1_5, ..Config::default() });
     let outputs = ask(&mut core, request("pe_calc", Some(cib("", 1))));
     let graph = reply(&outputs).unwrap().child("crm_xml").unwrap().first_element().unwrap();
     assert_eq!(graph.attr("transition_id"), Some("0"));
@@ -159,7 +159,7 @@ fn what_is_deprecated_is_told_once_and_not_by_an_older_release() {
     let second = ask(&mut core, request("pe_calc", Some(cib(old, 2))));
     assert!(!logged(&second, Level::Warning, word));
     assert_eq!(saved(&second), Some(("pe-input-0.bz2".to_owned(), 1)));
-    let mut older = Schedulerd::new(Config { profile: Profile::V2_1, ..Config::default() });
+    let mut older = Schedulerd::new(Config { compat: CompatLevel::V2_1_5, ..Config::default() });
     assert!(!logged(&ask(&mut older, request("pe_calc", Some(cib(old, 1)))), Level::Warning, word));
 }
 
@@ -254,7 +254,7 @@ fn what_is_no_request_is_answered_all_the_same() {
     assert_eq!(status(&ask(&mut core, request("dance", None))), Some("76"));
     assert_eq!(status(&ask(&mut core, Element::new("x"))), Some("76"));
     let elsewhere = Envelope::request("pe_calc", "r".into(), "crmd", "tengine");
-    let outputs = ask(&mut core, elsewhere.to_xml("test", Profile::V3_0.feature_set()));
+    let outputs = ask(&mut core, elsewhere.to_xml("test", CompatLevel::NEWEST.feature_set()));
     assert_eq!((status(&outputs), reply(&outputs)), (Some("112"), None));
 }
 

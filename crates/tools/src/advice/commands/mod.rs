@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::output::{Entry, Message, Output};
 use clap::{Parser, ValueEnum};
 use difference::{Section, differences};
-use model::{ExitCode, Profile};
+use model::{CompatLevel, ExitCode};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, Read};
@@ -134,7 +134,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
 
 /// What makes a CIB's configuration where there is none yet.
 fn making(cib: &Element, program: Program) -> Vec<String> {
-    changing(&::cib::empty(Profile::default()), cib, program)
+    changing(&::cib::empty(CompatLevel::NEWEST), cib, program)
 }
 
 /// What makes the configuration of one CIB into that of another.

@@ -137,7 +137,7 @@ fn real_configurations_come_out_as_they_went_in() {
         let read = xml::parse_bytes(&std::fs::read(file).unwrap()).unwrap();
         let Ok(mut cib) = acceptable(&read, |_| {}) else { continue };
         cib.child_mut("status").unwrap().clear();
-        turned(&::cib::empty(Profile::default()), &cib);
+        turned(&::cib::empty(CompatLevel::NEWEST), &cib);
         last.iter().for_each(|last| drop(turned(last, &cib)));
         last = Some(cib);
     }

@@ -79,7 +79,7 @@ fn who_may_run_something_is_noted_on_disk() {
     assert_eq!(noted(&cluster).as_deref(), Some("16/0 1 2"));
     // Nor does it count against those who had quorum: a copy of it from nodes that were apart does not make it forgotten.
     meet(&mut cluster, 24, &[0, 2], true);
-    cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
+    cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.sync(2);
     assert_eq!(noted(&cluster).as_deref(), Some("24/0 1 2"));
 }
@@ -135,7 +135,7 @@ fn what_was_left_running_is_noted_on_disk() {
     // The manager starts again, and knows the status no more.
     let notes = cluster.nodes[1].notes_on_disk.clone();
     cluster.nodes[1].core =
-        Based::new(Config { notes: notes.clone(), ..config(::cib::empty(Profile::V3_0)) });
+        Based::new(Config { notes: notes.clone(), ..config(::cib::empty(CompatLevel::NEWEST)) });
     cluster.connect(1, "cib_rw");
     assert_eq!(cluster.nodes[1].core.remarks().left, notes.left, "it tells the DC");
     cluster.meet(1);
@@ -172,7 +172,7 @@ fn who_has_just_started_makes_the_others_forget_nothing() {
     let known = cluster.nodes[0].core.remarks();
     assert!(known.left.is_some() && !known.is_partial);
 
-    let newer = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
+    let newer = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.nodes[1].core = Based::new(config(newer));
     cluster.connect(1, "cib_rw");
     cluster.meet(1);
@@ -202,7 +202,7 @@ fn a_copy_for_one_node_is_agreed_on_by_nobody() {
     let agreed = |cluster: &Cluster, index: usize| cluster.nodes[index].core.remarks().agreed;
     assert_eq!(agreed(&cluster, 0).as_deref(), Some("0.0.0"));
 
-    cluster.nodes[1].core.cib = ::cib::empty(Profile::V3_0);
+    cluster.nodes[1].core.cib = ::cib::empty(CompatLevel::NEWEST);
     let asked = Element::new("cib_command").with_attr("cib_op", "cib_sync_one").with_attr("src", "node2");
     cluster.nodes[0].core.send_copy(&asked, Some("node2"));
     cluster.feed(0, Input::Tick);
@@ -242,7 +242,7 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
     cluster.sees(0, &[0, 1], true);
     assert!(answer(&cluster).is_empty());
     cluster.sees(0, &[0, 1, 2], true);
-    cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
+    cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.sync(2);
     assert_eq!(answer(&cluster), [LegacyRc::EAGAIN]);
 
@@ -250,12 +250,12 @@ fn nothing_is_acknowledged_before_it_is_in_the_cib_of_all() {
     let mut cluster = change();
     cluster.sees(0, &[0, 1], true);
     cluster.sees(0, &[0, 1, 2], true);
-    cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0);
+    cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST);
     cluster.send_to_all(2);
     cluster.deliver_to(&[0]);
     assert!(cluster.has(0, "p"));
     cluster.order.clear();
-    cluster.nodes[1].core.cib = ::cib::empty(Profile::V3_0).with_attr("epoch", 9);
+    cluster.nodes[1].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.sync(1);
     assert!(!cluster.has(0, "p"));
     assert_eq!(answer(&cluster), [LegacyRc::EAGAIN]);
@@ -331,7 +331,7 @@ fn an_objection_that_wins_keeps_what_was_acknowledged_meanwhile() {
 fn a_copy_for_all_takes_nothing_back() {
     let mut cluster = Cluster::joined(3);
     cluster.call(0, create("old"));
-    cluster.nodes[2].core.cib = ::cib::empty(Profile::V3_0);
+    cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST);
     cluster.nodes[0].heard.clear();
     let request = cluster.send_to_all(0);
     cluster.say(2, create("new").to_xml(), true);
@@ -370,7 +370,7 @@ fn only_a_controller_that_joins_is_told_what_was_left_running() {
     let left = xml::parse("<status><node_state id='3' uname='hidden'/></status>").ok();
     let is_told = |name: &str, privileged: bool, op: &str, options: u32| {
         let notes = Notes { left: left.clone(), ..Notes::default() };
-        let mut cluster = Cluster::of(vec![Config { notes, ..config(::cib::empty(Profile::V3_0)) }]);
+        let mut cluster = Cluster::of(vec![Config { notes, ..config(::cib::empty(CompatLevel::NEWEST)) }]);
         cluster.join(0);
         let credentials = credentials(if privileged { "hacluster" } else { "guest" }, privileged);
         cluster.feed(0, Input::ClientConnected { client: CLIENT, channel: "cib_rw", credentials });
@@ -418,7 +418,7 @@ fn a_cib_is_blank_until_it_has_had_a_resource() {
 
 #[test]
 fn a_removed_node_is_dropped_from_the_record_though_the_status_lacks_it() {
-    let mut cib = ::cib::empty(Profile::V3_0);
+    let mut cib = ::cib::empty(CompatLevel::NEWEST);
     let node = Element::new("node").with_attr("id", 3).with_attr("uname", "node3");
     cib.child_or_insert("configuration").child_or_insert("nodes").push(node.clone());
     let notes = Notes { census: "8/8 2 3".parse().ok(), ..Notes::default() };

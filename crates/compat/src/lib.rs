@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Reads the host around a node: the compatibility level to start at, and the programs that read the CIB.
+//!
+//! ```
+//! let host = compat::Host::new(std::path::Path::new("/"));
+//! for neighbour in host.neighbours() {
+//!     println!("{}: {:?}", neighbour.name, neighbour.problem(host.level()));
+//! }
+//! ```
+
+mod distribution;
+mod library;
+mod neighbours;
+
+pub use neighbours::{Neighbour, Problem, Severity};
+
+use model::{CompatLevel, NodeCompat, UnknownRelease};
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+/// The variable that pins a node's level.
+pub const PIN_VARIABLE: &str = "SYSTOLE_PROFILE";
+
+/// The most that is read of a settings file or script, in bytes.
+const TEXT_BYTES_MAX: u64 = 1 << 20;
+
+/// The most that is searched for the CIB's root element, in bytes.
+const CIB_HEAD_BYTES: u64 = 16 << 10;
+
+/// A machine's files below a root directory.
+#[derive(Clone, Debug)]
+pub struct Host {
+    root: PathBuf,
+}
+
+impl Host {
+    /// An empty `root` means `/`.
+    pub fn new(root: &Path) -> Host {
+        Host { root: if root.as_os_str().is_empty() { "/".into() } else { root.to_owned() } }
+    }
+
+    /// The host below `SYSTOLE_ROOT`.
+    pub fn from_environment() -> Host {
+        Host::new(Path::new(&std::env::var_os("SYSTOLE_ROOT").unwrap_or_default()))
+    }
+
+    /// The level of the CIB on disk. `None` if there is none, it is not readable, or it names no supported level.
+    pub fn stored_level(&self) -> Option<CompatLevel> {
+        let head = read(&self.path("var/lib/pacemaker/cib/cib.xml"), CIB_HEAD_BYTES)?;
+        let head = String::from_utf8_lossy(&head);
+        let root = head.split_once("<cib")?.1.split('>').next()?;
+        CompatLevel::of_attribute(root.split_once("crm_feature_set=")?.1.split(['"', '\'']).nth(1))
+    }
+
+    /// The level of the distribution's Pacemaker: by its installed library, else by `os-release`, else the newest.
+    pub fn distribution_level(&self) -> CompatLevel {
+        self.library_level().or_else(|| distribution::level(self)).unwrap_or(CompatLevel::NEWEST)
+    }
+
+    /// The level at which an unpinned node starts.
+    pub fn level(&self) -> CompatLevel {
+        self.stored_level().unwrap_or_else(|| self.distribution_level())
+    }
+
+    /// A daemon's level, given the value of [`PIN_VARIABLE`].
+    pub fn node_compat(&self, pin: Option<&str>) -> Result<NodeCompat, UnknownRelease> {
+        match pin {
+            Some(release) => release.parse().map(NodeCompat::pinned),
+            None => Ok(NodeCompat::following(self.level(), self.highest_level(Severity::Unsafe))),
+        }
+    }
+
+    /// The highest level at which no neighbour has a problem of this severity or worse.
+    pub fn highest_level(&self, severity: Severity) -> CompatLevel {
+        let limits = self.neighbours().into_iter().filter_map(|neighbour| neighbour.limit(severity));
+        limits.min().unwrap_or(CompatLevel::NEWEST)
+    }
+
+    fn path(&self, relative: &str) -> PathBuf {
+        self.root.join(relative)
+    }
+
+    fn text(&self, relative: &str) -> Option<String> {
+        read(&self.path(relative), TEXT_BYTES_MAX).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+    }
+}
+
+/// Reads the first `limit` bytes of a regular file.
+fn read(path: &Path, limit: u64) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    path.is_file().then(|| File::open(path).ok())??.take(limit).read_to_end(&mut bytes).ok()?;
+    Some(bytes)
+}
+
+/// Returns the last value of a variable in a file of `NAME=value` lines, without quotes.
+fn setting<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    let mut values = text.lines().filter_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='));
+    values.next_back().map(|value| value.trim().trim_matches(['"', '\'']))
+}
+
+#[cfg(test)]
+mod tests;
