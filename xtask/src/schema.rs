@@ -1,11 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `schema`: the RNG files that we ship, written from the table of the schema.
+//! `schema`: the RNG files that we ship, written from the table of the schema, and the files that Pacemaker's libraries
+//! expect beside them.
 
 use crate::root;
 use anyhow::{Context, Result, anyhow};
 use cib::schema::{SchemaVersion, rng_file};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+
+/// The one file in the folder that is written by hand.
+const STYLESHEET: &str = "upgrade-for-readers.xsl";
+
+/// The names under which the libraries of Pacemaker 2.1 and 3.0 look for upgrades (`lib/common/schemas.c`).
+///
+/// `upgrade-3.10.xsl` is left out on purpose. Without it, a 2.1 library ends its list of schemas at 3.10, and so reads a
+/// 3.x CIB as it is. With it, the library would validate and upgrade the whole CIB at every change.
+const UPGRADES: [&str; 5] =
+    ["upgrade-1.3.xsl", "upgrade-2.10.xsl", "upgrade-1.3-0.xsl", "upgrade-2.10-0.xsl", "upgrade-3.10-0.xsl"];
+
+const HEAD: &str =
+    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- SPDX-License-Identifier: GPL-2.0-or-later -->\n";
 
 /// Where they are kept.
 pub fn folder() -> PathBuf {
@@ -47,12 +61,38 @@ fn files() -> Result<Vec<(String, String)>> {
         let text = rng_file(version).map_err(|problem| anyhow!("{version}: {problem}"))?;
         Ok((format!("{version}.rng"), text))
     };
-    SchemaVersion::ALL.into_iter().map(file).collect()
+    let upgrades = UPGRADES.into_iter().map(|name| Ok((name.to_owned(), upgrade())));
+    let versions = Ok(("versions.rng".to_owned(), versions()));
+    SchemaVersion::ALL.into_iter().map(file).chain(upgrades).chain([versions]).collect()
+}
+
+fn upgrade() -> String {
+    format!(
+        "{HEAD}<xsl:stylesheet version=\"1.0\" xmlns:xsl=\"http://www.w3.org/1999/XSL/Transform\">\n  \
+         <xsl:import href=\"{STYLESHEET}\"/>\n</xsl:stylesheet>\n"
+    )
+}
+
+/// The version attributes of `<cib>`. Programs read the known schema names from this file.
+fn versions() -> String {
+    let names = std::iter::once("none".to_owned()).chain(SchemaVersion::ALL.iter().map(ToString::to_string));
+    let names: String = names.map(|name| format!("          <value>{name}</value>\n")).collect();
+    let counters = ["admin_epoch", "epoch", "num_updates"].map(|name| {
+        format!("      <attribute name=\"{name}\"><data type=\"nonNegativeInteger\"/></attribute>\n")
+    });
+    format!(
+        "{HEAD}<grammar xmlns=\"http://relaxng.org/ns/structure/1.0\" \
+         datatypeLibrary=\"http://www.w3.org/2001/XMLSchema-datatypes\">\n  <start>\n    <interleave>\n      \
+         <attribute name=\"validate-with\">\n        <choice>\n{names}        </choice>\n      </attribute>\n\
+         {}    </interleave>\n  </start>\n</grammar>\n",
+        counters.concat()
+    )
 }
 
 /// What is in the folder and should not be.
 fn strangers() -> Result<Vec<String>> {
-    let known: BTreeSet<String> = SchemaVersion::ALL.iter().map(|version| format!("{version}.rng")).collect();
+    let known: BTreeSet<String> =
+        files()?.into_iter().map(|(name, _)| name).chain([STYLESHEET.to_owned()]).collect();
     let Ok(entries) = std::fs::read_dir(folder()) else { return Ok(Vec::new()) };
     let mut strangers = Vec::new();
     for entry in entries {

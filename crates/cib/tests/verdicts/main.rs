@@ -11,6 +11,7 @@
 mod chance;
 mod damage;
 mod examples;
+mod readers;
 mod xmllint;
 
 use chance::Chance;
