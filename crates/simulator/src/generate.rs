@@ -89,8 +89,15 @@ pub(crate) struct Planner {
 /// The plan of a seed, for so many nodes and with so many faults.
 pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
     let guards = format!("Seed {seed}: {faults} faults on {nodes} nodes.");
-    let mut scenario =
-        Scenario { guards, nodes, seed, absent: Vec::new(), agents_take: None, faults: Vec::new() };
+    let mut scenario = Scenario {
+        guards,
+        nodes,
+        seed,
+        level: model::CompatLevel::NEWEST,
+        absent: Vec::new(),
+        agents_take: None,
+        faults: Vec::new(),
+    };
     let mut planner = Planner::new(&scenario, Dice::new(seed));
     // All kinds, half of them, or a third.
     let share = 1 + planner.dice.roll(3);

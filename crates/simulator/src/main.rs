@@ -54,6 +54,9 @@ struct Options {
     /// How many faults happen to them
     #[arg(long, value_name = "N", default_value_t = 200)]
     faults: usize,
+    /// Their compatibility level
+    #[arg(long, value_name = "RELEASE", default_value_t = model::CompatLevel::NEWEST)]
+    level: model::CompatLevel,
     /// Instead of plans without a model, have seeds make variations of those in a file, or in the scenarios of a folder
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
@@ -84,7 +87,8 @@ impl Options {
         if let Some(known) = &self.near {
             return vary(known, seed);
         }
-        generate::scenario(seed, usize::try_from(self.nodes).unwrap_or(5), self.faults)
+        let nodes = usize::try_from(self.nodes).unwrap_or(5);
+        Scenario { level: self.level, ..generate::scenario(seed, nodes, self.faults) }
     }
 }
 

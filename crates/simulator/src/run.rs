@@ -104,7 +104,11 @@ fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) 
 impl Run {
     fn new(scenario: &Scenario, journal: Option<Journal>) -> Run {
         let names = scenario.names();
-        let workload = Workload::new(&names, scenario.seed);
+        let mut workload = Workload::new(&names, scenario.seed);
+        workload.cib.set_attr("crm_feature_set", scenario.level.feature_set());
+        workload
+            .cib
+            .set_attr("validate-with", cib::schema::SchemaVersion::newest(scenario.level).to_string());
         let mut machines = Machines::default();
         machines.reboot_takes = Some(REBOOT);
         machines.agents_take = scenario.agents_take;

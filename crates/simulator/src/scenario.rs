@@ -14,6 +14,7 @@
 //! those that are `absent`; what is done to them follows, each with its second.
 
 use crate::fault::{Fault, Seconds, span};
+use model::CompatLevel;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
@@ -39,6 +40,8 @@ pub struct Scenario {
     pub nodes: usize,
     /// Makes the configuration.
     pub seed: u64,
+    /// The cluster's compatibility level.
+    pub level: CompatLevel,
     /// Nodes that do not start by themselves.
     pub absent: Vec<String>,
     /// How long starts, stops, promotions and demotions take when nothing is wrong, if not just a moment.
@@ -57,6 +60,9 @@ impl Scenario {
 impl fmt::Display for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "# {}\nnodes {}\nseed {}", self.guards, self.nodes, self.seed)?;
+        if self.level != CompatLevel::NEWEST {
+            writeln!(f, "level {}", self.level)?;
+        }
         if !self.absent.is_empty() {
             writeln!(f, "absent {}", self.absent.join(" "))?;
         }
@@ -77,8 +83,15 @@ impl FromStr for Scenario {
         let first = text.lines().next().and_then(|line| line.strip_prefix('#')).map(str::trim);
         let guards = first.filter(|line| !line.is_empty());
         let guards = guards.ok_or("line 1: should be '# ' and what the scenario guards")?.to_owned();
-        let mut scenario =
-            Scenario { guards, nodes: 3, seed: 0, absent: Vec::new(), agents_take: None, faults: Vec::new() };
+        let mut scenario = Scenario {
+            guards,
+            nodes: 3,
+            seed: 0,
+            level: CompatLevel::NEWEST,
+            absent: Vec::new(),
+            agents_take: None,
+            faults: Vec::new(),
+        };
         for (number, line) in (1..).zip(text.lines()) {
             let said = line.split('#').next().unwrap_or_default().trim();
             if !said.is_empty() {
@@ -101,6 +114,7 @@ impl Scenario {
             "seed" => {
                 self.seed = rest.trim().parse().map_err(|_| format!("'{rest}' is no seed (a number)"))?;
             }
+            "level" => self.level = rest.trim().parse().map_err(|unknown| format!("{unknown}"))?,
             "absent" => self.absent = rest.split_whitespace().map(str::to_owned).collect(),
             "agents-take" => self.agents_take = Some(span(rest.trim())?),
             at => self.faults.push(Moment { at: span(at)?, fault: rest.parse()? }),
