@@ -64,8 +64,11 @@ impl CompatLevel {
     /// The highest supported level.
     pub const NEWEST: CompatLevel = CompatLevel::V3_0_2;
 
-    /// The transient node attribute with the feature set of the highest level that a node and its programs support.
+    /// The transient node attribute with the feature set of the highest level at which a node can be a member.
     pub const HIGHEST_ATTRIBUTE: &str = "#highest-feature-set";
+
+    /// The same for the highest level that every program on the node reads.
+    pub const READABLE_ATTRIBUTE: &str = "#readable-feature-set";
 
     /// Returns the level with this feature set, or `None` outside the supported range.
     pub fn of_feature_set(feature_set: FeatureSet) -> Option<CompatLevel> {
@@ -172,8 +175,8 @@ impl CompatLevel {
         i32::from(self >= Self::V3_0_0)
     }
 
-    /// Options such as `stonith-enabled` are deprecated in favour of their `fencing-*` names.
-    pub fn deprecates_stonith_names(self) -> bool {
+    /// Names such as `stonith-enabled`, which the shells of older releases write, are reported as deprecated.
+    pub fn reports_deprecations(self) -> bool {
         self >= Self::V3_0_2
     }
 }

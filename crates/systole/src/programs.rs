@@ -86,6 +86,9 @@ pub const ALL: &[Program] = &[
     inner("lint", "what is dangerous or doubtful in a configuration", tools::advice::lint::main)
         .documented(tools::advice::lint::command)
         .with_page("systole-lint"),
+    inner("compat-level", "show or raise the compatibility level", tools::compat_level::main)
+        .documented(tools::compat_level::command)
+        .with_page("systole-compat-level"),
     inner("rehearse", "whether nodes could be fenced, before one has to be", tools::advice::rehearse::main)
         .documented(tools::advice::rehearse::command)
         .with_page("systole-rehearse"),

@@ -54,7 +54,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         respawned: environment.respawned,
         compat: environment.compat,
         uuid: uuid::Uuid::new_v4().to_string(),
-        highest_level: Some(host.highest_level(compat::Severity::Degraded).min(environment.compat.ceiling())),
+        readable_level: Some(
+            host.highest_level(compat::Severity::Degraded).min(environment.compat.ceiling()),
+        ),
         infrastructure: "corosync".to_owned(),
         have_watchdog: ::shell::sbd::locate(&environment.paths).is_some(),
         start_in_standby: match start_state.as_deref() {

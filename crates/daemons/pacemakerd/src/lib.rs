@@ -5,6 +5,7 @@
 
 pub mod core;
 mod membership;
+mod preflight;
 mod processes;
 mod shell;
 

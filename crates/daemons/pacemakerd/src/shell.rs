@@ -106,7 +106,7 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Arguments, String> {
 fn features(compat: CompatLevel) -> String {
     let (version, feature_set, own) = (compat.release(), compat.feature_set(), env!("CARGO_PKG_VERSION"));
     format!(
-        "Pacemaker {version} (Build: systole-{own})\n Supporting v{feature_set}: corosync-ge-2 local-cluster\n"
+        "Pacemaker {version} (Build: systole-{own})\n Supporting v{feature_set}: cibsecrets corosync-ge-2 local-cluster monotonic remote systemd\n"
     )
 }
 
@@ -125,6 +125,9 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     if let Err((path, error)) = prepare(environment) {
         eprintln!("pacemakerd: cannot prepare {}: {error}", path.display());
         return ExitCode::CANTCREAT;
+    }
+    if !crate::preflight::may_start(environment) {
+        return ExitCode::CONFIG;
     }
     let fail_fast =
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);

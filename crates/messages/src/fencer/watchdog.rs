@@ -23,6 +23,8 @@ pub enum SbdState {
     Starting,
     /// SBD looks for the node under a name that the CIB does not have.
     UnknownNode,
+    /// SBD's Pacemaker libraries are older than the cluster's compatibility level.
+    OldLibraries,
     /// SBD does not monitor Pacemaker.
     IgnoresPacemaker,
     /// SBD feeds the watchdog as long as it can read its disks.
@@ -38,10 +40,15 @@ pub enum SbdState {
 }
 
 /// States other than `Armed`: the word on the wire, and why the watchdog may not fire.
-const UNARMED: [(SbdState, &str, &str); 9] = [
+const UNARMED: [(SbdState, &str, &str); 10] = [
     (SbdState::Unannounced, "unannounced", "it does not announce its watchdog"),
     (SbdState::Starting, "starting", "its SBD has not seen it online yet"),
     (SbdState::UnknownNode, "unknown-node", "its SBD uses another node name (set SBD_OPTS=\"-n NAME\")"),
+    (
+        SbdState::OldLibraries,
+        "old-libraries",
+        "its sbd cannot read the CIB at this level (use systole-sbd-remote)",
+    ),
     (SbdState::IgnoresPacemaker, "ignores-pacemaker", "its SBD does not monitor Pacemaker (SBD_PACEMAKER)"),
     (SbdState::UsesDisks, "uses-disks", "its SBD survives on its disks (configure fence_disks)"),
     (SbdState::NoWatchdog, "no-watchdog", "its SBD has no watchdog device (SBD_WATCHDOG_DEV)"),
@@ -53,6 +60,9 @@ const UNARMED: [(SbdState, &str, &str); 9] = [
 impl SbdState {
     /// The attribute that carries a state in any message.
     pub const ATTRIBUTE: &str = "systole_sbd";
+
+    /// The attribute with the highest feature set that a remote node's SBD reads, if there is a limit.
+    pub const LIMIT_ATTRIBUTE: &str = "systole_sbd_limit";
 
     /// Parses what `Display` writes. A word of a later release is no evidence.
     pub fn parse(text: &str) -> SbdState {

@@ -24,7 +24,10 @@ impl Physics for Machines {
         service: Service,
         respawned: bool,
     ) -> Box<dyn AnyCore> {
-        let compat = CompatLevel::NEWEST;
+        // As on a real node: the level of the CIB on disk. A blank node starts at the newest, and has to follow.
+        let installed = self.installed.as_ref().filter(|_| !self.blank.contains(node));
+        let stored = self.disks.get(node).map(|disk| &disk.cib).or(installed);
+        let compat = stored.and_then(cib::compat::level_of).unwrap_or(CompatLevel::NEWEST);
         match service {
             Service::Pacemakerd => {
                 if self.dead.remove(node) {
@@ -58,7 +61,7 @@ impl Physics for Machines {
                     compat: compat.into(),
                     // Unlike anybody else's, the same in every run, and in the form of a UUID.
                     uuid: uuid_of(node, now),
-                    highest_level: None,
+                    readable_level: None,
                     infrastructure: "corosync".to_owned(),
                     have_watchdog: false,
                     start_in_standby: None,

@@ -260,7 +260,12 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
         if !request.operation.modifies() {
             return query(cib, &request, &context).map(Some);
         }
-        let request = request.with(CallOptions::NO_MTIME);
+        let mut request = request.with(CallOptions::NO_MTIME);
+        // pcs upgrades a file, and then writes the syntax of its own Pacemaker into it.
+        if request.operation == Operation::Upgrade {
+            request.schema_max =
+                Some(schema::SchemaVersion::newest(crate::node_level::node_level()).to_string());
+        }
         let dry = request.options.has(CallOptions::DRY_RUN);
         if matches!(request.operation, Operation::Primary) {
             return Err(Refusal::Unsupported(request.operation));

@@ -19,7 +19,7 @@ use crate::output::{Entry, Message, Output};
 use ::cib::schema;
 use ::cib::upgrade::Severity;
 use messages::cib::{Command, option};
-use model::{CompatLevel, ExitCode, LegacyRc};
+use model::{ExitCode, LegacyRc};
 use options::{Action, Options};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
@@ -89,7 +89,7 @@ fn print_xml(out: &mut Output<'_>, element: &Element) -> Result<(), Failure> {
 
 /// An empty CIB that can be put in place of a running cluster's.
 fn empty(options: &Options) -> Element {
-    let mut empty = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 1);
+    let mut empty = ::cib::empty(crate::node_level::node_level()).with_attr("epoch", 1);
     let schema = options.empty.as_deref().filter(|schema| !schema.is_empty());
     if let Some(schema) = schema {
         empty.set_attr("validate-with", schema);

@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::output::{Entry, Output};
 use agents::secrets::Secrets;
 use agents::{Call, Ended, Finder, Standard, Surroundings, Verdict};
-use model::{CompatLevel, ExecStatus, ExitCode, OcfCode, table_order};
+use model::{ExecStatus, ExitCode, OcfCode, table_order};
 use scheduler::{Agent, Variant};
 use std::collections::BTreeMap;
 
@@ -132,7 +132,8 @@ fn run(options: &Options, mut job: Job<'_>, out: &mut Output<'_>) -> Result<Exit
         job.timeout_ms = TIMEOUT_MS;
     }
     job.parameters.insert(meta_name("timeout"), job.timeout_ms.to_string());
-    job.parameters.insert("crm_feature_set".to_owned(), CompatLevel::NEWEST.feature_set().to_string());
+    job.parameters
+        .insert("crm_feature_set".to_owned(), crate::node_level::node_level().feature_set().to_string());
     job.parameters.extend(job.overrides.iter().cloned());
     out.flush()?;
     let ended = carry_out(options, &job)?;

@@ -66,9 +66,10 @@ pub(super) fn until_stable(
 }
 
 fn is_of_other_version(cluster: &Cluster) -> bool {
-    let ours = CompatLevel::NEWEST.release().to_string();
+    // A Systole DC names the release of the cluster's level.
+    let level = ::cib::compat::level_of(&cluster.cib).unwrap_or(CompatLevel::NEWEST);
     let dc = cluster.options.value("dc-version").unwrap_or_default();
-    dc.split('-').next() != Some(&ours)
+    ![level, CompatLevel::NEWEST].iter().any(|level| dc.split('-').next() == Some(level.release()))
 }
 
 fn is_pending(action: &Action) -> bool {

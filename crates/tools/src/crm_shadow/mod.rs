@@ -17,7 +17,7 @@ use crate::output::{Entry, Message, Output};
 use ::cib::Operation;
 use ::cib::patch::{self, AttributeOrder};
 use messages::cib::{Command as Request, option};
-use model::{CompatLevel, ExitCode, LegacyRc};
+use model::{ExitCode, LegacyRc};
 use options::{Command, Options};
 use session::Surroundings;
 use std::ffi::OsString;
@@ -204,7 +204,7 @@ impl Task<'_> {
         if !self.options.force {
             self.must_be_new()?;
         }
-        let mut empty = ::cib::empty(CompatLevel::NEWEST);
+        let mut empty = ::cib::empty(crate::node_level::node_level());
         if let Some(schema) = &self.options.validate_with {
             empty.set_attr("validate-with", schema);
         }

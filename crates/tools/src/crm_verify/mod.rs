@@ -181,7 +181,10 @@ struct Findings {
 
 impl Findings {
     fn note(&mut self, issues: impl IntoIterator<Item = ConfigIssue>) {
-        for issue in issues {
+        let reports_deprecations = crate::node_level::node_level().reports_deprecations();
+        for issue in
+            issues.into_iter().filter(|issue| reports_deprecations || issue.about != About::Deprecation)
+        {
             // That the cluster is not well is no fault of the configuration, and an old name is as good as the new one:
             // Debian 12's crmsh asks here before each change, and refuses it if the answer is no.
             if issue.about == About::Configuration {

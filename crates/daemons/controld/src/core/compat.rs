@@ -26,6 +26,7 @@ impl Context {
         if let Some(leader) = self.leader.as_mut().filter(|leader| leader.version == old.feature_set()) {
             leader.version = new.feature_set();
         }
+        self.publish_watchdogs();
         if self.has_joined {
             self.publish_level();
         }
@@ -35,18 +36,34 @@ impl Context {
         }
     }
 
-    /// Sets the node attributes that name this node's level, and the highest one that its programs read.
+    /// Sets the node attributes that name this node's level and its limits, for `systole compat-level`.
     pub fn publish_level(&mut self) {
         let local = self.local_name();
         let mut attributes = vec![Attribute::set(&local, FEATURE_SET, &self.feature_set().to_string())];
-        if let Some(highest) = self.config.highest_level {
-            attributes.push(Attribute::set(
-                &local,
-                CompatLevel::HIGHEST_ATTRIBUTE,
-                &highest.feature_set().to_string(),
-            ));
+        if let Some(readable) = self.config.readable_level {
+            let limits = [
+                (CompatLevel::HIGHEST_ATTRIBUTE, self.config.compat.ceiling()),
+                (CompatLevel::READABLE_ATTRIBUTE, readable),
+            ];
+            attributes.extend(
+                limits.map(|(name, level)| Attribute::set(&local, name, &level.feature_set().to_string())),
+            );
         }
         self.set_attributes(&attributes);
+    }
+
+    /// Puts the time since which each node is a member into the scheduler's input, where `node-pending-timeout` needs it
+    /// and the level's status format has no room for it.
+    pub fn add_membership_times(&self, cib: &mut Element) {
+        if !self.options.has_pending_timeout || self.states_are_times() {
+            return;
+        }
+        for peer in self.peers.iter().filter(|peer| peer.member_since > 0) {
+            let state = super::leftovers::state_mut(cib, &peer.id.to_string());
+            if let Some(state) = state.filter(|state| state.attr("in_ccm") == Some("true")) {
+                state.set_attr("in_ccm", peer.member_since);
+            }
+        }
     }
 
     /// Writes this node's level into the CIB.

@@ -272,6 +272,7 @@ impl Dc {
         // Other property sets may hold by now than when they were configured.
         cx.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.now.wall);
         cx.fencer.plan_with(&cib);
+        cx.add_membership_times(&mut cib);
         remind_of_leftovers(&mut cib, cx.now.wall);
         remind_of_unfinished(&mut cib);
         remind_of_uncounted(&mut cib, cx.now.wall);

@@ -80,8 +80,8 @@ pub struct Config {
     pub compat: NodeCompat,
     /// Stands for this controller's life in the keys of its transitions; a version 4 UUID.
     pub uuid: String,
-    /// The highest level that this node and its programs support; `None` publishes none.
-    pub highest_level: Option<model::CompatLevel>,
+    /// The highest level that every program on this node reads. With `None`, the node publishes no limits.
+    pub readable_level: Option<model::CompatLevel>,
     /// What `cluster-infrastructure` says.
     pub infrastructure: String,
     /// This machine has a watchdog that the cluster software feeds.

@@ -54,7 +54,7 @@ impl Context {
             if self.states_are_times() {
                 state.set_attr("in_ccm", if is_gone { 0 } else { peer.member_since });
             } else {
-                state.set_attr("in_ccm", peer.is_member() && !is_gone);
+                state.set_attr("in_ccm", peer.member_since > 0 && !is_gone);
             }
         }
         if facets.peer {

@@ -35,6 +35,8 @@ pub(super) struct Options {
     pub shutdown_lock_limit: Option<Duration>,
     /// `enable-acl`.
     pub enable_acl: bool,
+    /// `node-pending-timeout` is set.
+    pub has_pending_timeout: bool,
     /// `fencing-watchdog-timeout`, if it enables watchdog fencing.
     pub watchdog_timeout: Option<String>,
     /// The configured properties, as they were read (their ids matter when they are changed).
@@ -85,6 +87,7 @@ impl Options {
             shutdown_lock: cluster.options.shutdown_lock,
             shutdown_lock_limit: Some(Duration::from_millis(cluster.options.shutdown_lock_limit_ms))
                 .filter(|limit| !limit.is_zero()),
+            has_pending_timeout: cluster.options.node_pending_timeout_ms > 0,
             enable_acl: value("enable-acl").and_then(model::parse_bool) == Some(true),
             watchdog_timeout: cluster.watchdog_timeout().map(str::to_owned),
             crm_config: crm_config.cloned(),

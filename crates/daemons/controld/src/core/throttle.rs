@@ -258,7 +258,7 @@ mod tests {
         let config = crate::core::Config {
             compat: model::CompatLevel::NEWEST.into(),
             uuid: "x".into(),
-            highest_level: None,
+            readable_level: None,
             infrastructure: "x".into(),
             have_watchdog: false,
             start_in_standby: None,

@@ -30,7 +30,7 @@ mod tests {
         let config = Config {
             compat: CompatLevel::NEWEST.into(),
             uuid: "u".into(),
-            highest_level: None,
+            readable_level: None,
             infrastructure: "corosync".into(),
             have_watchdog,
             start_in_standby: None,

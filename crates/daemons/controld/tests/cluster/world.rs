@@ -688,7 +688,7 @@ fn config(index: usize) -> Config {
     Config {
         compat: CompatLevel::NEWEST.into(),
         uuid: format!("00000000-0000-4000-8000-{index:012}"),
-        highest_level: None,
+        readable_level: None,
         infrastructure: "corosync".into(),
         have_watchdog: false,
         start_in_standby: None,

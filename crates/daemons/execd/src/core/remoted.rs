@@ -108,6 +108,8 @@ pub struct Config {
     pub orphans: Vec<Orphan>,
     /// The state of SBD; `None` on a machine that cannot have one.
     pub sbd: Option<SbdState>,
+    /// The highest level that the machine's SBD reads; `None` for any.
+    pub sbd_limit: Option<model::CompatLevel>,
 }
 
 /// The executor of a remote node.
@@ -116,6 +118,7 @@ pub struct Remoted {
     config: Config,
     executor: Executor,
     sbd: RemoteSbd,
+    sbd_limit: Option<model::CompatLevel>,
     ids: Ids,
     /// Who is connected by the network, and from where.
     links: BTreeMap<ClientId, String>,
@@ -139,6 +142,7 @@ impl Remoted {
         let executor = Executor::new(super::Config { node_name: config.node_name.clone(), orphans }, now);
         let ids = Ids::new("remoted", &config.node_name);
         let mut remoted = Remoted {
+            sbd_limit: config.sbd_limit,
             sbd: RemoteSbd::new(config.sbd, now.instant),
             config,
             executor,
@@ -357,6 +361,10 @@ impl Remoted {
                     if message.attr("lrmd_op") == Some("register") {
                         message.set_attr_opt("node_start_state", self.config.start_state.as_ref());
                         message.set_attr(SbdState::ATTRIBUTE, self.sbd.state());
+                        message.set_attr_opt(
+                            SbdState::LIMIT_ATTRIBUTE,
+                            self.sbd_limit.map(model::CompatLevel::feature_set),
+                        );
                     }
                     self.send(client, "reply", request, message);
                 }

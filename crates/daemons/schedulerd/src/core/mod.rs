@@ -284,7 +284,7 @@ impl Schedulerd {
         if self.told.len() >= TOLD_MAX {
             self.told.clear();
         }
-        let is_known = self.config.compat.deprecates_stonith_names() || !is_deprecation;
+        let is_known = self.config.compat.reports_deprecations() || !is_deprecation;
         is_known && self.told.insert(issue.message.clone())
     }
 

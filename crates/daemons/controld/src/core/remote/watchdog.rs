@@ -8,6 +8,7 @@ use crate::core::attributes::Attribute;
 use crate::core::context::Context;
 use messages::core::Service;
 use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
+use model::CompatLevel;
 use scheduler::WATCHDOG_PROBLEM;
 use std::time::Duration;
 use xml::Element;
@@ -22,6 +23,8 @@ pub(super) struct Watchdog {
     state: SbdState,
     /// SBD is still starting, and the node no longer holds requests back for it.
     is_overdue: bool,
+    /// The highest level that the node's SBD reads; `None` for any.
+    limit: Option<CompatLevel>,
     /// The call that asks the fencer whether watchdog fencing applies to the node.
     list_call: Option<i32>,
 }
@@ -32,7 +35,18 @@ impl Watchdog {
         Watchdog {
             state: SbdState::of(message),
             is_overdue: message.attr("overdue") == Some("true"),
+            limit: CompatLevel::of_attribute(message.attr(SbdState::LIMIT_ATTRIBUTE)),
             list_call: None,
+        }
+    }
+
+    /// Corrects the announcement for the cluster's level, which the remote node does not know.
+    fn at(self, level: CompatLevel) -> Watchdog {
+        match self.state {
+            SbdState::Armed { .. } if self.limit.is_some_and(|limit| limit < level) => {
+                Watchdog { state: SbdState::OldLibraries, ..self }
+            }
+            _ => self,
         }
     }
 
@@ -56,7 +70,8 @@ impl Context {
         let Some(remote) = self.remotes.get_mut(name).filter(|remote| remote.watchdog.is_some()) else {
             return;
         };
-        remote.watchdog = Some(Watchdog::of(notification));
+        let limit = remote.watchdog.and_then(|watchdog| watchdog.limit);
+        remote.watchdog = Some(Watchdog { limit, ..Watchdog::of(notification) });
         if remote.agent.is_active && !remote.agent.is_taken_over() {
             self.publish_watchdog(name);
         }
@@ -64,6 +79,7 @@ impl Context {
 
     pub(super) fn publish_watchdog(&mut self, name: &str) {
         let Some(watchdog) = self.remotes.get_mut(name).and_then(|remote| remote.watchdog) else { return };
+        let watchdog = watchdog.at(self.compat());
         self.report_watchdog(name, RemoteReport::State(watchdog.state));
         if watchdog.state != SbdState::Unannounced {
             self.set_attributes(&[match watchdog.problem() {
@@ -130,5 +146,19 @@ impl Context {
             self.remote_say(line, call, check.with_child(Element::new("lrmd_calldata").with_child(data)));
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_sbd_that_cannot_read_the_cib_is_no_evidence() {
+        let reply = Element::new("lrmd_reply").with_attr(SbdState::ATTRIBUTE, "armed 5");
+        let limited = Watchdog::of(&reply.clone().with_attr(SbdState::LIMIT_ATTRIBUTE, "3.20.0"));
+        assert_eq!(limited.at(CompatLevel::V3_0_0).problem(), None);
+        assert_eq!(limited.at(CompatLevel::V3_0_2).state, SbdState::OldLibraries);
+        assert_eq!(Watchdog::of(&reply).at(CompatLevel::V3_0_2).problem(), None);
     }
 }

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The compatibility level for a tool that makes or checks a configuration without asking the cluster.
+
+use model::CompatLevel;
+
+/// Returns this node's level by its pin or its CIB on disk. A machine that is no cluster node has the newest.
+pub(crate) fn node_level() -> CompatLevel {
+    let pinned = std::env::var(compat::PIN_VARIABLE).ok().and_then(|release| release.parse().ok());
+    pinned.or_else(|| compat::Host::from_environment().stored_level()).unwrap_or(CompatLevel::NEWEST)
+}
