@@ -51,6 +51,11 @@
     </xsl:if>
   </xsl:template>
 
+  <!-- A rule needs a condition, so one that always holds stands in for a constraint's rule. -->
+  <xsl:template match="rule/rule[@id-ref = //constraints//rule/@id]" priority="2">
+    <date_expression id="always-{generate-id()}" operation="gt" start="1970-01-01"/>
+  </xsl:template>
+
   <xsl:template match="master">
     <clone>
       <xsl:apply-templates select="@*|node()"/>

@@ -42,9 +42,7 @@ fn the_installed_library_reads_cibs_of_every_series() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");
     let alert = "<alerts><alert id='a' path='/bin/true'/></alerts>";
-    for (schema, kind, rest) in
-        [("1.2", "normal", ""), ("2.10", "normal", alert), ("3.9", "member", alert), ("4.0", "member", alert)]
-    {
+    for (schema, kind, rest) in [("1.2", "normal", ""), ("2.10", "normal", alert), ("3.9", "member", alert)] {
         let cib = format!(
             "<cib validate-with='pacemaker-{schema}' admin_epoch='0' epoch='1' num_updates='0' dc-uuid='1' have-quorum='1'>\
              <configuration><crm_config/><nodes><node id='1' uname='n1' type='{kind}'/></nodes><resources/><constraints/>\

@@ -57,7 +57,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     }
     let directory = environment.paths.pengine.clone();
     let config = Config {
-        compat: environment.compat.level(),
+        compat: environment.compat,
         directory: directory.display().to_string(),
         numbers: save::read_numbers(&directory),
     };

@@ -52,7 +52,7 @@ impl Physics for Machines {
                 erase(attrd::core::Attrd::new(config).with_journal(journal))
             }
             Service::Schedulerd => erase(schedulerd::core::Schedulerd::new(schedulerd::core::Config {
-                compat,
+                compat: compat.into(),
                 directory: "/var/lib/pacemaker/pengine".to_owned(),
                 numbers: BTreeMap::new(),
             })),

@@ -50,7 +50,7 @@ fn three_nodes_agree_on_a_leader_and_start_the_resource_once() {
     let config = world.cib.descend(&["configuration", "crm_config", "cluster_property_set"]).unwrap();
     let value =
         |name: &str| config.elements().find(|pair| pair.attr("name") == Some(name)).unwrap().attr("value");
-    assert_eq!(value("dc-version"), Some("3.0.2-test"));
+    assert_eq!(value("dc-version"), Some("3.0.2-c75e25851c"));
     assert_eq!(value("cluster-infrastructure"), Some("corosync"));
     for index in 0..3 {
         let state = world.node_state(index).unwrap();

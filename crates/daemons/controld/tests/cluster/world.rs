@@ -155,7 +155,7 @@ impl World {
         let now = self.now();
         let mut config = config(index + 100 * self.generation as usize);
         if self.older.contains(&index) {
-            config.compat = CompatLevel::V2_1_5.into();
+            config.compat = model::NodeCompat::pinned(CompatLevel::V2_1_5);
         }
         self.nodes[index].core = Controld::new(config, now);
         self.nodes[index].up = true;

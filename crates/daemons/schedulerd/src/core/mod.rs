@@ -28,7 +28,7 @@ const TOLD_MAX: usize = 1_000;
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// The compatibility level until the controller names one.
-    pub compat: CompatLevel,
+    pub compat: model::NodeCompat,
     /// The folder of saved inputs, as the controller is told.
     pub directory: String,
     /// The number of the next input of each series; missing is 0.
@@ -86,7 +86,7 @@ struct Outcome {
 impl Schedulerd {
     /// A daemon that has seen no input yet.
     pub fn new(config: Config) -> Schedulerd {
-        let transition = config.compat.first_transition();
+        let transition = config.compat.level().first_transition();
         Schedulerd {
             config,
             transition,
@@ -135,9 +135,8 @@ impl Schedulerd {
     /// Plans, and says what the controller is told.
     fn calculate(&mut self, now: Now, request: &Envelope) -> Element {
         // The controller follows the cluster's level, and sends it with each request.
-        self.config.compat =
-            CompatLevel::of_attribute(request.version.as_deref()).unwrap_or(self.config.compat);
-        let version = self.config.compat.feature_set();
+        self.config.compat.follow(request.version.as_deref());
+        let version = self.config.compat.level().feature_set();
         let Some(cib) = request.payload.as_ref().filter(|payload| payload.name() == "cib") else {
             let found = request.payload.as_ref().map_or("nothing", Element::name);
             self.log(Level::Error, format!("Cannot schedule: the request holds {found}, expected a <cib>"));
@@ -203,7 +202,7 @@ impl Schedulerd {
         let asked_by = version.and_then(|version| version.parse().ok());
         let options = scheduler::Options {
             transition_id: transition,
-            ..scheduler::Options::for_controller(self.config.compat, asked_by)
+            ..scheduler::Options::for_controller(self.config.compat.level(), asked_by)
         };
         let schedule = scheduler::schedule(&cluster, &options);
         issues.extend(schedule.issues.iter().cloned());
@@ -284,7 +283,7 @@ impl Schedulerd {
         if self.told.len() >= TOLD_MAX {
             self.told.clear();
         }
-        let is_known = self.config.compat.reports_deprecations() || !is_deprecation;
+        let is_known = self.config.compat.level().reports_deprecations() || !is_deprecation;
         is_known && self.told.insert(issue.message.clone())
     }
 

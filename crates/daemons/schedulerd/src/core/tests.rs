@@ -140,8 +140,11 @@ fn a_node_that_must_be_fenced_is_a_warning() {
 }
 
 #[test]
-fn the_older_profile_counts_from_zero_and_has_its_own_words() {
-    let mut core = Schedulerd::new(Config { compat: CompatLevel::V2_1_5, ..Config::default() });
+fn an_older_level_counts_from_zero_and_has_its_own_words() {
+    let mut core = Schedulerd::new(Config {
+        compat: model::NodeCompat::pinned(CompatLevel::V2_1_5),
+        ..Config::default()
+    });
     let outputs = ask(&mut core, request("pe_calc", Some(cib("", 1))));
     let graph = reply(&outputs).unwrap().child("crm_xml").unwrap().first_element().unwrap();
     assert_eq!(graph.attr("transition_id"), Some("0"));
@@ -159,7 +162,10 @@ fn what_is_deprecated_is_told_once_and_not_by_an_older_release() {
     let second = ask(&mut core, request("pe_calc", Some(cib(old, 2))));
     assert!(!logged(&second, Level::Warning, word));
     assert_eq!(saved(&second), Some(("pe-input-0.bz2".to_owned(), 1)));
-    let mut older = Schedulerd::new(Config { compat: CompatLevel::V2_1_5, ..Config::default() });
+    let mut older = Schedulerd::new(Config {
+        compat: model::NodeCompat::pinned(CompatLevel::V2_1_5),
+        ..Config::default()
+    });
     assert!(!logged(&ask(&mut older, request("pe_calc", Some(cib(old, 1)))), Level::Warning, word));
 }
 
