@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What block devices and watchdogs are asked by ioctl(2), and a process' place before all others: calls of the kernel
-//! that have no safe wrapper elsewhere.
+//! The ioctl(2) requests to block devices and watchdogs, which have no safe wrapper elsewhere.
 
-use nix::libc::{self, c_int};
+use nix::libc::c_int;
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd as _;
@@ -21,11 +20,18 @@ const DISABLE: c_int = 1;
 
 mod request {
     use super::{Info, c_int};
-    nix::ioctl_read_bad!(sector_size, nix::libc::BLKSSZGET, c_int);
-    nix::ioctl_read!(support, b'W', 0, Info);
+    use nix::sys::ioctl::ioctl_num_type as Number;
+
+    // The encoding of these numbers differs between processors.
+    pub const SUPPORT: Number = nix::request_code_read!(b'W', 0, size_of::<Info>());
     // The header says "read", though the value is read by the kernel.
-    nix::ioctl_read!(options, b'W', 4, c_int);
-    nix::ioctl_readwrite!(timeout, b'W', 6, c_int);
+    pub const OPTIONS: Number = nix::request_code_read!(b'W', 4, size_of::<c_int>());
+    pub const TIMEOUT: Number = nix::request_code_readwrite!(b'W', 6, size_of::<c_int>());
+
+    nix::ioctl_read_bad!(sector_size, nix::libc::BLKSSZGET, c_int);
+    nix::ioctl_read_bad!(support, SUPPORT, Info);
+    nix::ioctl_read_bad!(options, OPTIONS, c_int);
+    nix::ioctl_readwrite_bad!(timeout, TIMEOUT, c_int);
 }
 
 /// The size of a block device's sectors, in bytes; an error if it is none.
@@ -62,24 +68,6 @@ pub fn watchdog_identity(watchdog: &File) -> io::Result<String> {
     Ok(String::from_utf8_lossy(text).into_owned())
 }
 
-/// Gives this process the processor before all that are not of its kind, and its disk requests likewise.
-pub fn become_realtime() -> io::Result<()> {
-    /// `IOPRIO_WHO_PROCESS`, and class "real time" with level 1, see ioprio_set(2).
-    const IO: (c_int, c_int) = (1, (1 << 13) | 1);
-    // SAFETY: takes and returns plain numbers.
-    let highest = unsafe { libc::sched_get_priority_max(libc::SCHED_RR) };
-    let parameters = libc::sched_param { sched_priority: highest };
-    // SAFETY: the kernel reads the parameters, which live until it returns.
-    if unsafe { libc::sched_setscheduler(0, libc::SCHED_RR, &raw const parameters) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
-    // SAFETY: takes plain numbers only.
-    if unsafe { libc::syscall(libc::SYS_ioprio_set, IO.0, 0, IO.1) } != 0 {
-        return Err(io::Error::last_os_error());
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -89,6 +77,18 @@ mod tests {
         let file = tempfile::tempfile().unwrap();
         assert!(sector_size(&file).is_err() && watchdog_identity(&file).is_err());
         assert!(set_watchdog_timeout(&file, 5).is_err() && disable_watchdog(&file).is_err());
-        assert_eq!(size_of::<Info>(), 40);
+    }
+
+    #[test]
+    fn requests_match_the_kernel_headers() {
+        let facts = [
+            ("BLKSSZGET", nix::libc::BLKSSZGET as i64),
+            ("WDIOC_GETSUPPORT", request::SUPPORT as i64),
+            ("WDIOC_SETOPTIONS", request::OPTIONS as i64),
+            ("WDIOC_SETTIMEOUT", request::TIMEOUT as i64),
+            ("WDIOS_DISABLECARD", DISABLE.into()),
+            ("offsetof(struct watchdog_info, identity)", std::mem::offset_of!(Info, identity) as i64),
+        ];
+        crate::abi::assert_in_c(&["linux/fs.h", "linux/watchdog.h"], &facts);
     }
 }

@@ -59,6 +59,9 @@ functions! {
     deinit = c"gnutls_deinit": unsafe extern "C" fn(Handle);
     set_priorities = c"gnutls_priority_set_direct":
         unsafe extern "C" fn(Handle, *const c_char, *mut *const c_char) -> c_int;
+    new_priorities = c"gnutls_priority_init":
+        unsafe extern "C" fn(*mut Handle, *const c_char, *mut *const c_char) -> c_int;
+    free_priorities = c"gnutls_priority_deinit": unsafe extern "C" fn(Handle);
     set_credentials = c"gnutls_credentials_set": unsafe extern "C" fn(Handle, c_int, Handle) -> c_int;
     set_own = c"gnutls_session_set_ptr": unsafe extern "C" fn(Handle, *mut c_void);
     own = c"gnutls_session_get_ptr": unsafe extern "C" fn(Handle) -> *mut c_void;

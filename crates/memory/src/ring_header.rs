@@ -2,6 +2,9 @@
 //! The part of a ring buffer that both ends change while the other looks at it: mapped memory, touched by atomic operations
 //! and the C library's semaphores only.
 //!
+//! On processors with weak memory ordering, the semaphore publishes a chunk's data to the reader, and the release store of the
+//! read position publishes free space to the writer.
+//!
 //! What a mapping cannot be protected from: a file that is cut while it is mapped ends whoever touches it (SIGBUS). These
 //! files belong to the server, whom we believe, and C clients live with the same.
 
@@ -24,7 +27,7 @@ const FLOW_CONTROL: usize = SEMAPHORE + size_of::<sem_t>();
 /// What every header has; request rings have a word more.
 const HEADER_BYTES: usize = FLOW_CONTROL;
 
-// The semaphore is where the compiler of libqb puts it only if it is laid out as there.
+// The offsets hold for 64-bit processors only.
 const _: () = assert!(size_of::<sem_t>() == 32 && align_of::<sem_t>() <= 8);
 
 /// A mapped header.
@@ -159,5 +162,22 @@ impl Drop for Header {
     fn drop(&mut self) {
         // SAFETY: the very mapping that `map` made; nothing borrows from `self` any more.
         let _ = unsafe { munmap(self.start, self.bytes.get()) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::abi;
+
+    #[test]
+    fn offsets_match_libqb() {
+        let offset = |name| abi::field("qb_ringbuffer_shared_s", name).0;
+        assert_eq!(
+            ["write_pt", "read_pt", "word_size", "ref_count", "posix_sem", "user_data"].map(offset),
+            [WRITTEN, READ, WORDS, USERS, SEMAPHORE, FLOW_CONTROL]
+        );
+        let facts = [("sizeof(sem_t)", size_of::<sem_t>() as i64), ("PATH_MAX", 4096)];
+        abi::assert_in_c(&["limits.h", "semaphore.h"], &facts);
     }
 }

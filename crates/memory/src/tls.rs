@@ -382,6 +382,19 @@ impl Drop for TlsSession {
     }
 }
 
+/// Returns whether GnuTLS's system-wide configuration defines the priorities `@SYSTEM`, as the crypto policies of RHEL and SUSE do.
+pub fn has_system_tls_policy() -> bool {
+    let Ok(gnutls) = gnutls() else { return false };
+    let mut handle = null_mut();
+    // SAFETY: a place for the handle and a string with its end; the position of an error is optional.
+    let is_defined = unsafe { (gnutls.new_priorities)(&mut handle, c"@SYSTEM".as_ptr(), null_mut()) } == 0;
+    if is_defined {
+        // SAFETY: allocated above, and used by nothing else.
+        unsafe { (gnutls.free_priorities)(handle) };
+    }
+    is_defined
+}
+
 fn text(text: &str) -> Result<CString, TlsError> {
     CString::new(text).map_err(|_| TlsError(format!("'{}' has a zero byte in it", text.escape_debug())))
 }

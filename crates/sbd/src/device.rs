@@ -10,8 +10,8 @@ use std::io::{self, Seek as _, SeekFrom};
 use std::os::unix::fs::{FileExt as _, FileTypeExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
-/// What direct access is aligned to: no device asks for more.
-const ALIGNMENT: usize = 4096;
+/// The alignment of buffers for direct I/O. With 64 KiB pages a sector can be that large, see open(2).
+const ALIGNMENT: usize = SECTOR_BYTES_MAX;
 /// A file that stands for a disk has sectors of this size.
 const FILE_SECTOR: usize = 512;
 

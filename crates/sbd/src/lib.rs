@@ -194,3 +194,7 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
         None => Err("what to do? Expected a command ('sbd -h' lists all)".to_owned()),
     }
 }
+
+#[cfg(test)]
+#[path = "../../memory/tests/abi/mod.rs"]
+mod abi;

@@ -139,8 +139,8 @@ impl Machine {
 /// Puts this process before all others, and keeps it in memory: what waits for a disk to page it in cannot feed a watchdog.
 pub fn be_first(settings: &Settings, log: &Log) {
     leave_control_group(settings.leaves_control_group, log);
-    if let Err(error) = memory::device::become_realtime() {
-        log.write("sbd", Level::Warning, &format!("Cannot get the processor before others: {error}"));
+    for (step, error) in memory::process::maximize_priority() {
+        log.write("sbd", Level::Warning, &format!("Cannot set {step}: {error}"));
     }
     if let Err(error) = mlockall(MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE) {
         log.write("sbd", Level::Warning, &format!("Cannot stay in memory: {}", error.desc()));

@@ -326,4 +326,33 @@ mod tests {
         assert_eq!(read_mailbox(b""), (Word::Clear, String::new()));
         assert_eq!((Word::parse("off"), Word::parse("undefined")), (Some(Word::Off), None));
     }
+
+    #[test]
+    fn sectors_match_the_structures_of_sbd() {
+        use crate::abi::CStruct;
+        let sector = |fields: CStruct| {
+            let mut bytes = fields.build();
+            bytes.resize(512, 0);
+            bytes
+        };
+        let header = CStruct::new("sector_header_s")
+            .bytes("magic", b"SBD_SBD_")
+            .int("version", 2)
+            .int("slots", 255)
+            .int("sector_size", 512u32.to_be().into())
+            .int("timeout_watchdog", 300u32.to_be().into())
+            .int("timeout_allocate", 3u32.to_be().into())
+            .int("timeout_loop", 4u32.to_be().into())
+            .int("timeout_msgwait", 600u32.to_be().into())
+            .int("minor_version", 1)
+            .bytes("uuid", &[7; 16]);
+        let timeouts = Timeouts { watchdog: 300, allocate: 3, every: 4, msgwait: 600 };
+        assert_eq!(Header::new(512, timeouts, [7; 16]).write(), sector(header));
+        assert_eq!(
+            write_slot("n1", 512),
+            sector(CStruct::new("sector_node_s").int("in_use", 1).bytes("name", b"n1"))
+        );
+        let mailbox = CStruct::new("sector_mbox_s").int("cmd", 3).bytes("from", b"n2");
+        assert_eq!(write_mailbox(Word::Off, "n2", 512), sector(mailbox));
+    }
 }

@@ -63,7 +63,7 @@ pub struct CommandLine {
     /// watch: what to do when nothing is well any more: flush or noflush, with reboot, crashdump or off (flush,reboot)
     #[arg(short = 'r', value_name = "ACTION")]
     pub timeout_action: Option<String>,
-    /// watch: write the process' number to this file
+    /// watch: write the process' number to this file. Else SBD_PIDFILE
     #[arg(short = 'p', value_name = "FILE")]
     pub pid_file: Option<String>,
     /// The watchdog (/dev/watchdog)
@@ -156,6 +156,8 @@ pub struct Settings {
     pub timeout_fate: Fate,
     /// What was written is to reach the disks before that.
     pub flushes: bool,
+    /// The file for the inquisitor's process ID; `None` if none is configured.
+    pub pid_file: Option<String>,
     /// Wait at the start: for so long, or (zero) for as long as others wait for a node to die.
     pub delay: Option<Duration>,
     /// Pacemaker starts resources only when we are up, and we watch it stop.
@@ -237,6 +239,7 @@ impl Settings {
             disks_decide: !line.both_count,
             timeout_fate,
             flushes,
+            pid_file: line.pid_file.clone().or_else(|| word("SBD_PIDFILE")),
             delay: word("SBD_DELAY_START").and_then(|value| delay(&value)),
             syncs_startup: truth("SBD_SYNC_RESOURCE_STARTUP").unwrap_or(true),
             leaves_control_group: match word("SBD_MOVE_TO_ROOT_CGROUP").as_deref() {
@@ -372,5 +375,13 @@ mod tests {
             let problem = settings(line, file).unwrap_err();
             assert!(problem.contains(word), "{problem}");
         }
+    }
+
+    #[test]
+    fn the_pid_file_comes_from_the_option_or_else_the_variable() {
+        let pid_file = |line, file| settings(line, file).unwrap().pid_file;
+        assert_eq!(pid_file("watch", "SBD_PIDFILE=/run/a.pid").as_deref(), Some("/run/a.pid"));
+        assert_eq!(pid_file("-p /run/b.pid watch", "SBD_PIDFILE=/run/a.pid").as_deref(), Some("/run/b.pid"));
+        assert_eq!(pid_file("watch", "SBD_PIDFILE="), None);
     }
 }

@@ -47,7 +47,7 @@ pub fn run(mut context: Context) -> bool {
     }
     context.machine.prepare();
     let begun = find_times(&mut context).and_then(|()| {
-        let path = context.line.pid_file.as_deref().map(PathBuf::from);
+        let path = context.settings.pid_file.as_deref().map(PathBuf::from);
         path.or_else(|| context.pid_file.clone()).map(|path| PidFile::take(&path)).transpose()
     });
     let pid_file = match begun {

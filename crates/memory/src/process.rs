@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Process attributes that have no safe wrapper elsewhere: priorities, supplementary groups of a child, fault signals.
+//!
+//! Linux keeps the scheduling policy, the nice value and the I/O class per thread. New threads and children inherit them from
+//! the thread that creates them, see sched(7).
+
+use nix::libc::{self, c_int};
+use nix::sys::signal::{SigHandler, Signal, signal};
+use nix::unistd::{Gid, Uid, setgid, setgroups, setuid};
+use std::io;
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+
+/// The nice value with the highest priority.
+const NICE_MIN: c_int = -20;
+/// `IOPRIO_WHO_PROCESS` of `linux/ioprio.h`.
+const IO_OF_THREAD: c_int = 1;
+/// `IOPRIO_CLASS_RT` with level 1.
+const IO_REALTIME: c_int = (1 << 13) | 1;
+
+/// Gives the calling thread the highest priority it can get: `SCHED_RR`, or else the lowest nice value, and the real-time I/O
+/// class. Returns each step that the kernel refused, with the reason.
+pub fn maximize_priority() -> Vec<(&'static str, io::Error)> {
+    // SAFETY: takes and returns plain numbers.
+    raise_priority(unsafe { libc::sched_get_priority_max(libc::SCHED_RR) })
+}
+
+fn raise_priority(realtime_priority: c_int) -> Vec<(&'static str, io::Error)> {
+    let mut refused = Vec::new();
+    if let Err(error) = set_policy(libc::SCHED_RR, realtime_priority) {
+        refused.push(("scheduling policy SCHED_RR", error));
+        refused.extend(set_nice(NICE_MIN).err().map(|error| ("nice value -20", error)));
+    }
+    // SAFETY: takes plain numbers only.
+    if unsafe { libc::syscall(libc::SYS_ioprio_set, IO_OF_THREAD, 0, IO_REALTIME) } != 0 {
+        refused.push(("the real-time I/O class", io::Error::last_os_error()));
+    }
+    refused
+}
+
+/// Returns whether the calling thread has policy `SCHED_OTHER` and nice value 0.
+pub fn has_default_priority() -> bool {
+    // SAFETY: takes and returns plain numbers.
+    let policy = unsafe { libc::sched_getscheduler(0) };
+    // SAFETY: takes and returns plain numbers.
+    let nice = unsafe { libc::getpriority(libc::PRIO_PROCESS, 0) };
+    policy == libc::SCHED_OTHER && nice == 0
+}
+
+/// Gives the calling thread policy `SCHED_OTHER` and nice value 0. Only a privileged thread can raise its priority to that.
+pub fn reset_priority() -> io::Result<()> {
+    let policy = set_policy(libc::SCHED_OTHER, 0);
+    set_nice(0).and(policy)
+}
+
+fn set_policy(policy: c_int, priority: c_int) -> io::Result<()> {
+    let parameters = libc::sched_param { sched_priority: priority };
+    // SAFETY: the kernel reads the parameters, which live until it returns.
+    check(unsafe { libc::sched_setscheduler(0, policy, &raw const parameters) })
+}
+
+fn set_nice(value: c_int) -> io::Result<()> {
+    // SAFETY: takes plain numbers only.
+    check(unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, value) })
+}
+
+fn check(result: c_int) -> io::Result<()> {
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+/// Makes a command run as a user with supplementary groups, which `CommandExt::uid` would clear.
+pub fn run_as(command: &mut Command, uid: Uid, gid: Gid, groups: Vec<Gid>) {
+    let switch = move || {
+        setgroups(&groups)?;
+        setgid(gid)?;
+        Ok(setuid(uid)?)
+    };
+    // SAFETY: between fork and exec the closure makes the same three system calls that the standard library makes there. It
+    // neither allocates nor locks.
+    unsafe { command.pre_exec(switch) };
+}
+
+/// Makes `SIGSEGV` and `SIGBUS` end this process with a core dump. Rust's handler for stack overflows ignores the first such
+/// signal if it comes from kill(2).
+pub fn dump_core_on_fault_signals() {
+    for fault in [Signal::SIGSEGV, Signal::SIGBUS] {
+        // SAFETY: the default disposition runs no code in this process; a stack overflow still hits the guard page and ends it.
+        // The call fails only for an invalid signal.
+        let _ = unsafe { signal(fault, SigHandler::SigDfl) };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn io_priority_constants_match_the_kernel_header() {
+        let facts = [
+            ("IOPRIO_WHO_PROCESS", IO_OF_THREAD.into()),
+            ("IOPRIO_CLASS_RT << IOPRIO_CLASS_SHIFT | 1", IO_REALTIME.into()),
+        ];
+        crate::abi::assert_in_c(&["linux/ioprio.h"], &facts);
+    }
+
+    #[test]
+    fn nice_value_and_io_class_are_raised_when_sched_rr_is_refused() {
+        let output = |program, arguments: &[&str]| {
+            let bytes = Command::new(program).args(arguments).output().unwrap().stdout;
+            String::from_utf8(bytes).unwrap().trim().to_owned()
+        };
+        if output("ionice", &["-c1", "nice", "-n", "-40", "nice"]) != "-20" {
+            eprintln!("\n*** NOT RUN: raising priorities needs CAP_SYS_NICE ***\n");
+            return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+        }
+        let in_own_thread = move || {
+            // The kernel refuses SCHED_RR with priority 0.
+            let refused: Vec<_> = raise_priority(0).into_iter().map(|(step, _)| step).collect();
+            assert_eq!(refused, ["scheduling policy SCHED_RR"]);
+            assert_eq!([output("nice", &[]), output("ionice", &[])], ["-20", "realtime: prio 1"]);
+        };
+        std::thread::spawn(in_own_thread).join().unwrap();
+    }
+}
