@@ -15,3 +15,7 @@ mod sightings;
 
 pub use engine::{Address, AddressError, Cluster, ClusterEvent, JoinError, Pending, SendError, join};
 pub use sightings::Sightings;
+
+#[cfg(test)]
+#[path = "../../memory/tests/abi/mod.rs"]
+mod abi;

@@ -15,6 +15,10 @@ const BUFFER_BYTES: usize = 1 << 20;
 /// that nothing else fits.
 const CREDENTIALS_BYTES: usize = 32;
 
+/// A buffer for control messages, aligned for `struct cmsghdr`.
+#[repr(align(8))]
+struct Control([u8; CREDENTIALS_BYTES]);
+
 thread_local! {
     /// One buffer for all connections of a thread: what is received is copied out at its real size.
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
@@ -40,10 +44,10 @@ pub async fn receive(socket: &UnixDatagram) -> io::Result<Datagram> {
 pub fn receive_now(socket: RawFd) -> io::Result<Datagram> {
     BUFFER.with_borrow_mut(|buffer| {
         buffer.resize(BUFFER_BYTES, 0);
-        let mut control = [0; CREDENTIALS_BYTES];
+        let mut control = Control([0; CREDENTIALS_BYTES]);
         let mut slices = [IoSliceMut::new(buffer)];
         let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_CMSG_CLOEXEC;
-        let received = recvmsg::<()>(socket, &mut slices, Some(&mut control), flags)?;
+        let received = recvmsg::<()>(socket, &mut slices, Some(&mut control.0), flags)?;
         let uid = received.cmsgs()?.find_map(|message| match message {
             ControlMessageOwned::ScmCredentials(credentials) => Some(credentials.uid()),
             _ => None,

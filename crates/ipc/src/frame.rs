@@ -184,9 +184,10 @@ pub(crate) fn encode_for_any(message: &Element, flags_if_older: u32) -> Result<V
         compressed_bytes: 0,
         part: 0,
     };
-    // Where the newer layout has its version, the older has the flag of compressed text, which it does not look at (the size
-    // counts). The rest is where the newer has nothing.
-    header.flags = COMPRESSED | flags_if_older;
+    // The newer layout has its version in the first byte of the older one's flags. The older dialect ignores that bit in either
+    // byte order: it is unused, or it is `COMPRESSED`, where only the size counts. The newer one ignores the other three bytes of
+    // a message that has one part.
+    header.flags = u32::from_ne_bytes([1, 0, 0, 0]) | flags_if_older;
     header.write(&text)
 }
 
@@ -320,6 +321,7 @@ fn decompress(body: &[u8], text_bytes: usize) -> Result<Vec<u8>, FrameError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::abi::{self, CStruct};
 
     const SIZE: usize = 131_072;
 
@@ -416,5 +418,35 @@ mod tests {
         put(&mut bomb, 24, &1000u32.to_ne_bytes());
         let mut assembler = Assembler::new(1 << 20);
         assert_eq!(assembler.take(&bomb).unwrap_err(), FrameError::Compression(1000));
+    }
+
+    #[test]
+    fn headers_match_pacemaker() {
+        let common = |name| {
+            CStruct::new(name).int("qb.id", 7).int("qb.size", 45).int("flags", 0x8_0200).int("version", 1)
+        };
+        let older = common("pcmk__ipc_header_s").int("size_uncompressed", 900).int("size_compressed", 5);
+        let newer = common("pcmk__ipc_header_t").int("size", 5).int("part_id", 3);
+        let flags = MULTIPART | WANTS_RESPONSE;
+        let header =
+            Header { dialect: Dialect::Multipart, id: 7, flags, text_bytes: 5, compressed_bytes: 0, part: 3 };
+        let compressed =
+            Header { dialect: Dialect::Compressed, text_bytes: 900, compressed_bytes: 5, part: 0, ..header };
+        for (header, expected) in [(header, newer), (compressed, older)] {
+            let datagram = [&expected.build()[..], b"<a/>\0"].concat();
+            assert_eq!(header.write(b"<a/>\0").unwrap(), datagram);
+            assert_eq!(Header::read(&datagram).unwrap().0, header);
+        }
+    }
+
+    #[test]
+    fn the_dialect_probe_is_valid_in_both_layouts() {
+        let probe = encode_for_any(&Element::new("a"), WANTS_RESPONSE).unwrap();
+        let (older, newer) = ("pcmk__ipc_header_s", "pcmk__ipc_header_t");
+        let word = |layout, name| u32_at(&probe, abi::field(layout, name).0).unwrap();
+        assert_eq!([older, newer].map(|layout| probe[abi::field(layout, "version").0]), [1, 1]);
+        assert_eq!([word(newer, "size"), word(newer, "flags"), word(older, "size_compressed")], [5, 0, 0]);
+        // The flags that Pacemaker 2.1 defines are in bits 8 to 21, except for `COMPRESSED`.
+        assert_eq!(word(older, "flags") & 0x3f_ff00, WANTS_RESPONSE);
     }
 }

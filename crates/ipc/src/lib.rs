@@ -30,3 +30,7 @@ pub use link::{Heard, Link};
 pub use options::{ClientOptions, ServerOptions};
 pub use server::{Server, ServerEvent};
 pub use sockets::Sockets;
+
+#[cfg(test)]
+#[path = "../../memory/tests/abi/mod.rs"]
+mod abi;

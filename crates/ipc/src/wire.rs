@@ -125,23 +125,52 @@ fn name_at(bytes: &[u8], offset: usize) -> Result<String, &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::abi::{self, CStruct};
 
     #[test]
     fn the_handshake_is_laid_out_as_c_does() {
         let request = setup_request(131_072);
         assert!(is_setup_request(&request));
-        assert_eq!(u32_at(&request, 16), Some(131_072));
+        let header = |name| {
+            CStruct::new(name).int("hdr.id", AUTHENTICATE.cast_unsigned().into()).total_size("hdr.size")
+        };
+        assert_eq!(request[..], header("qb_ipc_connection_request").int("max_msg_size", 131_072).build());
         let answer = SetupAnswer {
             error: 0,
-            transport: TRANSPORT_SOCKET,
+            transport: TRANSPORT_SHARED_MEMORY,
             message_size: 131_072,
             request: "/dev/shm/x/qb-control-cib_rw".into(),
             response: "/x/qb-cib_rw".into(),
             event: "remark".into(),
         };
         let bytes = answer.to_bytes();
-        assert_eq!(bytes.len(), SETUP_ANSWER_BYTES);
+        let expected = header("qb_ipc_connection_response")
+            .int("connection_type", 1)
+            .int("max_msg_size", 131_072)
+            .bytes("request", answer.request.as_bytes())
+            .bytes("response", answer.response.as_bytes())
+            .bytes("event", b"remark");
+        assert_eq!(bytes, expected.build());
         assert_eq!(SetupAnswer::from_bytes(&bytes), Ok(answer));
+        let refusal = header("qb_ipc_connection_response").int("hdr.error", (-13i32).cast_unsigned().into());
+        assert_eq!(SetupAnswer::refusal(13).to_bytes(), refusal.build());
+    }
+
+    #[test]
+    fn constants_match_the_installed_libqb() {
+        let facts = [
+            ("offsetof(struct qb_ipc_request_header, size)", 8),
+            ("sizeof(struct qb_ipc_request_header)", 16),
+            ("offsetof(struct qb_ipc_response_header, size)", 8),
+            ("offsetof(struct qb_ipc_response_header, error)", 16),
+            ("sizeof(struct qb_ipc_response_header)", 24),
+            ("QB_IPC_MSG_AUTHENTICATE", AUTHENTICATE.into()),
+            ("QB_IPC_SOCKET", TRANSPORT_SOCKET.into()),
+            ("QB_IPC_SHM", TRANSPORT_SHARED_MEMORY.into()),
+            ("PATH_MAX", NAME_BYTES as i64),
+            ("sizeof(((struct sockaddr_un *) 0)->sun_path) - 1", crate::address::NAME_BYTES as i64),
+        ];
+        abi::assert_in_c(&["limits.h", "sys/un.h", "qb/qbipc_common.h"], &facts);
     }
 
     #[test]

@@ -37,7 +37,7 @@ impl Raw {
         let mut stream = Raw::dial(place);
         let mut request = [0u8; 24];
         request[..4].copy_from_slice(&(-1i32).to_ne_bytes());
-        request[8] = 24;
+        request[8..12].copy_from_slice(&24i32.to_ne_bytes());
         stream.write_all(&request).unwrap();
         let mut answer = vec![0; 12_328];
         stream.read_exact(&mut answer).unwrap();

@@ -88,7 +88,7 @@ impl Engine {
         names.resolve(&BTreeSet::new(), &BTreeSet::new());
         let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
         let answer = call(&mut group, &packet::local_node()).await?;
-        let id = Packet::new(&answer).u32(24).ok_or_else(|| misunderstood("cpg"))?;
+        let id = Packet::new(&answer).node_id().ok_or_else(|| misunderstood("cpg"))?;
         let refused = |reason: String| Err(JoinError::Misconfigured { reason });
         if has_list && !names.is_listed(id) {
             return refused(format!(
@@ -110,7 +110,7 @@ impl Engine {
         };
         let mut quorum = connect("quorum", CONNECT_TIMEOUT).await?;
         let answer = call(&mut quorum, &packet::quorum_type()).await?;
-        let has_quorum = Packet::new(&answer).u32(24) != Some(0);
+        let has_quorum = Packet::new(&answer).has_quorum_provider();
         if !has_quorum && group_name == DECIDING_GROUP {
             let reason = "Corosync has no quorum provider: set 'provider: corosync_votequorum' in section 'quorum' of \
                           /etc/corosync/corosync.conf";

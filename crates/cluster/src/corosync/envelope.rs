@@ -205,4 +205,26 @@ mod tests {
             assert!(Envelope::read(&good[..cut]).is_err());
         }
     }
+
+    #[test]
+    fn the_envelope_matches_pacemaker() {
+        let expected = crate::abi::CStruct::new("pcmk__cpg_msg_s")
+            .int("header.error", 1)
+            .int("id", 7)
+            .int("host.id", 2)
+            .int("host.size", 5)
+            .bytes("host.uname", b"other")
+            .int("sender.pid", std::process::id().into())
+            .int("sender.size", 2)
+            .bytes("sender.uname", b"n1")
+            .int("size", 5)
+            .bytes("data", b"<a/>\0")
+            .total_size("header.size");
+        assert_eq!(seal(7, Party { id: 2, name: "other" }, "n1", "<a/>").unwrap(), expected.build());
+        let field = |name| crate::abi::field("pcmk__cpg_msg_s", name);
+        assert_eq!(
+            ["is_compressed", "compressed_size", "sender.id"].map(field),
+            [(IS_COMPRESSED, 4), (COMPRESSED_BYTES, 4), (SENDER, 4)]
+        );
+    }
 }

@@ -80,7 +80,7 @@ impl Map {
         let answer = self.ask(&packet::keys(LIST)).await?;
         // An error must not be treated as a shorter list: nodes would be dropped.
         expect(Packet::new(&answer), packet::OK)?;
-        let iteration = Packet::new(&answer).u64(24).unwrap_or_default();
+        let iteration = Packet::new(&answer).iteration().unwrap_or_default();
         let mut places = Vec::new();
         for _ in 0..KEYS_MAX {
             let answer = self.ask(&packet::next_key(iteration)).await?;

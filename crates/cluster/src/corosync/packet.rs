@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What Corosync and its clients say to each other, as bytes: requests made, answers and events read.
 //!
-//! The layout is that of Corosync's `include/corosync/ipc_{cpg,quorum,cmap,cfg}.h` (3.1): host order, each field on a
-//! multiple of 8 bytes. Nothing that comes is believed to be as long as it says.
+//! The layout is that of Corosync's `include/corosync/ipc_{cpg,quorum,cmap,cfg}.h` (3.1): native byte order, each field
+//! on a multiple of 8 bytes. A field must be written in its own width: on a big-endian processor a wider one reads as zero.
+//! Lengths in received packets are checked.
 
 /// Corosync's word for "done".
 pub const OK: i32 = 1;
 /// The ring is forming, or queues are full.
 pub const TRY_AGAIN: i32 = 6;
+/// The request is invalid, or its ID is unknown.
+pub const INVALID_PARAMETER: i32 = 7;
 /// The last request is not done yet.
 pub const BUSY: i32 = 10;
 /// An iteration has no more keys.
@@ -45,25 +48,29 @@ impl Request {
         Request(bytes)
     }
 
-    fn number(mut self, value: u32) -> Request {
-        self.0.extend_from_slice(&value.to_ne_bytes());
-        self.0.extend_from_slice(&[0; 4]);
+    /// Appends a field and its padding.
+    fn field(mut self, value: &[u8]) -> Request {
+        self.0.extend_from_slice(value);
+        self.0.resize(self.0.len().next_multiple_of(8), 0);
         self
     }
 
-    fn long(mut self, value: u64) -> Request {
-        self.0.extend_from_slice(&value.to_ne_bytes());
-        self
+    fn u32(self, value: u32) -> Request {
+        self.field(&value.to_ne_bytes())
+    }
+
+    fn u64(self, value: u64) -> Request {
+        self.field(&value.to_ne_bytes())
     }
 
     fn group(self, name: &str) -> Request {
         // As Pacemaker does: the name's length counts the NUL at its end.
         let length = u32::try_from(name.len() + 1).unwrap_or_default();
-        self.number(length).text(name, GROUP_BYTES - 8)
+        self.u32(length).text(name, GROUP_BYTES - 8)
     }
 
     fn key(self, name: &str) -> Request {
-        self.number(u32::try_from(name.len()).unwrap_or_default()).text(name, KEY_BYTES - 8)
+        self.field(&u16::try_from(name.len()).unwrap_or_default().to_ne_bytes()).text(name, KEY_BYTES - 8)
     }
 
     fn text(mut self, text: &str, size: usize) -> Request {
@@ -88,7 +95,7 @@ impl Request {
 /// Join a group, and be told who is in the ring, too.
 pub fn join(group: &str, pid: u32) -> Vec<u8> {
     const TELL_THE_RING: u32 = 1;
-    Request::new(0, REQUEST_HEADER).group(group).number(pid).number(TELL_THE_RING).done()
+    Request::new(0, REQUEST_HEADER).group(group).u32(pid).u32(TELL_THE_RING).done()
 }
 
 /// This node's number.
@@ -99,7 +106,7 @@ pub fn local_node() -> Vec<u8> {
 /// Say something to the group in one piece. There is no answer.
 pub fn message(data: &[u8]) -> Vec<u8> {
     let length = u32::try_from(data.len()).unwrap_or(u32::MAX);
-    Request::new(2, ANSWER_HEADER).number(AGREED).number(length).data(data).done()
+    Request::new(2, ANSWER_HEADER).u32(AGREED).u32(length).data(data).done()
 }
 
 /// Say a part of something that has `whole` bytes. Each part is answered.
@@ -110,7 +117,7 @@ pub fn piece(data: &[u8], whole: usize, part: Part) -> Vec<u8> {
         Part::Middle => 2,
         Part::Last => 3,
     };
-    Request::new(12, ANSWER_HEADER).number(AGREED).number(whole).number(length).number(part).data(data).done()
+    Request::new(12, ANSWER_HEADER).u32(AGREED).u32(whole).u32(length).u32(part).data(data).done()
 }
 
 /// Whether there is a quorum provider.
@@ -121,19 +128,19 @@ pub fn quorum_type() -> Vec<u8> {
 /// Tell how quorum is, now and whenever it changes.
 pub fn track_quorum() -> Vec<u8> {
     const CHANGES: u32 = 2;
-    Request::new(1, REQUEST_HEADER).number(CHANGES).done()
+    Request::new(1, REQUEST_HEADER).u32(CHANGES).done()
 }
 
 /// A value of the configuration map.
 pub fn value(key: &str) -> Vec<u8> {
     const VALUE_BYTES_MAX: u64 = 1024;
-    Request::new(2, REQUEST_HEADER).key(key).long(VALUE_BYTES_MAX).done()
+    Request::new(2, REQUEST_HEADER).key(key).u64(VALUE_BYTES_MAX).done()
 }
 
 /// Set a value of one byte in the configuration map.
 pub fn set_byte(key: &str, value: u8) -> Vec<u8> {
-    const BYTE: u32 = 2;
-    Request::new(0, REQUEST_HEADER).key(key).long(1).number(BYTE).data(&[value, 0, 0, 0, 0, 0, 0, 0]).done()
+    const UINT8: u8 = 2;
+    Request::new(0, REQUEST_HEADER).key(key).u64(1).field(&[UINT8]).data(&[value]).done()
 }
 
 /// Go through the keys that start so.
@@ -143,34 +150,34 @@ pub fn keys(prefix: &str) -> Vec<u8> {
 
 /// The next key.
 pub fn next_key(iteration: u64) -> Vec<u8> {
-    Request::new(5, REQUEST_HEADER).long(iteration).done()
+    Request::new(5, REQUEST_HEADER).u64(iteration).done()
 }
 
 /// Enough of them.
 pub fn end_of_keys(iteration: u64) -> Vec<u8> {
-    Request::new(6, REQUEST_HEADER).long(iteration).done()
+    Request::new(6, REQUEST_HEADER).u64(iteration).done()
 }
 
 /// Requests an event whenever a key with this prefix is added, changed or deleted: `req_lib_cmap_track_add`.
 pub fn track_keys(prefix: &str) -> Vec<u8> {
     // `CMAP_TRACK_DELETE`, `_MODIFY`, `_ADD` and `_PREFIX` of Corosync's `cmap.h`.
     const EVERY_CHANGE_BELOW: u32 = 1 | 2 | 4 | 8;
-    Request::new(7, REQUEST_HEADER).key(prefix).number(EVERY_CHANGE_BELOW).long(0).done()
+    Request::new(7, REQUEST_HEADER).key(prefix).u32(EVERY_CHANGE_BELOW).u64(0).done()
 }
 
-/// Ask before Corosync is shut down.
+/// Subscribes to shutdown requests: `req_lib_cfg_trackstart`, since Corosync 3.1.1.
 pub fn track_shutdown() -> Vec<u8> {
-    Request::new(10, REQUEST_HEADER).number(0).done()
+    Request::new(10, REQUEST_HEADER).field(&[0]).done()
 }
 
 /// Whether it may be.
 pub fn answer_to_shutdown(may: bool) -> Vec<u8> {
-    Request::new(4, REQUEST_HEADER).number(u32::from(may)).done()
+    Request::new(4, REQUEST_HEADER).u32(u32::from(may)).done()
 }
 
 /// Shut down, and ask nobody: `req_lib_cfg_tryshutdown` with `CFG_SHUTDOWN_FLAG_IMMEDIATE` in Corosync's `ipc_cfg.h`.
 pub fn shut_down_now() -> Vec<u8> {
-    Request::new(3, REQUEST_HEADER).number(2).done()
+    Request::new(3, REQUEST_HEADER).u32(2).done()
 }
 
 /// Bytes that came.
@@ -192,11 +199,11 @@ impl<'a> Packet<'a> {
         self.u32(16).map(u32::cast_signed)
     }
 
-    pub fn u32(self, at: usize) -> Option<u32> {
+    fn u32(self, at: usize) -> Option<u32> {
         Some(u32::from_ne_bytes(self.0.get(at..at.checked_add(4)?)?.try_into().ok()?))
     }
 
-    pub fn u64(self, at: usize) -> Option<u64> {
+    fn u64(self, at: usize) -> Option<u64> {
         Some(u64::from_ne_bytes(self.0.get(at..at.checked_add(8)?)?.try_into().ok()?))
     }
 
@@ -206,6 +213,21 @@ impl<'a> Packet<'a> {
 
     fn rest(self, at: usize, length: usize) -> Option<&'a [u8]> {
         self.0.get(at..at.checked_add(length)?)
+    }
+
+    /// The node ID in the response to [`local_node`].
+    pub fn node_id(self) -> Option<u32> {
+        self.u32(ANSWER_HEADER)
+    }
+
+    /// Whether the response to [`quorum_type`] names a quorum provider.
+    pub fn has_quorum_provider(self) -> bool {
+        self.u32(ANSWER_HEADER) != Some(0)
+    }
+
+    /// The handle in the response to [`keys`].
+    pub fn iteration(self) -> Option<u64> {
+        self.u64(ANSWER_HEADER)
     }
 
     /// The key in the answer to [`next_key`].
@@ -220,17 +242,19 @@ impl<'a> Packet<'a> {
     pub fn value(self) -> Option<String> {
         let length = usize::try_from(self.u64(24)?).ok()?;
         let value = self.rest(40, length)?;
-        let number = |signed: bool| {
-            let mut bytes = [if signed && value.last()? & 0x80 != 0 { 0xff } else { 0 }; 8];
-            bytes.get_mut(..value.len())?.copy_from_slice(value);
-            Some(i64::from_le_bytes(bytes))
-        };
-        match self.0.get(32)? {
-            1 | 3 | 5 | 7 => Some(number(true)?.to_string()),
-            2 | 4 | 6 | 8 => Some(number(false)?.cast_unsigned().to_string()),
-            11 => std::str::from_utf8(value).ok().map(|text| text.trim_end_matches('\0').to_owned()),
-            _ => None,
-        }
+        // `cmap_value_types_t` of Corosync's `cmap.h`.
+        Some(match self.0.get(32)? {
+            1 => i8::from_ne_bytes(value.try_into().ok()?).to_string(),
+            2 => u8::from_ne_bytes(value.try_into().ok()?).to_string(),
+            3 => i16::from_ne_bytes(value.try_into().ok()?).to_string(),
+            4 => u16::from_ne_bytes(value.try_into().ok()?).to_string(),
+            5 => i32::from_ne_bytes(value.try_into().ok()?).to_string(),
+            6 => u32::from_ne_bytes(value.try_into().ok()?).to_string(),
+            7 => i64::from_ne_bytes(value.try_into().ok()?).to_string(),
+            8 => u64::from_ne_bytes(value.try_into().ok()?).to_string(),
+            11 => std::str::from_utf8(value).ok()?.trim_end_matches('\0').to_owned(),
+            _ => return None,
+        })
     }
 
     /// An event of a group; `None` for what is not understood.
@@ -329,54 +353,5 @@ fn put(bytes: &mut [u8], at: usize, value: &[u8]) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn event(id: i32, fields: &[u64]) -> Vec<u8> {
-        let mut bytes = Request::new(id, ANSWER_HEADER).done();
-        bytes.extend(fields.iter().flat_map(|field| field.to_ne_bytes()));
-        bytes
-    }
-
-    #[test]
-    fn requests_are_laid_out_as_c_does() {
-        let bytes = join("crmd", 7);
-        assert_eq!((bytes.len(), Packet(&bytes).u32(8), Packet(&bytes).u32(16)), (168, Some(168), Some(5)));
-        assert_eq!((&bytes[24..29], Packet(&bytes).u32(152)), (&b"crmd\0"[..], Some(7)));
-        assert_eq!((message(b"text").len(), piece(b"text", 9, Part::Last).len()), (44, 60));
-        assert_eq!((value("totem.version").len(), track_quorum().len()), (288, 24));
-        assert_eq!(track_keys("nodelist.").len(), 296);
-    }
-
-    #[test]
-    fn events_are_read() {
-        let mut fields = vec![0; 17];
-        // Two members, one joined, none left.
-        fields.extend([2, 1, 0, 1, 70, 0, 2, 80, 0, 2, 80, 1]);
-        let bytes = event(4, &fields);
-        let process = |node, pid, reason| Process { node, pid, reason };
-        let expected = GroupEvent::Processes {
-            members: vec![process(1, 70, 0), process(2, 80, 0)],
-            left: vec![],
-            joined: vec![process(2, 80, 1)],
-        };
-        assert_eq!(Packet(&bytes).group_event(), Some(expected));
-        for cut in 0..bytes.len() {
-            assert_eq!(Packet(&bytes[..cut]).group_event(), None);
-        }
-        fields[17] = u64::from(u32::MAX);
-        assert_eq!(Packet(&event(4, &fields)).group_event(), None);
-
-        let mut ring = event(13, &[1, 12]);
-        ring.extend([2u32, 1, 3].iter().flat_map(|number| number.to_ne_bytes()));
-        assert_eq!(Packet(&ring).group_event(), Some(GroupEvent::Ring { ring: 12, nodes: vec![1, 3] }));
-
-        let mut said = event(5, &[[0; 17].as_slice(), &[4, 3, 70]].concat());
-        said.extend(b"text");
-        assert_eq!(
-            Packet(&said).group_event(),
-            Some(GroupEvent::Message { node: 3, pid: 70, data: b"text" })
-        );
-        assert_eq!(Packet(&event(3, &[1, 12, 0])).quorum_event(), Some((12, true)));
-    }
-}
+#[path = "packet_tests.rs"]
+mod tests;

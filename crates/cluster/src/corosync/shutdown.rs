@@ -2,7 +2,7 @@
 //! Corosync asks before it shuts down. A cluster manager that runs says no: it has to be stopped first, in good order.
 
 use super::packet::{self, Packet};
-use super::{CONNECT_TIMEOUT, call, error_of};
+use super::{CONNECT_TIMEOUT, Map, call, error_of};
 use crate::JoinError;
 use ipc::{Heard, Link};
 
@@ -10,14 +10,26 @@ use ipc::{Heard, Link};
 pub struct Shutdown(Link);
 
 impl Shutdown {
-    /// Connects, and has itself asked.
+    /// Connects, and subscribes to shutdown requests. Corosync before 3.1.1 has none; the connection then only reports its end.
     pub async fn watch() -> Result<Shutdown, JoinError> {
-        request(&packet::track_shutdown(), "it does not ask before its shutdown").await.map(Shutdown)
+        let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
+        // Corosync 2 would use the unknown request ID as an index without checking it. Only that version has this key.
+        let is_corosync_2 = Map::open().await?.get("runtime.connections.active").await?.is_some();
+        if is_corosync_2
+            || !is_subscribed(Packet::new(&call(&mut link, &packet::track_shutdown()).await?).error())?
+        {
+            tracing::info!("Corosync is older than 3.1.1: it will not ask Pacemaker before it shuts down");
+        }
+        Ok(Shutdown(link))
     }
 
     /// Has Corosync end, whoever would object.
     pub async fn order() -> Result<(), JoinError> {
-        request(&packet::shut_down_now(), "it refuses").await.map(drop)
+        let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
+        match Packet::new(&call(&mut link, &packet::shut_down_now()).await?).error() {
+            Some(packet::OK) => Ok(()),
+            error => Err(refused("it refuses", error)),
+        }
     }
 
     /// Waits until Corosync asks. An error means that it is gone. Nothing is lost if the future is dropped.
@@ -37,14 +49,27 @@ impl Shutdown {
     }
 }
 
-/// Connects, and has a first request granted.
-async fn request(request: &[u8], refusal: &str) -> Result<Link, JoinError> {
-    let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
-    let answer = call(&mut link, request).await?;
-    match Packet::new(&answer).error() {
-        Some(packet::OK) => Ok(link),
-        error => {
-            Err(JoinError::Corosync { reason: format!("{refusal} (error {})", error.unwrap_or_default()) })
-        }
+/// Interprets the response to a subscription. Corosync 3 rejects an unknown ID as an invalid parameter
+/// (`corosync_sending_allowed` in its `exec/main.c`).
+fn is_subscribed(error: Option<i32>) -> Result<bool, JoinError> {
+    match error {
+        Some(packet::OK) => Ok(true),
+        Some(packet::INVALID_PARAMETER) => Ok(false),
+        error => Err(refused("it does not ask before its shutdown", error)),
+    }
+}
+
+fn refused(refusal: &str, error: Option<i32>) -> JoinError {
+    JoinError::Corosync { reason: format!("{refusal} (error {})", error.unwrap_or_default()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unknown_request_is_tolerated() {
+        assert!(matches!([1, 7].map(|code| is_subscribed(Some(code))), [Ok(true), Ok(false)]));
+        assert!(is_subscribed(Some(11)).is_err() && is_subscribed(None).is_err());
     }
 }
