@@ -5,6 +5,8 @@ use crate::channel::Channel;
 use crate::frame::{Assembler, FrameError, HEADER, encode};
 use crate::settings::Settings;
 use memory::{TlsCredentials, TlsError, TlsSession, TlsSide};
+use messages::execd::{Proxied, ProxiedWhat};
+use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,6 +52,8 @@ pub struct Connection {
     last_id: u64,
     /// What has come and is not looked at yet.
     may_have_more: bool,
+    /// Notifications for the local side about proxy sessions that [`Connection::send`] has closed.
+    closed_sessions: VecDeque<Element>,
 }
 
 impl Connection {
@@ -79,7 +83,14 @@ impl Connection {
     fn over(stream: TcpStream, session: Channel) -> Result<Connection, LinkError> {
         // Messages are small and waited for.
         stream.set_nodelay(true)?;
-        Ok(Connection { stream, session, assembler: Assembler::default(), last_id: 0, may_have_more: true })
+        Ok(Connection {
+            stream,
+            session,
+            assembler: Assembler::default(),
+            last_id: 0,
+            may_have_more: true,
+            closed_sessions: VecDeque::new(),
+        })
     }
 
     /// Believes no larger messages from now on.
@@ -106,9 +117,31 @@ impl Connection {
     }
 
     /// Queues a message. It goes out while [`Connection::next_message`] runs.
+    ///
+    /// A message that the peer would not accept is an error, unless it belongs to a proxied client. Then only that client's
+    /// session is closed, since the loss of the connection would get a remote node fenced.
     pub fn send(&mut self, message: &Element) -> Result<(), LinkError> {
         self.last_id += 1;
-        let frame = encode(self.last_id, message)?;
+        let max = self.assembler.peer_limit();
+        let frame = match encode(self.last_id, message, max) {
+            Ok(frame) => frame,
+            Err(error) => {
+                let Some(Proxied { session, .. }) = Proxied::from_xml(message) else {
+                    return Err(error.into());
+                };
+                tracing::error!("Disconnecting proxied client {session}: {error}");
+                let destroy = Proxied::new(&session, ProxiedWhat::Destroy).to_xml();
+                // The replacement keeps the message's ID and type, for which the sender may expect a reply.
+                let mut replacement = destroy.clone();
+                for name in ["lrmd_op", "lrmd_remote_msg_id", "lrmd_remote_msg_type"] {
+                    if let Some(value) = message.attr(name) {
+                        replacement.set_attr(name, value);
+                    }
+                }
+                self.closed_sessions.push_back(destroy);
+                encode(self.last_id, &replacement, max)?
+            }
+        };
         let (header, text) = frame.split_at(HEADER);
         // Each encrypted by itself: Pacemaker reads the header first, and then waits for the network to bring more, also when
         // the text has come with it.
@@ -120,6 +153,9 @@ impl Connection {
 
     /// Sends what is queued, and waits for a message. Nothing is lost if nobody waits for it any longer.
     pub async fn next_message(&mut self) -> Result<Element, LinkError> {
+        if let Some(destroy) = self.closed_sessions.pop_front() {
+            return Ok(destroy);
+        }
         loop {
             if self.may_have_more {
                 if let Some(message) = self.read()? {
@@ -200,12 +236,19 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(5);
 
-    async fn pair(client_key: &str) -> (Result<Connection, LinkError>, Result<Connection, LinkError>) {
+    type Agreed = Result<Connection, LinkError>;
+
+    async fn pair(client_key: &str) -> (Agreed, Agreed) {
+        pair_with(client_key, &Settings::default(), &Settings::default()).await
+    }
+
+    async fn pair_with(client_key: &str, of_client: &Settings, of_server: &Settings) -> (Agreed, Agreed) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let to = listener.local_addr().unwrap();
         let agree = async |stream, side, key: &str| {
             let credentials = Arc::new(TlsCredentials::shared_key(side, "lrmd", key.as_bytes()).unwrap());
-            Connection::agree(stream, side, &credentials, &Settings::default(), PATIENCE).await
+            let settings = if side == TlsSide::Client { of_client } else { of_server };
+            Connection::agree(stream, side, &credentials, settings, PATIENCE).await
         };
         let client = async {
             let stream = TcpStream::connect(to).await.unwrap();
@@ -264,5 +307,54 @@ mod tests {
         let short = Duration::from_millis(100);
         let end = Connection::agree(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
         assert!(matches!(end, Err(LinkError::Silent(_))));
+    }
+
+    #[tokio::test]
+    async fn an_oversized_proxied_message_closes_only_its_session() {
+        // Until the server has sent something, the client treats it as Pacemaker.
+        let (client, server) = pair("key").await;
+        let (mut client, mut server) = (client.unwrap(), server.unwrap());
+        let large = message(20 << 20);
+        assert!(matches!(client.send(&large), Err(LinkError::Frame(FrameError::TooLarge { .. }))));
+        let event = Proxied::new("session", ProxiedWhat::Event { message: large });
+        client.send(&event.to_request().with_attr("lrmd_remote_msg_id", 9)).unwrap();
+        client.send(&message(1)).unwrap();
+        let destroy = Proxied::new("session", ProxiedWhat::Destroy);
+        assert_eq!(client.next_message().await.unwrap(), destroy.to_xml());
+        client.close().await;
+        assert_eq!(
+            server.next_message().await.unwrap(),
+            destroy.to_request().with_attr("lrmd_remote_msg_id", 9)
+        );
+        assert_eq!(server.next_message().await.unwrap(), message(1));
+    }
+
+    #[tokio::test]
+    async fn the_system_policy_applies_unless_priorities_are_set() {
+        const TEST: &str = "connection::tests::the_system_policy_applies_unless_priorities_are_set";
+        const POLICY_FILE: &str = "GNUTLS_SYSTEM_PRIORITY_FILE";
+        const POLICY: &str = "[priorities]\nSYSTEM=NORMAL:-CIPHER-ALL:+CHACHA20-POLY1305\n";
+        // GnuTLS reads the variable when it is loaded, so the checks run in child processes.
+        let Ok(file) = std::env::var(POLICY_FILE) else {
+            for policy in [POLICY, ""] {
+                let file = tempfile::NamedTempFile::new().unwrap();
+                std::fs::write(&file, policy).unwrap();
+                let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+                let ended = command.args(["--exact", TEST]).env(POLICY_FILE, file.path()).output().unwrap();
+                let report = String::from_utf8_lossy(&ended.stdout);
+                assert!(report.contains(" 1 passed"), "{policy}{report}");
+            }
+            return;
+        };
+        let has_policy = std::fs::read_to_string(file).unwrap() == POLICY;
+        let default = Settings::default();
+        let forbidden = Settings::read(|name| {
+            (name == "tls_priorities").then(|| "NORMAL:-CIPHER-ALL:+AES-128-GCM".to_owned())
+        });
+        let connects =
+            async |client, server| matches!(pair_with("key", client, server).await, (Ok(_), Ok(_)));
+        assert!(connects(&default, &default).await && connects(&forbidden, &forbidden).await);
+        assert_eq!(connects(&forbidden, &default).await, !has_policy);
+        assert_eq!(connects(&default, &forbidden).await, !has_policy);
     }
 }

@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Pacemaker's frame for connections between machines: 40 bytes, then the text of a tree and a NUL.
+//!
+//! We add one bit to the header's `flags`, a field that Pacemaker sends as zero and never reads: [`ACCEPTS_LARGE`].
 
 use xml::Element;
 
-/// The largest message that is sent or believed, in bytes of text.
-pub const MESSAGE_BYTES_MAX: usize = 64 << 20;
+/// The largest message that we accept, in bytes of text.
+const MESSAGE_BYTES_MAX: usize = 64 << 20;
+/// The largest message that every peer accepts. Pacemaker after 3.0.2 drops the connection at a frame of more than 20 MiB
+/// (`PCMK__REMOTE_MSG_MAX_SIZE` in its `remote_internal.h`).
+const PACEMAKER_BYTES_MAX: usize = (20 << 20) - HEADER;
+/// The sender accepts messages up to [`MESSAGE_BYTES_MAX`]. The highest bit, in case Pacemaker defines flags of its own.
+const ACCEPTS_LARGE: u64 = 1 << 63;
 
 /// Says in which order the sender's machine has the bytes of numbers.
 const MAGIC: u32 = 0xBADA_DBBD;
@@ -21,9 +28,14 @@ pub enum FrameError {
     /// Its sizes contradict each other.
     #[error("the header of a message does not fit together: {0}")]
     Sizes(String),
-    /// Larger than anybody may send.
-    #[error("a message of {0} bytes is too large")]
-    TooLarge(usize),
+    /// Larger than the receiver accepts.
+    #[error("a message of {bytes} bytes is too large (the limit is {max})")]
+    TooLarge {
+        /// The size of its text.
+        bytes: usize,
+        /// The receiver's limit.
+        max: usize,
+    },
     /// Nobody compresses.
     #[error("a message is compressed, which no version of Pacemaker does")]
     Compressed,
@@ -32,22 +44,20 @@ pub enum FrameError {
     Text(String),
 }
 
-/// A message for the wire.
-pub fn encode(id: u64, message: &Element) -> Result<Vec<u8>, FrameError> {
+/// Frames a message for a peer that accepts `max` bytes of text.
+pub fn encode(id: u64, message: &Element, max: usize) -> Result<Vec<u8>, FrameError> {
     let text = message.to_string();
     let payload = text.len() + 1;
-    let (Ok(total), Ok(size)) = (u32::try_from(HEADER + payload), u32::try_from(payload)) else {
-        return Err(FrameError::TooLarge(payload));
+    let (Ok(total), Ok(size), true) =
+        (u32::try_from(HEADER + payload), u32::try_from(payload), payload <= max)
+    else {
+        return Err(FrameError::TooLarge { bytes: payload, max });
     };
-    if payload > MESSAGE_BYTES_MAX {
-        return Err(FrameError::TooLarge(payload));
-    }
     let mut frame = Vec::with_capacity(HEADER + payload);
     frame.extend(MAGIC.to_ne_bytes());
     frame.extend(VERSION.to_ne_bytes());
     frame.extend(id.to_ne_bytes());
-    // No flags.
-    frame.extend(0_u64.to_ne_bytes());
+    frame.extend(ACCEPTS_LARGE.to_ne_bytes());
     for number in [total, HEADER as u32, 0, size] {
         frame.extend(number.to_ne_bytes());
     }
@@ -62,11 +72,13 @@ pub struct Assembler {
     held: Vec<u8>,
     /// The largest message that is waited for.
     bytes_max: usize,
+    /// The peer's last frame had [`ACCEPTS_LARGE`].
+    peer_accepts_large: bool,
 }
 
 impl Default for Assembler {
     fn default() -> Assembler {
-        Assembler { held: Vec::new(), bytes_max: MESSAGE_BYTES_MAX }
+        Assembler { held: Vec::new(), bytes_max: MESSAGE_BYTES_MAX, peer_accepts_large: false }
     }
 }
 
@@ -74,6 +86,11 @@ impl Assembler {
     /// Believes no larger messages from now on.
     pub fn limit(&mut self, bytes_max: usize) {
         self.bytes_max = bytes_max.min(MESSAGE_BYTES_MAX);
+    }
+
+    /// Returns the largest message that the peer is known to accept, in bytes of text.
+    pub fn peer_limit(&self) -> usize {
+        if self.peer_accepts_large { MESSAGE_BYTES_MAX } else { PACEMAKER_BYTES_MAX }
     }
 
     /// Takes some bytes in.
@@ -88,6 +105,7 @@ impl Assembler {
             return Ok(None);
         }
         let frame: Vec<u8> = self.held.drain(..total).collect();
+        self.peer_accepts_large = flags(&frame) & ACCEPTS_LARGE != 0;
         let text = frame.get(HEADER..total).unwrap_or_default();
         let text = text.split(|byte| *byte == 0).next().unwrap_or_default();
         let text = std::str::from_utf8(text).map_err(|error| FrameError::Text(error.to_string()))?;
@@ -113,7 +131,7 @@ impl Assembler {
             return Err(FrameError::Compressed);
         }
         if plain > self.bytes_max {
-            return Err(FrameError::TooLarge(plain));
+            return Err(FrameError::TooLarge { bytes: plain, max: self.bytes_max });
         }
         if offset != HEADER || total != offset + plain {
             let text = format!("{total} bytes, of which {plain} of text after {offset} others");
@@ -123,9 +141,51 @@ impl Assembler {
     }
 }
 
+/// Returns a frame's flags in native byte order.
+fn flags(frame: &[u8]) -> u64 {
+    let flags = frame.get(16..24).and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_ne_bytes);
+    if frame.starts_with(&MAGIC.to_ne_bytes()) { flags } else { flags.swap_bytes() }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::abi::CStruct;
+
+    fn encode(id: u64, message: &Element) -> Result<Vec<u8>, FrameError> {
+        super::encode(id, message, MESSAGE_BYTES_MAX)
+    }
+
+    /// Returns the frame of `<a/>` as C builds it.
+    fn frame_of_c(flags: u64) -> Vec<u8> {
+        let header = CStruct::new("remote_header_v0")
+            .int("endian", 0xBADA_DBBD)
+            .int("version", 1)
+            .int("id", 7)
+            .int("flags", flags)
+            .int("size_total", 45)
+            .int("payload_offset", 40)
+            .int("payload_uncompressed", 5);
+        [&header.build()[..], b"<a/>\0"].concat()
+    }
+
+    #[test]
+    fn the_header_matches_pacemaker() {
+        assert_eq!(encode(7, &Element::new("a")).unwrap(), frame_of_c(ACCEPTS_LARGE));
+    }
+
+    #[test]
+    fn only_a_peer_that_announces_it_gets_more_than_20_mib() {
+        let mut assembler = Assembler::default();
+        assert_eq!(HEADER + assembler.peer_limit(), 20 << 20);
+        for (flags, limit) in [(0, (20 << 20) - HEADER), (ACCEPTS_LARGE, 64 << 20)] {
+            assembler.take(&frame_of_c(flags));
+            assert!(assembler.next_message().unwrap().is_some());
+            assert_eq!(assembler.peer_limit(), limit);
+        }
+        assert!(super::encode(7, &Element::new("a"), 5).is_ok());
+        assert_eq!(super::encode(7, &Element::new("a"), 4), Err(FrameError::TooLarge { bytes: 5, max: 4 }));
+    }
 
     #[test]
     fn messages_come_in_pieces_and_together() {
@@ -154,6 +214,7 @@ mod tests {
         let mut assembler = Assembler::default();
         assembler.take(&frame);
         assert_eq!(assembler.next_message().unwrap(), Some(Element::new("a")));
+        assert_eq!(assembler.peer_limit(), MESSAGE_BYTES_MAX);
     }
 
     #[test]
@@ -162,7 +223,7 @@ mod tests {
         let mut assembler = Assembler::default();
         assembler.limit(1000);
         assembler.take(&frame[..40]);
-        assert!(matches!(assembler.next_message(), Err(FrameError::TooLarge(_))), "before it has come");
+        assert!(matches!(assembler.next_message(), Err(FrameError::TooLarge { .. })), "before it has come");
         assembler.limit(usize::MAX);
         assembler.take(&frame[40..]);
         assert!(assembler.next_message().unwrap().is_some());
@@ -179,7 +240,7 @@ mod tests {
         };
         assert!(matches!(refusal(&|frame| frame[0] = 1), FrameError::Magic(_)));
         assert!(matches!(refusal(&|frame| frame[24] += 1), FrameError::Sizes(_)));
-        assert!(matches!(refusal(&|frame| frame[39] = 0x7f), FrameError::TooLarge(_)));
+        assert!(matches!(refusal(&|frame| frame[36..40].fill(0x7f)), FrameError::TooLarge { .. }));
         assert_eq!(refusal(&|frame| frame[32] = 1), FrameError::Compressed);
         assert!(matches!(refusal(&|frame| frame[40] = b'x'), FrameError::Text(_)));
         assert!(matches!(refusal(&|frame| frame[41] = 0xff), FrameError::Text(_)));

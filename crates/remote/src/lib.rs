@@ -17,7 +17,11 @@ mod settings;
 pub use cib::CIB_KEYS;
 
 pub use connection::{Connection, LinkError};
-pub use frame::{Assembler, FrameError, MESSAGE_BYTES_MAX, encode};
+pub use frame::FrameError;
 pub use memory::{TlsCredentials, TlsSide, TlsTrust};
 pub use server::{Guests, Host};
 pub use settings::{PORT, Settings, SettingsError};
+
+#[cfg(test)]
+#[path = "../../memory/tests/abi/mod.rs"]
+mod abi;

@@ -89,9 +89,11 @@ impl Settings {
         self.port.unwrap_or(PORT)
     }
 
-    /// In GnuTLS's notation.
+    /// Returns GnuTLS's priority string. The default is the system's crypto policy, which Pacemaker's RPMs select at build time
+    /// (`pacemaker.spec.in`), or `NORMAL` where none is defined.
     pub(crate) fn priorities(&self, trust: TlsTrust) -> String {
-        let base = self.priorities.as_deref().unwrap_or("NORMAL");
+        let default = || if memory::has_system_tls_policy() { "@SYSTEM" } else { "NORMAL" };
+        let base = self.priorities.as_deref().unwrap_or_else(default);
         match trust {
             TlsTrust::Certificates => base.to_owned(),
             TlsTrust::SharedKey => format!("{base}:+DHE-PSK:+PSK"),
@@ -154,12 +156,13 @@ mod tests {
         assert_eq!(settings(&[]).port(), 3121);
         assert_eq!(settings(&[("remote_port", "many")]).port(), 3121);
         assert_eq!(settings(&[("remote_port", "4000")]).port(), 4000);
-        assert_eq!(settings(&[]).priorities(TlsTrust::SharedKey), "NORMAL:+DHE-PSK:+PSK");
-        assert_eq!(settings(&[]).priorities(TlsTrust::None), "NORMAL:+ANON-ECDH:+ANON-DH");
+        let default = settings(&[]).priorities(TlsTrust::Certificates);
+        assert_eq!(settings(&[]).priorities(TlsTrust::SharedKey), format!("{default}:+DHE-PSK:+PSK"));
+        assert_eq!(settings(&[]).priorities(TlsTrust::None), format!("{default}:+ANON-ECDH:+ANON-DH"));
         let strict = settings(&[("tls_priorities", "SECURE256")]);
         assert_eq!(strict.priorities(TlsTrust::SharedKey), "SECURE256:+DHE-PSK:+PSK");
         let certificates = [("ca_file", "/a"), ("cert_file", "/b"), ("key_file", "/c")];
-        assert_eq!(settings(&certificates).priorities(TlsTrust::Certificates), "NORMAL");
+        assert!(settings(&certificates).certificates.is_some());
         assert!(settings(&certificates[..2]).certificates.is_none());
     }
 
