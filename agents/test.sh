@@ -194,6 +194,20 @@ life pacemaker/remote 'start=1 monitor=1 stop=1'
 life systole/process 'monitor=7 start=0 monitor=0 stop=0 monitor=7' OCF_RESKEY_command='sleep 60' OCF_RESKEY_pidfile="$folder/run/pid"
 life systole/process 'start=6 validate-all=6'
 
+# 'crm resource trace' sets the parameters trace_ra and trace_dir.
+for path in "$here"/ocf/*/*; do
+    run "${path#"$here"/ocf/}" meta-data OCF_RESKEY_trace_ra=1 HA_VARLIB="$folder/lib" OCF_ROOT=/nowhere </dev/null
+    check "trace of $agent" 1 "$(grep -c '^OCF_RESKEY_trace_ra=1' "$folder/lib/trace_ra/${path##*/}/it:0.meta-data".*)"
+done
+run systole/process start OCF_RESKEY_trace_ra=1 OCF_RESKEY_trace_dir="$folder/own traces" </dev/null
+check 'exit reason of a traced agent' '6 ocf-exit-reason' "$code $(cut -d: -f1 "$folder/said")"
+check 'mode of a trace' 600 "$(stat -c %a "$folder/own traces/process/it:0.start".*)"
+run pacemaker/Dummy monitor OCF_TRACE_RA=1 OCF_TRACE_FILE=/dev/stderr
+check 'trace on the standard error' '7 +' "$code $(head -c 1 "$folder/said")"
+life pacemaker/Dummy 'start=0 stop=0' OCF_TRACE_RA=1 OCF_TRACE_FILE=/dev/null/unwritable
+run pacemaker/Dummy monitor OCF_RESKEY_trace_ra=0 OCF_TRACE_FILE=/dev/stderr
+check 'output with trace_ra=0' '' "$(cat "$folder/said")"
+
 check 'what a parameter says was done' no "$([ -e "$folder/done" ] && echo yes || echo no)"
 check 'files left behind' '' "$(ls "$folder/run")"
 # A command that cannot run fails its start, also where the way to it is slow.

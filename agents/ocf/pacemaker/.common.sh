@@ -33,6 +33,11 @@ reason() {
     echo "${OCF_EXIT_REASON_PREFIX:-ocf-exit-reason:}$*" >&2
 }
 
+if [ -n "${OCF_TRACE_RA:-}${OCF_RESKEY_trace_ra:-}" ] && [ -r "${0%/*}/.trace.sh" ]; then
+    # shellcheck source=agents/ocf/pacemaker/.trace.sh
+    . "${0%/*}/.trace.sh"
+fi
+
 # For the log.
 note() {
     echo "$*" >&2

@@ -31,35 +31,55 @@ pub struct Call<'a> {
     pub timeout_ms: u64,
 }
 
-/// Parameters that the fencer reads and no agent sees.
+/// Returns whether a parameter is hidden from the agent. Other names that start with `pcmk_` belong to the agent
+/// (`pcmk_stonith_param` in Pacemaker's `agents.c`).
 fn is_for_the_fencer(name: &str) -> bool {
-    name.starts_with("pcmk_")
+    let is_special = |rest: &str| {
+        matches!(
+            rest,
+            "action_limit"
+                | "delay_base"
+                | "delay_max"
+                | "host_argument"
+                | "host_check"
+                | "host_list"
+                | "host_map"
+        ) || matches!(rest.split_once('_'), Some((_, "action" | "timeout" | "retries")))
+    };
+    name.strip_prefix("pcmk_").is_some_and(is_special)
         || model::is_meta(name)
         || matches!(name, "provides" | "stonith-timeout" | "crm_feature_set")
         || name.eq_ignore_ascii_case("action")
 }
 
-/// What the agent is told, in the order it is told.
+/// Returns the agent's options, each name once. A configured parameter takes precedence over what the fencer would fill in
+/// (`make_args` in Pacemaker's `st_actions.c`), except for a host argument with the value `dynamic`.
 pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
     let alias_of_action = call.parameters.get(&format!("pcmk_{}_action", call.action));
     let action = alias_of_action.map_or(call.action, String::as_str);
     let mut options = vec![("action".to_owned(), action.to_owned())];
+    let mut set = |name: &str, value: &str| match options.iter_mut().find(|(known, _)| known == name) {
+        Some((_, old)) => value.clone_into(old),
+        None => options.push((name.to_owned(), value.to_owned())),
+    };
     let mut host_argument = None;
     if let Some(target) = call.target {
-        options.push(("nodename".to_owned(), target.to_owned()));
+        set("nodename", target);
         let name = call.parameters.get("pcmk_host_argument").map(String::as_str).or(call.host_argument);
         host_argument = name.filter(|name| {
             let configured = call.parameters.get(*name);
-            !name.eq_ignore_ascii_case("none")
+            // The wrapper of Linux-HA's plugins takes its target from `nodename` alone.
+            call.agent != "fence_legacy"
+                && !name.eq_ignore_ascii_case("none")
                 && configured.is_none_or(|value| value.eq_ignore_ascii_case("dynamic"))
         });
         if let Some(name) = host_argument {
-            options.push((name.to_owned(), call.alias.unwrap_or(target).to_owned()));
+            set(name, call.alias.unwrap_or(target));
         }
     }
     for (name, value) in call.parameters {
-        if !is_for_the_fencer(name) && Some(name.as_str()) != host_argument && name != "nodename" {
-            options.push((name.clone(), value.clone()));
+        if !is_for_the_fencer(name) && Some(name.as_str()) != host_argument {
+            set(name, value);
         }
     }
     // One line each: a value with a line feed would be another option.
@@ -193,5 +213,16 @@ mod tests {
         for list in ["n1 n2;n3", "n1,n2,n3", "n1\nn2\nn3\n", "n1\\nn2\\nn3", "n1,off\nn2,on\nn3,on"] {
             assert_eq!(targets(list), ["n1", "n2", "n3"], "{list:?}");
         }
+    }
+
+    #[test]
+    fn configured_parameters_take_precedence() {
+        let own = parameters(&[("nodename", "pve1")]);
+        assert_eq!(told(&own, Some("n2"), None), "action=reboot\nnodename=pve1\nplug=n2\n");
+        assert_eq!(told(&own, None, None), "action=reboot\nnodename=pve1\n");
+        let mapped = parameters(&[("pcmk_host_argument", "nodename")]);
+        assert_eq!(told(&mapped, Some("n2"), Some("vm2")), "action=reboot\nnodename=vm2\n");
+        let prefixed = parameters(&[("pcmk_site", "a"), ("pcmk_off_timeout", "9"), ("pcmk_delay_max", "9")]);
+        assert_eq!(told(&prefixed, None, None), "action=reboot\npcmk_site=a\n");
     }
 }

@@ -181,14 +181,34 @@ pub async fn watch(
 /// A file that was just written may still be open for writing in a process that is being forked: then try again.
 async fn spawn(command: &mut Command) -> std::io::Result<Child> {
     for _ in 0..20 {
-        match command.spawn() {
+        match spawn_with_default_priority(command) {
             Err(error) if error.kind() == ErrorKind::ExecutableFileBusy => {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
             other => return other,
         }
     }
-    command.spawn()
+    spawn_with_default_priority(command)
+}
+
+/// Keeps the daemon's nice value and scheduling policy from agents and the services they start, as `action_launch_child` in
+/// Pacemaker's `services_linux.c` does. A child inherits both from the thread that spawns it.
+fn spawn_with_default_priority(command: &mut Command) -> std::io::Result<Child> {
+    if memory::process::has_default_priority() {
+        return command.spawn();
+    }
+    let runtime = tokio::runtime::Handle::current();
+    let spawn = || {
+        if let Err(error) = memory::process::reset_priority() {
+            tracing::debug!("Could not reset the priority of an agent: {error}");
+        }
+        let _context = runtime.enter();
+        command.spawn()
+    };
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, spawn)?;
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 fn ended(status: ExitStatus) -> End {

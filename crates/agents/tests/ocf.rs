@@ -314,6 +314,34 @@ async fn agents_find_the_surroundings_they_rely_on() {
 }
 
 #[tokio::test]
+async fn agents_do_not_inherit_the_priority_of_their_daemon() {
+    let lab = Lab::with_agent("Priority", "#!/bin/sh\nnice; chrt -p $$ | grep -o 'SCHED_.*'\n", 0o755);
+    // Both commands change only this thread.
+    let thread = nix::unistd::gettid().to_string();
+    for command in [&["renice", "--priority", "-10", "-p"][..], &["chrt", "--batch", "-p", "0"]] {
+        if !std::process::Command::new(command[0])
+            .args(&command[1..])
+            .arg(&thread)
+            .output()
+            .unwrap()
+            .status
+            .success()
+        {
+            eprintln!("\n*** NOT RUN: raising the priority needs root ***\n");
+            return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+        }
+    }
+    let invocation = ocf::describe(&lab.finder, "test", "Priority").unwrap();
+    // Alert agents run as another user.
+    std::fs::set_permissions(lab.folder.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
+    for user in [None, Some((65_534.into(), 65_534.into()))] {
+        let invocation = agents::Invocation { user, ..invocation.clone() };
+        assert_eq!(run::run(&invocation, std::future::pending()).await.stdout, "0\nSCHED_OTHER\n");
+    }
+    assert!(!memory::process::has_default_priority(), "the daemon keeps its own");
+}
+
+#[tokio::test]
 async fn a_run_can_be_cancelled() {
     let lab = Lab::with_agent("Slow", "#!/bin/sh\nsleep 30\n", 0o755);
     let parameters = BTreeMap::new();
