@@ -25,6 +25,8 @@ pub struct Paths {
     pub log: PathBuf,
     /// Blackboxes.
     pub blackbox: PathBuf,
+    /// Core files.
+    pub cores: PathBuf,
 }
 
 impl Paths {
@@ -41,6 +43,7 @@ impl Paths {
             ipc: if root.as_os_str().is_empty() { PathBuf::from("/dev/shm") } else { under("run/qb") },
             log: under("var/log/pacemaker/pacemaker.log"),
             blackbox: under("var/lib/pacemaker/blackbox"),
+            cores: under("var/lib/pacemaker/cores"),
         }
     }
 }

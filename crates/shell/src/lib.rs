@@ -7,6 +7,7 @@
 
 mod command_line;
 mod core_clock;
+mod core_files;
 mod driver;
 mod environment;
 mod group;

@@ -123,6 +123,7 @@ pub fn run_as<C: Core, E: Effects<C>>(
     let log = Log::open(&environment.log, &environment.local_node_name(), program);
     log.adopt_libraries();
     tell_of_panics(&log);
+    crate::core_files::enable(daemon.service, &environment.paths, &log);
     log.write("shell", Level::Notice, &format!("Starting Pacemaker {}", guise.description));
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,

@@ -8,8 +8,9 @@ use messages::core::{EffectId, Service};
 use model::ExitCode;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::{Pid, User, geteuid};
+use nix::unistd::{Gid, Pid, User, geteuid, getgrouplist};
 use shell::{Effects, Environment, Outcomes, Paths};
+use std::ffi::CString;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
@@ -44,7 +45,8 @@ impl Processes {
         standby: bool,
     ) -> Processes {
         Processes {
-            libexec,
+            // The daemons change to the directory for core files.
+            libexec: std::path::absolute(&libexec).unwrap_or(libexec),
             paths: environment.paths.clone(),
             options: environment.client_options(),
             cluster_user: cluster_user(environment),
@@ -70,7 +72,7 @@ impl Processes {
             command.env("PCMK_node_start_state", "standby");
         }
         if let Some(user) = self.cluster_user.as_ref().filter(|_| !needs_root(service)) {
-            command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
+            memory::process::run_as(command.as_std_mut(), user.uid, user.gid, groups(user));
         }
         command
     }
@@ -87,6 +89,12 @@ pub fn cluster_user(environment: &Environment) -> Option<User> {
         return None;
     }
     User::from_name(CLUSTER_USER).ok().flatten()
+}
+
+/// Returns all groups of a user, as initgroups(3) would set them. If the lookup fails, the primary group is enough to run.
+fn groups(user: &User) -> Vec<Gid> {
+    let name = CString::new(user.name.as_str()).ok();
+    name.and_then(|name| getgrouplist(&name, user.gid).ok()).unwrap_or_else(|| vec![user.gid])
 }
 
 const fn needs_root(service: Service) -> bool {
@@ -294,5 +302,40 @@ mod tests {
         assert_eq!(ending(ExitStatus::from_raw(100 << 8)), Ending::Exited(ExitCode::FATAL));
         assert_eq!(ending(ExitStatus::from_raw(9)), Ending::Killed { signal: 9, dumped: false });
         assert_eq!(ending(ExitStatus::from_raw(11 | 0x80)), Ending::Killed { signal: 11, dumped: true });
+    }
+
+    #[tokio::test]
+    async fn unprivileged_daemons_have_the_supplementary_groups_of_their_user() {
+        const TEST: &str =
+            "processes::tests::unprivileged_daemons_have_the_supplementary_groups_of_their_user";
+        const FOLDER: &str = "SYSTOLE_TEST_FOLDER";
+        // The check runs in a mount namespace with its own /etc/group.
+        let Some(folder) = std::env::var_os(FOLDER) else {
+            let unshare = || std::process::Command::new("unshare");
+            if !unshare().args(["--mount", "true"]).status().is_ok_and(|status| status.success()) {
+                eprintln!("\n*** NOT RUN: {TEST}: needs root and unshare ***\n");
+                return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+            }
+            let folder = tempfile::tempdir().unwrap();
+            let script = r#"cd "$SYSTOLE_TEST_FOLDER" && chmod 755 . && echo extra:x:4711:nobody >group &&
+                mount --bind group /etc/group && printf '#!/bin/sh\nexec id -G\n' >pacemaker-based &&
+                chmod 755 pacemaker-based && exec "$@""#;
+            let mut command = unshare();
+            command.args(["--mount", "sh", "-c", script, "sh"]).arg(std::env::current_exe().unwrap());
+            let ended = command.args(["--exact", TEST]).env(FOLDER, folder.path()).output().unwrap();
+            return assert!(String::from_utf8_lossy(&ended.stdout).contains(" 1 passed"), "{ended:?}");
+        };
+        let user = User::from_name("nobody").unwrap().unwrap();
+        let processes = Processes {
+            cluster_user: Some(user.clone()),
+            ..Processes::new(
+                folder.into(),
+                &Environment::load("pacemakerd"),
+                cluster::Address::Corosync,
+                false,
+            )
+        };
+        let output = processes.command(Service::Based, false).output().await.unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout), format!("{} 4711\n", user.gid));
     }
 }

@@ -9,6 +9,7 @@ use messages::controller::Envelope;
 use messages::core::{Core, EffectId, Input, Output, Service};
 use messages::pacemakerd::{PingResponse, State};
 use model::{ExitCode, Instant, Now};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use pacemakerd::core::SUBDAEMONS;
@@ -41,7 +42,8 @@ fn main() {
     }
 }
 
-const TESTS: [(&str, fn()); 3] = [
+const TESTS: [(&str, fn()); 4] = [
+    ("daemons_can_leave_core_files", daemons_can_leave_core_files),
     ("a_node_boots_respawns_and_ends", a_node_boots_respawns_and_ends),
     ("a_new_pacemakerd_adopts_what_runs", a_new_pacemakerd_adopts_what_runs),
     ("a_fatal_daemon_takes_the_node_down", a_fatal_daemon_takes_the_node_down),
@@ -193,6 +195,30 @@ fn ping(node: &Node) -> PingResponse {
     assert_eq!((ack.name(), ack.attr("status")), ("ack", Some("112")));
     let reply = client.next_event(None).unwrap().unwrap();
     PingResponse::from_xml(&Envelope::from_xml(&reply).unwrap().payload.unwrap()).unwrap()
+}
+
+fn daemons_can_leave_core_files() {
+    let mut node = Node::install();
+    let cores = node.folder.path().join("root/var/lib/pacemaker/cores");
+    std::fs::create_dir_all(&cores).unwrap();
+    // The soft limit that systemd gives a service.
+    let (soft, hard) = getrlimit(Resource::RLIMIT_CORE).unwrap();
+    setrlimit(Resource::RLIMIT_CORE, 0, hard).unwrap();
+    node.boot();
+    setrlimit(Resource::RLIMIT_CORE, soft, hard).unwrap();
+    for service in SUBDAEMONS.into_iter().chain([Service::Pacemakerd]) {
+        let process = PathBuf::from(format!("/proc/{}", node.pid(service)));
+        assert_eq!(std::fs::read_link(process.join("cwd")).unwrap(), cores.canonicalize().unwrap());
+        let limits = std::fs::read_to_string(process.join("limits")).unwrap();
+        let line = limits.lines().find_map(|line| line.strip_prefix("Max core file size")).unwrap();
+        let limits: Vec<&str> = line.split_whitespace().collect();
+        assert_eq!(limits[0], limits[1], "the soft limit of {service:?} is the hard limit");
+    }
+    // Pacemakerd sends this signal to a daemon that does not stop.
+    let before = node.pid(Service::Attrd);
+    kill(Pid::from_raw(i32::try_from(before).unwrap()), Signal::SIGSEGV).unwrap();
+    node.until("attrd ends", || node.log().contains("Respawning subdaemon pacemaker-attrd"));
+    node.connect(Service::Attrd);
 }
 
 fn a_node_boots_respawns_and_ends() {
