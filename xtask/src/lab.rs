@@ -6,6 +6,7 @@
 //! others: images (`image`), a running lab (`keeper`, a process of its own), talking to it (`handle`).
 
 mod base;
+mod change_over;
 mod handle;
 mod image;
 mod keeper;
@@ -14,9 +15,11 @@ mod names;
 pub mod place;
 mod procedures;
 mod race;
+mod release;
 pub mod request;
 mod root;
 mod setup;
+mod table;
 pub mod tools;
 pub mod tour;
 mod trace;
@@ -24,6 +27,7 @@ mod trace;
 use anyhow::Result;
 use handle::Lab;
 use place::Place;
+use release::Release;
 use request::Request;
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
@@ -43,6 +47,9 @@ pub struct Options {
     /// Which lab is meant: several run side by side, from the same images
     #[arg(long, default_value = "lab")]
     name: String,
+    /// The machines' Debian release; each has its own images [default: bookworm, and both for change-over]
+    #[arg(long)]
+    release: Option<Release>,
     #[command(subcommand)]
     what: What,
 }
@@ -84,6 +91,8 @@ enum What {
     Race(race::Options),
     /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
     Procedures(procedures::Options),
+    /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
+    ChangeOver(change_over::Options),
     /// End the lab, and keep the images
     Down,
     /// End the lab, and remove all images as well
@@ -98,7 +107,8 @@ enum What {
 
 pub fn run(options: &Options) -> Result<()> {
     tools::verify()?;
-    let place = Place::new(&options.folder, &options.name)?;
+    let release = options.release;
+    let place = Place::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
     let lab = Lab::new(place.clone());
     let node = |text: &str| names::read(text);
     match &options.what {
@@ -119,11 +129,12 @@ pub fn run(options: &Options) -> Result<()> {
         What::Tour(options) => tour::run(&place, options),
         What::Race(options) => race::run(&place, options),
         What::Procedures(options) => procedures::run(&place, options),
+        What::ChangeOver(options) => change_over::run(&place, release, options),
         What::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
         What::Down => lab.down(),
         What::Forget => {
             lab.down()?;
-            image::forget(&place)
+            Release::ALL.into_iter().try_for_each(|release| image::forget(&place.with_release(release)))
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use super::image::{layer, lock};
 use super::place::Place;
+use super::release::Release;
 use super::root::{self, Root};
 use anyhow::{Context, Result};
 use std::fs::File;
@@ -11,7 +12,6 @@ use std::path::Path;
 use std::process::Command;
 
 pub const NAME: &str = "base";
-const RELEASE: &str = "bookworm";
 const PACKAGES: [&str; 21] = [
     "systemd",
     "systemd-sysv",
@@ -68,8 +68,8 @@ apt-get clean
 /// The file that says what it was made from.
 pub const RECIPE: &str = "base.recipe";
 
-fn recipe() -> String {
-    format!("{RELEASE} {PACKAGES:?} {FILES:?} {SETTLE}")
+fn recipe(release: Release) -> String {
+    format!("{} {PACKAGES:?} {FILES:?} {SETTLE}", release.name())
 }
 
 /// Makes it unless it is there. Whoever comes second waits for the first.
@@ -78,14 +78,14 @@ pub fn ensure_made(place: &Place) -> Result<()> {
     let turn = File::create(place.images().join("base.turn"))?;
     turn.lock().context("cannot wait for another one who makes the base image")?;
     let recipe = place.images().join(RECIPE);
-    if std::fs::read_to_string(&recipe).is_ok_and(|made| made == self::recipe()) {
+    if std::fs::read_to_string(&recipe).is_ok_and(|made| made == self::recipe(place.release())) {
         return Ok(());
     }
     let _mine = lock(place, NAME, true)?;
     println!("making what all images have in common: two to three minutes, once");
     let (fresh, log) = (place.images().join("base.new"), place.images().join("base.log"));
     root::remove(&fresh)?;
-    debootstrap(&fresh, &log)?;
+    debootstrap(place.release(), &fresh, &log)?;
     for (path, text, mode) in FILES {
         let path = fresh.join(path);
         std::fs::create_dir_all(path.parent().context("a file without a folder")?)?;
@@ -99,13 +99,15 @@ pub fn ensure_made(place: &Place) -> Result<()> {
     root::remove(&recipe)?;
     root::remove(&folder)?;
     std::fs::rename(&fresh, folder)?;
-    Ok(std::fs::write(recipe, self::recipe())?)
+    Ok(std::fs::write(recipe, self::recipe(place.release()))?)
 }
 
-fn debootstrap(folder: &Path, log: &Path) -> Result<()> {
+fn debootstrap(release: Release, folder: &Path, log: &Path) -> Result<()> {
     let out = File::create(log).with_context(|| format!("cannot make {}", log.display()))?;
     let mut command = Command::new("debootstrap");
-    command.args(["--variant=minbase", &format!("--include={}", PACKAGES.join(",")), RELEASE]).arg(folder);
+    command
+        .args(["--variant=minbase", &format!("--include={}", PACKAGES.join(",")), release.name()])
+        .arg(folder);
     command.stdin(std::process::Stdio::null()).stdout(out.try_clone()?).stderr(out).envs(root::proxy());
     root::logged(&mut command, log)
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a lab keeps its files. Images are shared by all labs of a folder; everything else is one lab's, and goes with it.
+//! Where a lab keeps its files. Images are shared by all labs of a folder and a release; everything else is one lab's, and goes with it.
 
+use super::release::Release;
 use anyhow::{Context, Result, ensure};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -12,6 +13,7 @@ pub const INSIDE: &str = "/lab";
 pub struct Place {
     folder: PathBuf,
     name: String,
+    release: Release,
 }
 
 impl Place {
@@ -25,7 +27,7 @@ impl Place {
         // What mount(8) is told of layers is separated by these.
         let text = folder.to_str().context("the lab's folder must have a name in UTF-8")?;
         ensure!(!text.contains([':', ',', '\\']), "{text}: no ':', ',' or '\\' may be in the lab's folder");
-        let place = Place { folder, name: name.to_owned() };
+        let place = Place { folder, name: name.to_owned(), release: Release::default() };
         let socket = place.socket();
         ensure!(socket.as_os_str().len() < 108, "{}: too long for the name of a socket", socket.display());
         Ok(place)
@@ -35,19 +37,30 @@ impl Place {
         &self.name
     }
 
+    pub fn release(&self) -> Release {
+        self.release
+    }
+
+    /// The same lab with the images of another release.
+    pub fn with_release(&self, release: Release) -> Place {
+        Place { release, ..self.clone() }
+    }
+
     /// The place of another lab with the same images, named after this one.
     pub fn sibling(&self, number: usize) -> Result<Place> {
-        Place::new(&self.folder, &format!("{}-{number}", self.name))
+        Ok(Place::new(&self.folder, &format!("{}-{number}", self.name))?.with_release(self.release))
     }
 
     /// The arguments with which we do something in this place.
     pub fn arguments(&self, what: &str) -> Vec<String> {
         let folder = self.folder.display().to_string();
-        ["lab", "--folder", &folder, "--name", &self.name, what].map(str::to_owned).to_vec()
+        ["lab", "--folder", &folder, "--name", &self.name, "--release", self.release.name(), what]
+            .map(str::to_owned)
+            .to_vec()
     }
 
     pub fn images(&self) -> PathBuf {
-        self.folder.join("images")
+        self.folder.join(format!("images{}", self.release.suffix()))
     }
 
     /// The lab's own folder: there as long as it runs.
@@ -90,6 +103,18 @@ impl Place {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn siblings_and_child_processes_keep_the_release() {
+        let place = Place::new(Path::new("/labs"), "a").unwrap();
+        assert_eq!(place.images(), Path::new("/labs/images"));
+        let sibling = place.with_release(Release::Trixie).sibling(2).unwrap();
+        assert_eq!(sibling.images(), Path::new("/labs/images-trixie"));
+        assert_eq!(
+            sibling.arguments("keep").join(" "),
+            "lab --folder /labs --name a-2 --release trixie keep"
+        );
+    }
 
     #[test]
     fn only_plain_names_make_a_place() {

@@ -8,7 +8,7 @@ mod baseline;
 mod catalog;
 mod cluster;
 mod comparison;
-mod configuration;
+pub mod configuration;
 mod nodes;
 mod outcome;
 mod runner;
@@ -18,6 +18,7 @@ mod upkeep;
 mod waiting;
 
 use super::place::Place;
+use super::release::Release;
 use super::{image, root, tour};
 use anyhow::{Context, Result, anyhow, ensure};
 use baseline::Baseline;
@@ -30,8 +31,6 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-/// The outcomes under Pacemaker, relative to the workspace.
-const BASELINE: &str = "xtask/procedures.baseline";
 /// The page that lists the intended differences, relative to the workspace.
 const MANUAL: &str = "docs/pacemaker.md";
 const FAILED: &str = "FAILED";
@@ -61,14 +60,18 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
         cells.iter().for_each(|cell| println!("{:<38} {}", cell.name(), cell.procedure.about));
         return Ok(());
     }
-    let read = |path| {
+    let read = |path: &str| {
         std::fs::read_to_string(crate::root().join(path)).with_context(|| format!("cannot read {path}"))
     };
-    let baseline = Baseline::parse(&read(BASELINE)?).context(BASELINE)?;
+    // A release without recorded outcomes is compared with the default release.
+    let own = baseline_file(place.release());
+    let file = if crate::root().join(&own).exists() { own } else { baseline_file(Release::default()) };
+    let baseline = Baseline::parse(&read(&file)?).context(file.clone())?;
     for name in cells.iter().map(Cell::name) {
         ensure!(
             options.record || baseline.get(&name).is_some(),
-            "{BASELINE} has no outcome for {name}: cargo xtask lab procedures --record {name}"
+            "{file} has no outcome for {name}: cargo xtask lab --release {} procedures --record {name}",
+            place.release().name()
         );
     }
     let run = Run {
@@ -94,6 +97,11 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
     let verb = if options.record { "recorded" } else { "passed" };
     println!("{} cells {verb} in {} min {} s", cells.len(), took / 60, took % 60);
     Ok(())
+}
+
+/// Returns the file with the outcomes under a release's Pacemaker, relative to the workspace.
+fn baseline_file(release: Release) -> String {
+    format!("xtask/procedures{}.baseline", release.suffix())
 }
 
 /// Makes the image unless it is up to date, and returns its name.
@@ -199,8 +207,9 @@ impl Run<'_> {
         let counts = counts(&outcome);
         let mut baseline = lock(&self.baseline);
         baseline.record(packages, name, outcome);
-        std::fs::write(crate::root().join(BASELINE), baseline.to_string())
-            .with_context(|| format!("cannot write {BASELINE}"))?;
+        let file = baseline_file(self.place.release());
+        std::fs::write(crate::root().join(&file), baseline.to_string())
+            .with_context(|| format!("cannot write {file}"))?;
         Ok(Report { entry, counts, keeps_evidence: !details.is_empty() || entry == "fences", details })
     }
 

@@ -9,7 +9,7 @@ mod acts;
 mod cases;
 pub mod event;
 pub mod judge;
-mod rest;
+pub mod rest;
 pub mod scene;
 pub mod stage;
 
@@ -18,6 +18,7 @@ use super::place::Place;
 use anyhow::{Context, Result, bail, ensure};
 use cases::Case;
 pub use cases::FENCED;
+pub use cases::sbd::Disk;
 use judge::Wrong;
 use scene::Scene;
 use stage::Stage;

@@ -130,7 +130,8 @@ mod tests {
 
     #[test]
     fn exactly_the_existing_cells_are_recorded() {
-        let text = std::fs::read_to_string(crate::root().join(super::super::BASELINE)).unwrap();
+        let file = super::super::baseline_file(crate::lab::release::Release::default());
+        let text = std::fs::read_to_string(crate::root().join(file)).unwrap();
         let mut names: Vec<String> = cells().iter().map(Cell::name).collect();
         names.sort();
         assert_eq!(Baseline::parse(&text).unwrap().cells.into_keys().collect::<Vec<_>>(), names);

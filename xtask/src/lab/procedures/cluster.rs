@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A cluster of one topology in a lab: its set-up, and the stopping and starting of its nodes.
 
-use super::configuration::{self, WATCHDOG_S};
+use super::configuration::{self, TOKEN_MS, WATCHDOG_S};
 use super::topology::{AUXILIARY, HOST, Topology};
 use crate::lab::names;
 use crate::lab::place::Place;
 use crate::lab::setup::{self, Setup};
 use crate::lab::tour::scene::{CONTAINERS, PROCEDURES};
 use crate::lab::tour::stage::Stage;
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use xml::Element;
-
-/// Corosync's token timeout, long enough for a loaded host.
-const TOKEN_MS: u32 = 5000;
 
 /// The role of the machine [`Topology::extra`] when the cluster is set up.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,7 +66,7 @@ impl Cluster {
 
     /// Configures and starts the cluster.
     pub fn set_up(&mut self) -> Result<()> {
-        self.run_all(&self.machines(), |machine| self.provisioning(machine))?;
+        self.stage.run_all(&self.machines(), |machine| self.provisioning(machine))?;
         if self.topology == Topology::Qdevice {
             self.run(AUXILIARY, "systemctl start corosync-qnetd")?;
         }
@@ -88,7 +85,7 @@ impl Cluster {
         );
         self.run(HOST, &format!("export CIB_file=/lab/cib.xml; {build}"))?;
         let install = "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib";
-        self.run_all(&self.member_machines(), |_| install.to_owned())?;
+        self.stage.run_all(&self.member_machines(), |_| install.to_owned())?;
         self.start(&self.machines(), Layer::All)
     }
 
@@ -120,7 +117,7 @@ impl Cluster {
         let qnetd = (self.topology == Topology::Qdevice).then_some(AUXILIARY);
         let text = setup::corosync_conf(TOKEN_MS, &self.members, qnetd);
         std::fs::write(self.stage.shared.join("corosync.conf"), text)?;
-        self.run_all(&self.member_machines(), |_| "cp /lab/corosync.conf /etc/corosync".to_owned())
+        self.stage.run_all(&self.member_machines(), |_| "cp /lab/corosync.conf /etc/corosync".to_owned())
     }
 
     /// Writes XML to a file that all machines see, and returns its path there.
@@ -152,30 +149,16 @@ impl Cluster {
         self.stage.run(&names::node(machine), script)
     }
 
-    /// Runs a script on several machines at once.
-    fn run_all(&self, machines: &[usize], script: impl Fn(usize) -> String) -> Result<()> {
-        std::thread::scope(|scope| {
-            let spawn = |&machine: &usize| {
-                let script = script(machine);
-                scope.spawn(move || self.run(machine, &script))
-            };
-            let threads: Vec<_> = machines.iter().map(spawn).collect();
-            threads
-                .into_iter()
-                .try_for_each(|thread| thread.join().map_err(|_| anyhow!("a thread panicked"))?.map(drop))
-        })
-    }
-
     /// Stops nodes at once, as `pcs cluster stop` does: Corosync only after Pacemaker has stopped on all, so that none loses
     /// quorum while it has resources. Remote nodes go last.
     pub fn stop(&mut self, machines: &[usize], layer: Layer) -> Result<()> {
         let (remotes, members): (Vec<_>, Vec<_>) =
             machines.iter().partition(|machine| self.is_remote(**machine));
         self.stopped.extend(machines);
-        self.run_all(&members, |_| "systemctl stop pacemaker".to_owned())?;
-        self.run_all(&remotes, |_| "systemctl stop pacemaker_remote".to_owned())?;
+        self.stage.run_all(&members, |_| "systemctl stop pacemaker".to_owned())?;
+        self.stage.run_all(&remotes, |_| "systemctl stop pacemaker_remote".to_owned())?;
         if layer == Layer::All {
-            self.run_all(&members, |_| format!("systemctl stop {}", self.corosync_units()))?;
+            self.stage.run_all(&members, |_| format!("systemctl stop {}", self.corosync_units()))?;
         }
         Ok(())
     }
@@ -192,8 +175,8 @@ impl Cluster {
         if layer == Layer::All {
             let joined = "$(corosync-cmapctl runtime.members | grep -c 'status.*joined')";
             let wait = format!("until [ {joined} = {} ]; do sleep 0.5; done", self.members.len());
-            self.run_all(&members, |_| format!("systemctl start {}; {wait}", self.corosync_units()))?;
+            self.stage.run_all(&members, |_| format!("systemctl start {}; {wait}", self.corosync_units()))?;
         }
-        self.run_all(&members, |_| "systemctl start pacemaker".to_owned())
+        self.stage.run_all(&members, |_| "systemctl start pacemaker".to_owned())
     }
 }

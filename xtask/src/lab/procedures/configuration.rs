@@ -8,6 +8,8 @@ use super::topology::{AUXILIARY, Topology};
 use crate::lab::names;
 use xml::Element;
 
+/// Corosync's token timeout, long enough for a loaded host.
+pub const TOKEN_MS: u32 = 5000;
 /// The timeout of the machines' watchdogs, long enough for a loaded host.
 pub const WATCHDOG_S: u32 = 15;
 /// The new name of a renamed node: mixed case, with dots.
@@ -23,14 +25,14 @@ const STOP_SIGNAL: &str = "--stop-signal=SIGKILL";
 const GUEST_OPTIONS: &str = "--net=host --hostname=guest -e PCMK_remote_port=3141 -v /usr:/usr:ro \
      -v /srv/host:/srv/host:ro -v /lab:/lab -v /etc/pacemaker/authkey:/etc/pacemaker/authkey:ro";
 
-type Pairs<'a> = &'a [(&'a str, &'a str)];
+pub type Pairs<'a> = &'a [(&'a str, &'a str)];
 
-fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
+pub fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
     attributes.iter().fold(Element::new(name), |element, (name, value)| element.with_attr(*name, value))
 }
 
 /// Returns a set of nvpairs whose IDs are `ID-NAME`.
-fn set(kind: &'static str, id: &str, pairs: Pairs<'_>) -> Element {
+pub fn set(kind: &'static str, id: &str, pairs: Pairs<'_>) -> Element {
     let pair = |(name, value): &(&str, &str)| {
         element("nvpair", &[("id", &format!("{id}-{name}")), ("name", name), ("value", value)])
     };
@@ -43,10 +45,15 @@ fn operation(resource: &str, name: &str, interval_s: u64, timeout: &str) -> Elem
 }
 
 fn primitive(id: &str, provider: &str, agent: &str, parameters: Pairs<'_>) -> Element {
+    monitored(id, provider, agent, parameters, MONITOR_INTERVAL_S)
+}
+
+/// Returns an OCF primitive with a monitor at this interval.
+pub fn monitored(id: &str, provider: &str, agent: &str, parameters: Pairs<'_>, interval_s: u64) -> Element {
     let operations = Element::new("operations").with_children([
         operation(id, "start", 0, "60s"),
         operation(id, "stop", 0, "60s"),
-        operation(id, "monitor", MONITOR_INTERVAL_S, "20s"),
+        operation(id, "monitor", interval_s, "20s"),
     ]);
     element("primitive", &[("id", id), ("class", "ocf"), ("provider", provider), ("type", agent)])
         .with_child(set("instance_attributes", &format!("{id}-params"), parameters))
@@ -82,12 +89,16 @@ pub fn fence_device(topology: Topology, id: &str) -> Element {
         // Both halves of a split two_node cluster have quorum. The node that is cut off has to lose the race.
         parameters.push(("pcmk_delay_base", "node2:40s"));
     }
+    stonith(id, agent, &parameters)
+}
+
+pub fn stonith(id: &str, agent: &str, parameters: Pairs<'_>) -> Element {
     element("primitive", &[("id", id), ("class", "stonith"), ("type", agent)])
-        .with_child(set("instance_attributes", &format!("{id}-params"), &parameters))
+        .with_child(set("instance_attributes", &format!("{id}-params"), parameters))
         .with_child(Element::new("operations").with_child(operation(id, "monitor", 120, "60s")))
 }
 
-fn store() -> Element {
+pub fn store() -> Element {
     let mut store = primitive("store", "pacemaker", "Stateful", &[]);
     let promoted = operation("store", "monitor", MONITOR_INTERVAL_S - 1, "20s").with_attr("role", "Promoted");
     store.child_or_insert("operations").push(promoted);

@@ -19,13 +19,7 @@ pub fn format(results: &[(Cell, &str)]) -> String {
             rows.push([name].into_iter().chain(topologies.iter().map(entry)).collect());
         }
     }
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or_default();
-    let line = |row: &Vec<&str>| {
-        let padded: String =
-            row.iter().enumerate().map(|(column, text)| format!("{text:<0$}  ", width(column))).collect();
-        format!("{}\n", padded.trim_end())
-    };
-    rows.iter().map(line).collect()
+    crate::lab::table::align(&rows)
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ mod hosts;
 mod network;
 mod power;
 mod remote;
-mod sbd;
+pub mod sbd;
 mod services;
 mod upkeep;
 

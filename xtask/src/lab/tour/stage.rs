@@ -12,7 +12,7 @@ use crate::lab::names;
 use crate::lab::place::{INSIDE, Place};
 use crate::lab::request::Request;
 use crate::lab::setup::Setup;
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use std::fs::File;
 use std::io::Read as _;
 use std::net::SocketAddr;
@@ -21,10 +21,10 @@ use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 /// Where the site is found.
-const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
+pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
 
 /// How long a command on a machine may take.
-const COMMAND_LIMIT_S: &str = "60";
+const COMMAND_LIMIT: Duration = Duration::from_secs(60);
 /// How long a cluster may take to come to rest; starting one that knows nothing takes twenty seconds alone.
 pub const REST_LIMIT: Duration = Duration::from_secs(120);
 /// It has to be at rest for so long, since what is to come may not be seen yet.
@@ -140,14 +140,33 @@ impl Stage {
 
     /// Runs a shell script on a machine; gives what it prints.
     pub fn run(&self, node: &str, script: &str) -> Result<String> {
+        self.run_within(COMMAND_LIMIT, node, script)
+    }
+
+    /// Like [`Stage::run`], with another time limit.
+    pub fn run_within(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
         let mut command = self.lab.inside(node)?;
         command
-            .args(["timeout", "--kill-after=1", COMMAND_LIMIT_S, "sh", "-ec", script])
+            .args(["timeout", "--kill-after=1", &limit.as_secs().to_string(), "sh", "-ec", script])
             .stdin(Stdio::null());
         let output = command.output()?;
         let error = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{node}: {script}: {}: {}", output.status, error.trim_end());
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// Runs a script on several machines at once.
+    pub fn run_all(&self, machines: &[usize], script: impl Fn(usize) -> String) -> Result<()> {
+        std::thread::scope(|scope| {
+            let spawn = |&machine: &usize| {
+                let script = script(machine);
+                scope.spawn(move || self.run(&names::node(machine), &script))
+            };
+            let threads: Vec<_> = machines.iter().map(spawn).collect();
+            threads
+                .into_iter()
+                .try_for_each(|thread| thread.join().map_err(|_| anyhow!("a thread panicked"))?.map(drop))
+        })
     }
 
     /// Sends a signal to all that is called that. One of them may end by itself before its turn comes: an agent asks `nginx`
@@ -256,7 +275,7 @@ impl Stage {
         self.members.iter().find(|node| answer.split_whitespace().any(|word| word == node.as_str())).cloned()
     }
 
-    fn is_idle(&self, controller: &str) -> bool {
+    pub fn is_idle(&self, controller: &str) -> bool {
         self.run(controller, &format!("crmadmin -S {controller} 2>&1"))
             .is_ok_and(|answer| answer.contains("S_IDLE"))
     }

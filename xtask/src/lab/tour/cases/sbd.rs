@@ -52,13 +52,13 @@ pub fn cases() -> Vec<Case> {
 }
 
 /// A disk that all machines see: a file as a block device.
-struct Disk {
+pub struct Disk {
     file: PathBuf,
     device: String,
 }
 
 impl Disk {
-    fn make(stage: &Stage, number: usize) -> Result<Disk> {
+    pub fn make(stage: &Stage, number: usize) -> Result<Disk> {
         let file = stage.shared.join(format!("sbd{number}"));
         File::create(&file)?.set_len(1 << 20)?;
         let output = Command::new("losetup").args(["--find", "--show"]).arg(&file).output()?;
@@ -66,7 +66,7 @@ impl Disk {
         Ok(Disk { file, device: String::from_utf8(output.stdout)?.trim_end().to_owned() })
     }
 
-    fn number(&self) -> Result<String> {
+    pub fn number(&self) -> Result<String> {
         let device = std::fs::metadata(&self.device)?.rdev();
         Ok(format!("{}:{}", nix::sys::stat::major(device), nix::sys::stat::minor(device)))
     }
