@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `deb`: a Debian package that takes the place of Pacemaker's. What is in it besides the programs is in `packaging/`.
+//! `deb`: one package for Debian 12 and 13 that replaces Pacemaker's. Its control files are in `packaging/deb`.
 
-use crate::install::{Build, copy_tree, lay};
-use crate::notices::notices;
-use crate::{check, root};
+use crate::install::{Build, Program, copy_tree};
+use crate::linkage::Linkage;
+use crate::package::{self, Source};
+use crate::{check, output, root, schema};
 use anyhow::{Context, Result};
 use clap::Args;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -16,69 +16,89 @@ pub struct Options {
     /// The folder that the package is put into
     #[arg(long, default_value_os_t = root().join("target/deb"))]
     into: PathBuf,
-    /// Pack programs as they are built for development: sooner made, slower, and they check more of what they do
-    #[arg(long)]
-    debug: bool,
+    #[command(flatten)]
+    source: Source,
 }
 
-/// What dpkg runs or reads beside `control`; those that the package does without are not there.
 const SCRIPTS: [&str; 4] = ["preinst", "postinst", "prerm", "postrm"];
+/// Units that Debian's packages also have. postinst restores them from a copy if dpkg has lost them.
+const REPLACED_UNITS: [&str; 2] = ["pacemaker.service", "pacemaker_remote.service"];
+/// The format requires an address, and the project has none.
+const MAINTAINER: &str = "The Systole maintainers <maintainers@systole.invalid>";
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// Builds, lays all out as on a node, and packs it.
+/// Builds the program and packs it.
 pub fn run(options: &Options) -> Result<()> {
-    let build = if options.debug { Build::Development } else { Build::Release };
-    println!("made {}", make(build, &options.into)?.display());
+    let build = options.source.build();
+    let mut program = options.source.program(Build::program)?;
+    let scratch = tempfile::tempdir()?;
+    if build == Build::Release {
+        program = package::stripped(program, scratch.path())?;
+    }
+    println!("made {}", make(&program, build, &options.into)?.display());
     Ok(())
 }
 
-/// Makes the package and says where it is.
-fn make(build: Build, into: &Path) -> Result<PathBuf> {
+/// Makes the package and returns its path.
+pub fn make(program: &Program, build: Build, into: &Path) -> Result<PathBuf> {
+    let architecture = output(Command::new("dpkg").arg("--print-architecture"))
+        .context("this package is made on Debian and its derivatives")?;
     fs::create_dir_all(into)?;
     let staging = tempfile::tempdir_in(into)?;
     let tree = staging.path();
-    // Debian's place for daemons, where crmsh and pcs look for them.
-    lay(build, &tree.join("usr"), &tree.join("usr/lib/pacemaker"))?;
-    // The demo's power switch; on machines of a lab, another one has its name.
-    fs::remove_file(tree.join("usr/sbin/fence_lab"))?;
-    // Debian's zsh looks nowhere else.
-    let zsh = tree.join("usr/share/zsh");
-    fs::rename(zsh.join("site-functions"), zsh.join("vendor-completions"))?;
-    let packaging = root().join("packaging");
-    copy_tree(&packaging.join("root"), tree)?;
-    fs::write(tree.join("usr/share/doc/systole/notices"), notices()?)?;
-    let meta = tree.join("DEBIAN");
-    fs::create_dir(&meta)?;
-    let (version, architecture) = (env!("CARGO_PKG_VERSION"), architecture()?);
-    let control = fs::read_to_string(packaging.join("control")).context("cannot read packaging/control")?;
-    let control = control
-        .replace("@VERSION@", version)
+    lay(program, tree)?;
+
+    let (sources, meta) = (root().join("packaging/deb"), tree.join("DEBIAN"));
+    let control = fs::read_to_string(sources.join("control"))?
+        .replace("@VERSION@", VERSION)
         .replace("@ARCH@", &architecture)
+        .replace("@MAINTAINER@", MAINTAINER)
+        .replace("@GLIBC@", &Linkage::read(&program.installed)?.glibc.to_string())
         .replace("@INSTALLED_SIZE@", &kibibytes(tree)?.to_string());
+    fs::create_dir(&meta)?;
     fs::write(meta.join("control"), control)?;
     for name in SCRIPTS {
-        let script = packaging.join(name);
-        if script.exists() {
-            fs::copy(&script, meta.join(name))?;
-            fs::set_permissions(meta.join(name), fs::Permissions::from_mode(0o755))?;
-        }
+        fs::copy(sources.join(name), meta.join(name))?;
     }
-    fs::set_permissions(tree, fs::Permissions::from_mode(0o755))?;
-    let package = into.join(format!("systole_{version}_{architecture}.deb"));
-    let mut pack = Command::new("dpkg-deb");
-    check(pack.args(["--root-owner-group", "-Zxz", "-z1", "--build"]).arg(tree).arg(&package))?;
+    package::normalize_modes(tree)?;
+
+    let package = into.join(format!("systole_{VERSION}_{architecture}.deb"));
+    let compression = if build == Build::Release { ["-Zxz", "-z6"] } else { ["-Zgzip", "-z1"] };
+    output(
+        Command::new("dpkg-deb")
+            .args(compression)
+            .args(["--root-owner-group", "--build"])
+            .arg(tree)
+            .arg(&package),
+    )?;
     Ok(package)
 }
 
-/// As dpkg calls this machine's.
-fn architecture() -> Result<String> {
-    let output = Command::new("dpkg").arg("--print-architecture").output();
-    let output = output.context("cannot run dpkg: packages are made on Debian and its relatives")?;
-    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+fn lay(program: &Program, tree: &Path) -> Result<()> {
+    // Debian's crmsh and pcs look for the daemons there.
+    package::lay_shared(program, tree, "usr/lib/pacemaker")?;
+    copy_tree(&root().join("packaging/deb/root"), tree)?;
+    copy_tree(&schema::folder(), &tree.join("usr/share/pacemaker"))?;
+    // Debian's zsh looks nowhere else.
+    let zsh = tree.join("usr/share/zsh");
+    fs::rename(zsh.join("site-functions"), zsh.join("vendor-completions"))?;
+    let copies = tree.join("usr/share/systole/systemd");
+    fs::create_dir(&copies)?;
+    for unit in REPLACED_UNITS {
+        fs::copy(tree.join("usr/lib/systemd/system").join(unit), copies.join(unit))?;
+    }
+
+    let date = output(Command::new("date").arg("--rfc-email"))?;
+    let changelog = tree.join("usr/share/doc/systole/changelog");
+    let entry = format!(
+        "systole ({VERSION}) unstable; urgency=medium\n\n  * The changes are listed in CHANGELOG.md.\n\n -- {MAINTAINER}  {date}\n"
+    );
+    fs::write(&changelog, entry)?;
+    check(Command::new("gzip").args(["-9", "--no-name"]).arg(changelog))
 }
 
 /// The space that the files take; hard links count once.
 fn kibibytes(tree: &Path) -> Result<u64> {
-    let output = Command::new("du").args(["-s", "-k"]).arg(tree).output().context("cannot run du")?;
-    let text = String::from_utf8(output.stdout)?;
+    let text = output(Command::new("du").args(["-s", "-k"]).arg(tree))?;
     text.split_whitespace().next().and_then(|size| size.parse().ok()).context("du gave no size")
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `install`: one binary under all its names, hard-linked so that a process's `exe` shows the right one.
 
-use crate::{cargo, check, installed, root, schema};
+use crate::{cargo, check, installed, output, root, schema};
 use anyhow::{Context, Result};
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -34,7 +34,9 @@ pub fn run(options: &Options) -> Result<()> {
     std::fs::create_dir_all(prefix).with_context(|| format!("cannot make {}", prefix.display()))?;
     let staging = tempfile::Builder::new().prefix(".systole-").tempdir_in(prefix);
     let staging = staging.with_context(|| format!("cannot write in {}", prefix.display()))?;
-    let laid = lay(Build::Release, staging.path(), &staging.path().join("libexec/pacemaker"))?;
+    let program = Program::new(Build::Release.program()?);
+    let laid = lay(&program, staging.path(), &staging.path().join("libexec/pacemaker"))?;
+    copy_tree(&schema::folder(), &staging.path().join("share/pacemaker"))?;
     installed::place(staging.path(), prefix, options.force)?;
     println!(
         "installed {laid} names of one binary, their man pages and completion, the agents and schemas, below {}\n(--undo \
@@ -53,51 +55,73 @@ pub enum Build {
 }
 
 impl Build {
-    /// Builds the program, and says where it is.
+    /// The profile for an option `--debug`.
+    pub fn new(debug: bool) -> Build {
+        if debug { Build::Development } else { Build::Release }
+    }
+
+    /// Cargo's option for this profile.
+    pub fn option(self) -> Option<&'static str> {
+        (self == Build::Release).then_some("--release")
+    }
+
+    /// Cargo's output folder for this profile.
+    pub fn folder(self) -> &'static str {
+        if self == Build::Release { "release" } else { "debug" }
+    }
+
+    /// Builds the program for this machine, and returns its path.
     pub fn program(self) -> Result<PathBuf> {
-        let (option, folder) = match self {
-            Build::Release => (Some("--release"), "release"),
-            Build::Development => (None, "debug"),
-        };
-        check(cargo().arg("build").args(option).args(["--locked", "--package", "systole"]))?;
-        let target =
-            std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from);
-        Ok(target.join(folder).join("systole"))
+        check(cargo().arg("build").args(self.option()).args(["--locked", "--package", "systole"]))?;
+        Ok(target_dir().join(self.folder()).join("systole"))
     }
 }
 
-/// Builds, and lays all out below a prefix, with the daemons in a folder of their own. Says under how many names.
-pub fn lay(build: Build, prefix: &Path, daemons: &Path) -> Result<usize> {
-    let built = build.program()?;
+/// Cargo's target directory.
+pub fn target_dir() -> PathBuf {
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
+/// The program to lay out.
+pub struct Program {
+    /// The file that is run to get the names, man pages and completions.
+    pub built: PathBuf,
+    /// The file that is copied: the same one, a stripped copy, or a test's stand-in.
+    pub installed: PathBuf,
+}
+
+impl Program {
+    /// A program that is installed as it was built.
+    pub fn new(built: PathBuf) -> Program {
+        Program { installed: built.clone(), built }
+    }
+}
+
+/// Lays out programs, agents, man pages and completions below a prefix, and the daemons in their own folder. Returns the
+/// number of names.
+pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
     let sbin = prefix.join("sbin");
     std::fs::create_dir_all(&sbin)?;
     std::fs::create_dir_all(daemons)?;
     let binary = sbin.join("systole");
-    replace(&binary, |to| std::fs::copy(&built, to).map(|_| ()))?;
-    let names = Command::new(&binary).arg("names").output().context("cannot run the installed binary")?;
-    anyhow::ensure!(
-        names.status.success(),
-        "systole names failed: {}",
-        String::from_utf8_lossy(&names.stderr)
-    );
+    replace(&binary, |to| std::fs::copy(&program.installed, to).map(|_| ()))?;
+    let names = output(Command::new(&program.built).arg("names"))?;
     let mut laid = 0;
-    for line in String::from_utf8(names.stdout)?.lines() {
+    for line in names.lines() {
         let (place, name) = line.split_once(' ').context("systole names: expected PLACE NAME")?;
         let folder = if place == "libexec" { daemons } else { sbin.as_path() };
         replace(&folder.join(name), |to| std::fs::hard_link(&binary, to))?;
         laid += 1;
     }
     copy_tree(&root().join("agents/ocf"), &prefix.join("lib/ocf/resource.d"))?;
-    copy_tree(&schema::folder(), &prefix.join("share/pacemaker"))?;
-    lay_documents(&binary, &prefix.join("share"))?;
+    lay_documents(&program.built, &prefix.join("share"))?;
     Ok(laid)
 }
 
 /// Man pages and completion of all tools that have them, as the binary itself prints them.
 fn lay_documents(binary: &Path, share: &Path) -> Result<()> {
     let printed = |arguments: &[&str]| -> Result<Vec<u8>> {
-        let output =
-            Command::new(binary).args(arguments).output().context("cannot run the installed binary")?;
+        let output = Command::new(binary).args(arguments).output().context("cannot run the program")?;
         anyhow::ensure!(output.status.success(), "systole {} failed", arguments.join(" "));
         Ok(output.stdout)
     };

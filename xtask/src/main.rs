@@ -10,8 +10,12 @@ mod fuzz;
 mod install;
 mod installed;
 mod lab;
+mod linkage;
 mod notices;
+mod package;
+mod portable;
 mod purity;
+mod rpm;
 mod schema;
 mod verify;
 
@@ -49,6 +53,12 @@ enum Task {
     Schema,
     /// Make a Debian package that takes the place of Pacemaker's
     Deb(deb::Options),
+    /// Make packages for RHEL and SLES that take the place of Pacemaker's
+    Rpm(rpm::Options),
+    /// Build one program for all distributions with glibc 2.28 or later
+    Portable(portable::Options),
+    /// Run lintian, and install, upgrade and remove the packages in throwaway roots (as root)
+    CheckPackages(package::check::Options),
     /// Build for release and lay the programs and agents out below a folder
     Install(install::Options),
     /// Whole machines on this one, to install the cluster on and to break (as root)
@@ -65,6 +75,9 @@ fn main() -> Result<()> {
         Task::Fuzz(options) => fuzz::run(&options),
         Task::Schema => schema::run(),
         Task::Deb(options) => deb::run(&options),
+        Task::Rpm(options) => rpm::run(&options),
+        Task::Portable(options) => portable::run(&options),
+        Task::CheckPackages(options) => package::check::run(&options),
         Task::Install(options) => install::run(&options),
         Task::Lab(options) => lab::run(&options),
     }
@@ -87,4 +100,12 @@ fn check(command: &mut Command) -> Result<()> {
     let status = command.status().with_context(|| format!("cannot run {command:?}"))?;
     anyhow::ensure!(status.success(), "{command:?} ended with {status}");
     Ok(())
+}
+
+/// Runs a command and returns its standard output without the final newline. The error includes its standard error.
+fn output(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("cannot run {command:?}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    anyhow::ensure!(output.status.success(), "{command:?} ended with {}: {errors}", output.status);
+    Ok(String::from_utf8(output.stdout)?.trim_end().to_owned())
 }

@@ -2,7 +2,7 @@
 //! The notices of all libraries that the program is linked with, which their licences want beside it.
 //!
 //! Decides: which libraries those are, and which of their licences is taken. Given: what cargo knows. Leaves to others: where
-//! the file goes (`deb`).
+//! the file goes (`package`, `portable`).
 
 use crate::cargo;
 use anyhow::{Context, Result, ensure};

@@ -198,7 +198,7 @@ pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The package's scripts restart Pacemaker on a cluster node. On a remote node, the administrator restarts pacemaker-remoted.
+/// The package's scripts restart the node. Debian's image has pacemaker-remoted without its package, so it is restarted here.
 pub fn reinstall(cluster: &mut Cluster) -> Result<()> {
     let machine = cluster.topology.active();
     // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each link
@@ -212,10 +212,9 @@ pub fn reinstall(cluster: &mut Cluster) -> Result<()> {
     )?;
     cluster.run(
         machine,
-        "DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --install /srv/packages/*.deb",
+        "remoted=$(systemctl show --property MainPID --value pacemaker_remote)
+         DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --install /srv/packages/*.deb || exit
+         if [ -d /proc/${remoted:-0} ]; then systemctl restart pacemaker_remote; fi",
     )?;
-    if cluster.is_remote(machine) {
-        cluster.run(machine, "systemctl restart pacemaker_remote")?;
-    }
     Ok(())
 }

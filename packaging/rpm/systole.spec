@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Packs a tree that `cargo xtask rpm` has laid out. That command defines tree, systole_version, dist, daemon_dir,
+# pacemaker_version, corosync_version, and suse (0 or 1).
+
+# The program is already stripped, and the man pages are compressed.
+%global __os_install_post %{nil}
+%global debug_package %{nil}
+%global _build_id_links none
+
+# A swap with Pacemaker's packages loses the state of these units: the package that goes disables and stops them, and the one that
+# comes applies the presets. So their state is saved before the transaction and restored after it.
+%global shared_units pacemaker.service pacemaker_remote.service crm_mon.service
+%global own_units systole-web.service systole-sbd.service systole-sbd-remote.service
+%global saved /run/systole-rpm
+%global save_units \
+mkdir -p %{saved} \
+for unit in %{shared_units}; do \
+    [ ! -L /etc/systemd/system/multi-user.target.wants/$unit ] || touch %{saved}/$unit.enabled \
+    if [ -d /run/systemd/system ] && systemctl --quiet is-active $unit; then touch %{saved}/$unit.active; fi \
+done \
+%{nil}
+%global restore_units \
+[ ! -d /run/systemd/system ] || systemctl daemon-reload || : \
+for unit in %{shared_units}; do \
+    [ -e /usr/lib/systemd/system/$unit ] || continue \
+    [ ! -e %{saved}/$unit.enabled ] || systemctl --quiet enable $unit || : \
+    [ ! -e %{saved}/$unit.active ] || systemctl start $unit || : \
+done \
+rm -rf %{saved} \
+%{nil}
+
+Name:           systole
+Version:        %{systole_version}
+Release:        1%{dist}
+Summary:        High-availability cluster stack, in place of Pacemaker
+License:        GPL-2.0-or-later
+
+Requires:       corosync >= %{corosync_version}
+Requires:       resource-agents
+Requires:       systemd
+# Loaded at run time, so rpm cannot find them in the program.
+Requires:       libgnutls.so.30()(64bit)
+Requires:       libpam.so.0()(64bit)
+# dlm_stonith loads libstonithd. The libraries require their own release of pacemaker-schemas, where crmsh and pcs also find the
+# schemas; so this package neither replaces that one nor has files in its places.
+%if %{suse}
+Requires:       (pacemaker-libs or libpacemaker3)
+Requires:       procps
+Requires(pre):  shadow
+%else
+Requires:       pacemaker-libs
+Requires:       procps-ng
+Requires(pre):  shadow-utils
+%endif
+Requires(pre):  coreutils
+Requires(preun): coreutils sed systemd
+Recommends:     logrotate
+
+# pcs requires pcmk-cluster-manager and pacemaker-cli, crmsh requires pacemaker, and booth requires pacemaker-ticket-support.
+Provides:       pacemaker = %{pacemaker_version}
+Provides:       pacemaker%{?_isa} = %{pacemaker_version}
+Provides:       pacemaker-cli = %{pacemaker_version}
+Provides:       pacemaker-remote = %{pacemaker_version}
+Provides:       pcmk-cluster-manager = %{pacemaker_version}
+Provides:       pcmk-cluster-manager%{?_isa} = %{pacemaker_version}
+Provides:       pacemaker-ticket-support = 2.0
+# Obsoletes matches package names only, and also keeps those packages from being installed beside this one.
+Obsoletes:      pacemaker < 4
+Obsoletes:      pacemaker-cli < 4
+Obsoletes:      pacemaker-remote < 4
+
+%description
+Keeps services running on a cluster of machines: when a machine, a disk or a
+cable dies, the databases, file servers and addresses that were there come up
+elsewhere, and no service ever runs twice on shared data.
+
+It takes the place of ClusterLabs Pacemaker, with the same configuration,
+resource and fence agents, commands and files.
+
+%install
+cp -a "%{tree}/." "%{buildroot}"
+
+%pre
+getent group haclient >/dev/null || groupadd --system haclient
+getent passwd hacluster >/dev/null ||
+    useradd --system --gid haclient --home-dir /var/lib/pacemaker --shell /sbin/nologin --comment "cluster user" hacluster
+if [ "$1" = 1 ]; then
+%{save_units}
+fi
+
+%if %{suse}
+%post
+# SUSE's packages do not own these files. If this one did, rpm would rename them to *.rpmsave on the way back.
+for file in crm_mon pacemaker; do
+    [ -e /etc/sysconfig/$file ] || install -D -m 644 /usr/share/systole/etc/sysconfig/$file /etc/sysconfig/$file
+done
+%endif
+
+%posttrans
+%{restore_units}
+
+%triggerprein -- pacemaker, pacemaker-cli, pacemaker-remote
+%{save_units}
+
+%preun
+[ "$1" = 0 ] || exit 0
+corosync_was_stopped=false
+if [ -d /run/systemd/system ]; then
+    systemctl stop %{shared_units} systole-web.service || :
+    # SBD stops only together with Corosync.
+    if systemctl --quiet is-active systole-sbd.service; then
+        systemctl stop corosync.service || :
+        corosync_was_stopped=true
+    fi
+fi
+for link in /etc/systemd/system/*.requires/systole-sbd*.service; do
+    [ -L "$link" ] || continue
+    echo "Disabling ${link##*/}. If the cluster relies on SBD, install and enable sbd before this node rejoins." >&2
+    break
+done
+# Corosync would not start while it requires a unit that is gone.
+systemctl --quiet disable %{shared_units} %{own_units} || :
+if $corosync_was_stopped; then
+    systemctl start corosync.service || :
+fi
+release=$(sed -n 's/^Version: *\([0-9.]*[0-9]\).*/\1/p' /usr/share/pkgconfig/pacemaker-schemas.pc 2>/dev/null)
+/usr/lib/systole/downgrade-cib "${release:-2.1.2}" || :
+
+%postun
+if [ "$1" = 0 ]; then
+%{restore_units}
+elif [ -d /run/systemd/system ]; then
+    systemctl daemon-reload || :
+    systemctl try-restart %{shared_units} systole-web.service || :
+fi
+
+%files
+/usr/sbin/*
+%{daemon_dir}
+/usr/lib/systole
+/usr/lib/systemd/system/*
+/usr/lib/ocf/resource.d/*
+/usr/share/pacemaker/alerts
+/usr/share/bash-completion/completions/*
+/usr/share/fish/vendor_completions.d/*
+/usr/share/zsh/site-functions/*
+%doc /usr/share/man/man8/*
+%doc /usr/share/doc/systole
+%license /usr/share/licenses/systole
+%config(noreplace) /etc/logrotate.d/pacemaker
+%config(noreplace) /etc/pam.d/systole
+%config(noreplace) /etc/sysconfig/systole-web
+%if %{suse}
+/usr/share/systole
+%else
+%config(noreplace) /etc/sysconfig/crm_mon
+%config(noreplace) /etc/sysconfig/pacemaker
+%endif
+%dir %attr(750, root, haclient) /etc/pacemaker
+%dir %attr(750, hacluster, haclient) /var/lib/pacemaker
+%dir %attr(750, hacluster, haclient) /var/lib/pacemaker/blackbox
+%dir %attr(750, hacluster, haclient) /var/lib/pacemaker/cib
+%dir %attr(750, hacluster, haclient) /var/lib/pacemaker/cores
+%dir %attr(750, hacluster, haclient) /var/lib/pacemaker/pengine
+%dir %attr(770, hacluster, haclient) /var/log/pacemaker
+%dir %attr(770, hacluster, haclient) /var/log/pacemaker/bundles

@@ -1,0 +1,89 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# Usage: deb.sh PACKAGE
+#
+# Tests the maintainer scripts against Debian's own packages, with dpkg in a throwaway overlay of this machine's root. No systemd
+# runs there: the test sees which units are enabled, and the lab sees them run. Needs root, and Debian's pacemaker and sbd installed.
+set -euo pipefail
+[ -n "${IN_NAMESPACE:-}" ] || IN_NAMESPACE=1 exec unshare --mount "$0" "$@"
+# shellcheck source=packaging/tests/lib.sh
+. "$(dirname "$0")/lib.sh"
+export DEBIAN_FRONTEND=noninteractive
+
+work=$(mktemp -d)
+trap 'umount --lazy "$work"; rmdir "$work"' EXIT
+mount -t tmpfs tmpfs "$work"
+root=$work/root
+mkdir "$work"/{root,upper,overlay}
+mount -t overlay overlay -o "lowerdir=/,upperdir=$work/upper,workdir=$work/overlay" "$root"
+mount -t tmpfs tmpfs "$root/run"
+mount -t proc proc "$root/proc"
+mount --bind /dev "$root/dev"
+printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$root/usr/sbin/policy-rc.d"
+cp "$1" "$root/run/systole.deb"
+(cd "$root/run" && quietly apt-get download pacemaker{,-remote,-cli-utils,-common,-resource-agents})
+
+shared=(pacemaker-cli-utils pacemaker-common pacemaker-resource-agents)
+inside() { quietly chroot "$root" "$@"; }
+dpkg_inside() { inside dpkg --force-depends --force-unsafe-io --no-triggers "$@"; }
+install_ours() { dpkg_inside --install /run/systole.deb; }
+install_debians() {
+    local name files=()
+    for name in "$1" "${shared[@]}"; do files+=("/run/$(basename "$root/run/$name"_*.deb)"); done
+    dpkg_inside --install "${files[@]}"
+}
+units_are() { expect "units enabled after $1" "$2" "$(enabled_units "$root")"; }
+cib=$root/var/lib/pacemaker/cib/cib.xml
+
+dpkg_inside --purge pacemaker pacemaker-remote "${shared[@]}"
+inside systemctl disable sbd sbd_remote
+install_ours
+units_are "the first installation" pacemaker
+inside systemctl enable systole-sbd systole-sbd-remote systole-web
+dpkg_inside --remove systole
+units_are "the removal" "pacemaker systole-web"
+install_ours
+units_are "a reinstallation" "pacemaker systole-sbd systole-sbd-remote systole-web"
+dpkg_inside --purge systole
+units_are "the purge" ""
+for path in var/lib/{pacemaker,systole} etc/pam.d/systole etc/default/pacemaker; do
+    [ ! -e "$root/$path" ] || fail "the purge left /$path"
+done
+
+# A cluster node with sbd that does not start at boot. dpkg removes Debian's packages after it has unpacked ours.
+install_debians pacemaker
+inside systemctl disable pacemaker
+inside systemctl enable sbd
+echo PCMK_debug=yes >>"$root/etc/default/pacemaker"
+install_ours
+units_are "a cluster node's change-over" sbd
+[ -e "$root/usr/lib/systemd/system/pacemaker.service" ] || fail "pacemaker.service was lost"
+dpkg_inside --remove systole
+install_debians pacemaker
+units_are "a cluster node's way back" sbd
+grep -q ^PCMK_debug=yes "$root/etc/default/pacemaker" || fail "the settings were lost"
+
+# A remote node that was a cluster node before: Debian's package has left pacemaker.service enabled.
+inside systemctl disable sbd
+inside systemctl enable pacemaker
+dpkg_inside --remove pacemaker
+sleep 1
+inside env DPKG_MAINTSCRIPT_PACKAGE=test deb-systemd-helper purge pacemaker_remote.service
+install_debians pacemaker-remote
+dpkg_inside --remove pacemaker-remote "${shared[@]}"
+install_ours
+units_are "a remote node's change-over" pacemaker_remote
+install_ours
+units_are "a remote node's upgrade" pacemaker_remote
+[ -L "$root/etc/systemd/system/pacemaker-remote.service" ] || fail "the alias pacemaker-remote.service is missing"
+touch "$cib"
+dpkg_inside --purge pacemaker pacemaker-remote "${shared[@]}"
+units_are "the purge of Debian's packages" pacemaker_remote
+[ -e "$cib" ] || fail "the purge of Debian's packages deleted the CIB"
+dpkg_inside --remove systole
+install_debians pacemaker-remote
+dpkg_inside --purge systole
+units_are "a remote node's way back" pacemaker_remote
+[ -e "$cib" ] || fail "our purge deleted the CIB of Debian's packages"
+echo "deb: passed"

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The options and the files that all packages share. `deb` and `rpm` add what their distributions need.
+
+pub mod check;
+
+use crate::install::{Build, Program, copy_tree, lay};
+use crate::notices::notices;
+use crate::{check, root};
+use anyhow::{Context, Result};
+use clap::Args;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// The manual's pages outside `docs/`.
+const TOP_PAGES: [&str; 4] = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md"];
+
+/// Options that select the program to pack.
+#[derive(Args)]
+pub struct Source {
+    /// Pack a development build, with light compression: faster to make, slower to run
+    #[arg(long)]
+    debug: bool,
+    /// Pack this program instead of building one, for example target/portable/systole
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+}
+
+impl Source {
+    /// The profile that the options ask for.
+    pub fn build(&self) -> Build {
+        Build::new(self.debug)
+    }
+
+    /// Returns the given program, or else the one that `build` makes.
+    pub fn program(&self, build: impl FnOnce(Build) -> Result<PathBuf>) -> Result<Program> {
+        let path = match &self.binary {
+            Some(path) => path.canonicalize().with_context(|| format!("cannot find {}", path.display()))?,
+            None => build(self.build())?,
+        };
+        Ok(Program::new(path))
+    }
+}
+
+/// Returns the program with its installed copy stripped into `folder`.
+pub fn stripped(program: Program, folder: &Path) -> Result<Program> {
+    let installed = folder.join("systole");
+    let mut strip = Command::new("strip");
+    check(strip.args(["--remove-section=.comment", "-o"]).arg(&installed).arg(&program.installed))?;
+    Ok(Program { installed, ..program })
+}
+
+/// Lays out programs, agents, units, the manual and the settings' templates below `tree`. `daemons` is relative to it.
+pub fn lay_shared(program: &Program, tree: &Path, daemons: &str) -> Result<()> {
+    lay(program, &tree.join("usr"), &tree.join(daemons))?;
+    // The demo's power switch; the lab's machines have another program of that name.
+    fs::remove_file(tree.join("usr/sbin/fence_lab"))?;
+    copy_tree(&root().join("packaging/root"), tree)?;
+    check(Command::new("gzip").args(["-9", "--no-name", "--recursive"]).arg(tree.join("usr/share/man")))?;
+    // The repository's layout, so that the links between pages work.
+    let manual = tree.join("usr/share/doc/systole");
+    copy_tree(&root().join("docs"), &manual.join("docs"))?;
+    for page in TOP_PAGES {
+        fs::copy(root().join(page), manual.join(page))?;
+    }
+    Ok(fs::write(manual.join("notices"), notices()?)?)
+}
+
+/// Makes all modes 644 or 755, whatever the umask of the checkout and of this process was.
+pub fn normalize_modes(tree: &Path) -> Result<()> {
+    check(Command::new("chmod").args(["--recursive", "u=rwX,go=rX,a-s"]).arg(tree))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use model::CompatLevel;
+
+    #[test]
+    fn downgrade_cib_has_a_row_for_each_level() {
+        let script = fs::read_to_string(root().join("packaging/root/usr/lib/systole/downgrade-cib")).unwrap();
+        for level in CompatLevel::released() {
+            let (major, minor) = level.newest_schema();
+            let row_end = format!(" {} {major}.{minor}\n", level.feature_set());
+            assert!(script.contains(&row_end), "no row ends with{row_end}");
+        }
+    }
+}

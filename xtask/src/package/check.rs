@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `check-packages`: runs lintian, and installs, upgrades and removes the packages in throwaway roots.
+//!
+//! The packages are the real ones, except that a small program stands in for `systole`: lintian and rpm read the program once
+//! for each of its names, which takes minutes. The lab runs the package with the real program.
+
+use crate::install::{Build, Program};
+use crate::rpm::Distribution;
+use crate::{check, deb, root, rpm};
+use anyhow::{Result, ensure};
+use clap::Args;
+use std::path::PathBuf;
+use std::process::Command;
+
+const STAND_IN: &str = "/usr/bin/true";
+
+#[derive(Args)]
+pub struct Options {
+    /// Take names and man pages from this program instead of building one
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+}
+
+/// Runs all checks, and stops at the first failure.
+pub fn run(options: &Options) -> Result<()> {
+    ensure!(nix::unistd::geteuid().is_root(), "installing packages needs root, also in a throwaway root");
+    let built = match &options.binary {
+        Some(path) => path.canonicalize()?,
+        None => Build::Development.program()?,
+    };
+    let script = |name: &str| Command::new(root().join("packaging/tests").join(name));
+    check(script("downgrade-cib.sh").arg(&built))?;
+
+    let program = Program { built, installed: STAND_IN.into() };
+    let folder = tempfile::tempdir()?;
+    let package = deb::make(&program, Build::Development, folder.path())?;
+    check(Command::new("lintian").args(["--allow-root", "--fail-on", "error,warning"]).arg(&package))?;
+    check(script("deb.sh").arg(&package))?;
+    // One of each family; together they have both directories for daemons.
+    for distribution in [Distribution::El9, Distribution::Sles15] {
+        check(script("rpm.sh").arg(rpm::make(&program, distribution, Build::Development, folder.path())?))?;
+    }
+    println!("check-packages: all passed");
+    Ok(())
+}
