@@ -179,13 +179,12 @@ impl Report {
         let mut obstacles = self.obstacles(target);
         obstacles.retain(|(severity, _)| !force || *severity == Severity::Unsafe);
         let Some(worst) = obstacles.iter().map(|(severity, _)| *severity).max() else { return Ok(()) };
-        let refusal =
-            Failure::new(ExitCode::UNSAFE, format_args!("Not raising the compatibility level to {target}"));
-        let refusal = obstacles.iter().fold(refusal, |refusal, (_, text)| refusal.with_detail(text));
-        Err(match worst {
-            Severity::Degraded => refusal.with_detail("Use --force to raise it all the same."),
-            Severity::Unsafe => refusal,
-        })
+        let reasons: String = obstacles.iter().map(|(_, reason)| format!("\n  {reason}")).collect();
+        let remedy = if worst == Severity::Degraded { "\nUse --force to raise it all the same." } else { "" };
+        Err(Failure::new(
+            ExitCode::UNSAFE,
+            format_args!("Not raising the level to {target}:{reasons}{remedy}"),
+        ))
     }
 
     /// Lists the reasons against a raise; `--force` overrides those that are not [`Severity::Unsafe`].

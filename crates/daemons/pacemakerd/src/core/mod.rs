@@ -226,6 +226,11 @@ enum Phase {
     Running,
     /// Stopping them.
     Stopping { force_at: Option<Instant>, remind_at: Instant },
+    /// They have stopped, and SBD has not pinged since.
+    ///
+    /// ClusterLabs' sbd crashes, and so never disarms, if it learns of the complete shutdown before it has handled the
+    /// end of its CIB connection (`clean_up()` in `sbd-pacemaker.c`). By its second ping, it has.
+    Settling { remind_at: Instant },
     /// They have stopped; SBD has to be told.
     Telling { remind_at: Instant },
     /// Done.
@@ -286,6 +291,7 @@ impl Pacemakerd {
             Phase::Held { .. } => State::WaitForPing,
             Phase::Running => State::Running,
             Phase::Stopping { .. } => State::ShuttingDown,
+            Phase::Settling { .. } => State::ShuttingDown,
             Phase::Telling { .. } | Phase::Stopped => State::ShutdownComplete,
         }
     }
@@ -479,7 +485,11 @@ impl Pacemakerd {
         }
         match self.phase {
             Phase::Stopping { .. } => self.go_on_stopping(now),
-            Phase::Waiting | Phase::Held { .. } | Phase::Telling { .. } | Phase::Stopped => {}
+            Phase::Waiting
+            | Phase::Held { .. }
+            | Phase::Settling { .. }
+            | Phase::Telling { .. }
+            | Phase::Stopped => {}
             Phase::Looking | Phase::Running if !may_respawn => {}
             Phase::Looking | Phase::Running if needs_cluster && !self.is_cluster_up => {
                 self.log(Level::Notice, format!("Not respawning subdaemon {name} until cluster returns"));
@@ -554,7 +564,9 @@ impl Core for Pacemakerd {
     fn next_timeout(&self) -> Option<Instant> {
         let (force_at, remind_at) = match self.phase {
             Phase::Stopping { force_at, remind_at } => (force_at, Some(remind_at)),
-            Phase::Held { remind_at } | Phase::Telling { remind_at } => (None, Some(remind_at)),
+            Phase::Held { remind_at } | Phase::Settling { remind_at } | Phase::Telling { remind_at } => {
+                (None, Some(remind_at))
+            }
             Phase::Stopped => return None,
             Phase::Waiting | Phase::Looking | Phase::Running => (None, None),
         };

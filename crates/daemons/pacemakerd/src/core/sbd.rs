@@ -52,6 +52,7 @@ impl Pacemakerd {
                 self.log(Level::Notice, "Received startup-trigger from SBD".to_owned());
                 self.begin(now);
             }
+            Phase::Settling { remind_at } => self.phase = Phase::Telling { remind_at },
             Phase::Telling { .. } => {
                 self.log(Level::Notice, "Shutdown-complete-state passed to SBD".to_owned());
                 self.told = Some(client);
@@ -65,7 +66,7 @@ impl Pacemakerd {
         self.log(Level::Notice, "Shutdown complete".to_owned());
         if self.waits_for_sbd && !self.is_fatal {
             self.log(Level::Notice, "Waiting for SBD to pick up shutdown-complete-state".to_owned());
-            self.phase = Phase::Telling { remind_at: now.instant + STOP_REMINDER };
+            self.phase = Phase::Settling { remind_at: now.instant + STOP_REMINDER };
             return;
         }
         self.end();
@@ -80,7 +81,11 @@ impl Pacemakerd {
 
     /// Says again and again whom it waits for: without that, people only see that nothing happens.
     pub(super) fn remind_of_sbd(&mut self, now: Now) {
-        let (Phase::Held { remind_at } | Phase::Telling { remind_at }) = &mut self.phase else { return };
+        let (Phase::Held { remind_at } | Phase::Settling { remind_at } | Phase::Telling { remind_at }) =
+            &mut self.phase
+        else {
+            return;
+        };
         if *remind_at > now.instant {
             return;
         }

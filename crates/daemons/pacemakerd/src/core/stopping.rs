@@ -103,7 +103,12 @@ impl Pacemakerd {
         }
         // Who is being stopped is waited for: nobody tells us of the end of one we have not started.
         let turn = match self.phase {
-            Phase::Waiting | Phase::Looking | Phase::Held { .. } | Phase::Telling { .. } | Phase::Stopped => {
+            Phase::Waiting
+            | Phase::Looking
+            | Phase::Held { .. }
+            | Phase::Settling { .. }
+            | Phase::Telling { .. }
+            | Phase::Stopped => {
                 return;
             }
             Phase::Stopping { .. } => self.last_running().unwrap_or(0),

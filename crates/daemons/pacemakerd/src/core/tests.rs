@@ -455,6 +455,8 @@ fn with_sbd_nothing_starts_before_it_pings_and_it_hears_of_the_end() {
     machine.core.handle(machine.now, Input::ClientGone { client: ClientId(1) });
     machine.settle();
     assert!(machine.running.is_empty() && machine.exit.is_none(), "SBD does not know yet");
+    assert_eq!(state(machine.ask_as("7_sbd:pcmk", "ping", true)), State::ShuttingDown);
+    machine.core.handle(machine.now, Input::ClientGone { client: ClientId(1) });
     assert_eq!(state(machine.ask_as("7_sbd:pcmk", "ping", true)), State::ShutdownComplete);
     assert_eq!(machine.exit, None);
     machine.core.handle(machine.now, Input::ClientGone { client: ClientId(1) });
