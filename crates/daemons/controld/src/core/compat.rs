@@ -66,6 +66,17 @@ impl Context {
         }
     }
 
+    /// Writes to the CIB's root, from which the CIB managers learn that a join begins (`Lineage::watch_for_dc`).
+    ///
+    /// Other nodes may have a CIB of a higher level than this one, so only a pinned node writes its level here.
+    pub fn announce_takeover(&mut self) {
+        if self.config.compat.is_pinned() {
+            self.record_level();
+        } else {
+            self.cib_modify("cib", Element::new("cib"), Purpose::Takeover);
+        }
+    }
+
     /// Writes this node's level into the CIB.
     pub fn record_level(&mut self) {
         let root = Element::new("cib").with_attr("crm_feature_set", self.feature_set());

@@ -182,10 +182,7 @@ impl Dc {
         headless.into_iter().for_each(|id| self.expect_back(cx, id));
         cx.fencing_cleanup();
         cx.cib_set_primary(true);
-        // Other nodes may have a newer CIB than this one, so only a pinned node writes its level before the join.
-        if cx.config.compat.is_pinned() {
-            cx.record_level();
-        }
+        cx.announce_takeover();
         cx.write_dc_version();
         let watchdog = cx.config.have_watchdog.to_string();
         let infrastructure = cx.config.infrastructure.clone();
