@@ -45,7 +45,11 @@ pub fn run(options: &Options) -> Result<()> {
     )?;
     if !options.quick {
         step("tests");
-        check(cargo().args(["test", "--quiet", "--workspace", "--locked", "--no-fail-fast"]))?;
+        let test = ["test", "--quiet", "--locked", "--no-fail-fast"];
+        check(cargo().args(test).args(["--workspace", "--exclude", "simulator"]))?;
+        // Optimized, its scenarios take a quarter of the time. `flaws` adds the tests of its checks.
+        step("simulator");
+        check(cargo().args(test).args(["--release", "--package", "simulator", "--features", "flaws"]))?;
         step("agents");
         check(Command::new("sh").arg(root().join("agents/test.sh")))?;
         step("conformance");

@@ -44,12 +44,15 @@ const UNTYPED: &[(&str, &[&str])] = &[
             "psktool --username hacluster --pskfile /etc/pacemaker/cib-credentials",
             "systemctl disable --now nginx",
             "systemctl disable --now pacemaker",
+            "systemctl disable sbd",
             "systemctl enable --now corosync-qdevice",
             "systemctl enable --now pacemaker_remote",
             "systemctl enable --now systole-web",
+            "systemctl enable systole-sbd",
             "systemctl restart corosync pacemaker",
             "systemctl start pacemaker",
             "systemctl stop pacemaker",
+            "systemctl stop pacemaker corosync",
         ],
     ),
     (
@@ -69,6 +72,9 @@ const UNTYPED: &[(&str, &[&str])] = &[
     (
         "asks services, or a cluster, that the machine of a test does not have",
         &[
+            "cibadmin --upgrade --force",
+            "systole compat-level",
+            "systole compat-level --raise 3.0.2",
             "cibadmin --create --scope configuration --xml-file alerts.xml",
             "cibadmin --modify --xml-text '<cib remote-tls-port=\"1234\"/>'",
             "cibadmin --query",
