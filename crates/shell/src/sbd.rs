@@ -63,7 +63,7 @@ pub fn state(paths: &Paths) -> SbdState {
 }
 
 /// Derives the state from the variables of `/etc/default/sbd`, with the defaults of sbd(8).
-fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
+pub fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
     if setting("SBD_WATCHDOG_DEV").trim() == "/dev/null" {
         SbdState::NoWatchdog
     } else if model::parse_bool(setting("SBD_PACEMAKER").trim()) == Some(false) {

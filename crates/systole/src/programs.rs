@@ -95,6 +95,9 @@ pub const ALL: &[Program] = &[
     inner("commands", "the commands that make a configuration, or change one", tools::advice::commands::main)
         .documented(tools::advice::commands::command)
         .with_page("systole-commands"),
+    inner("migrate", "whether a Pacemaker cluster can change over", migrate::main)
+        .documented(migrate::command)
+        .with_page("systole-migrate"),
     inner("validate", "whether files are CIBs as the schema has them", tools::validate::main)
         .documented(tools::validate::command)
         .with_page("systole-validate"),

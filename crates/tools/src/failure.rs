@@ -7,14 +7,17 @@ use std::fmt;
 
 /// What ends a tool early: an exit code, and words if there is more to say than the code does.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Failure {
+pub struct Failure {
+    /// The exit code.
     pub code: ExitCode,
+    /// The message; `None` uses the exit code's description.
     pub text: Option<String>,
     /// What there is to know beyond Pacemaker's words, told before them.
     pub details: Vec<String>,
 }
 
 impl Failure {
+    /// Creates a failure with a message.
     pub fn new(code: ExitCode, text: impl fmt::Display) -> Failure {
         Failure { code, text: Some(text.to_string()), details: Vec::new() }
     }
@@ -70,7 +73,7 @@ impl Failure {
 }
 
 /// The system's words for an error, without the number that Rust adds to them.
-pub(crate) fn system_words(error: &std::io::Error) -> String {
+pub fn system_words(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or_default().to_owned()
 }

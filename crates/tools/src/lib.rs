@@ -12,6 +12,7 @@ mod attributes;
 mod cib_access;
 pub mod cibadmin;
 pub mod cibsecret;
+pub mod cli;
 mod command_line;
 pub mod compat_level;
 mod controller;

@@ -28,7 +28,7 @@ use std::time::SystemTime;
 use xml::Element;
 
 pub(crate) use rehearsal::words;
-pub(crate) use style::Style;
+pub use style::Style;
 
 /// The present moment.
 fn now() -> WallTime {
@@ -92,7 +92,7 @@ fn usable(cib: &Element, out: &mut Output<'_>) -> Result<Element, Failure> {
 }
 
 /// How what is said of it looks: for people at a terminal in colours, and folded to its width.
-fn style(out: &Output<'_>, to_file: bool) -> Style {
+pub fn style(out: &Output<'_>, to_file: bool) -> Style {
     if !out.is_text() || to_file {
         return Style::default();
     }

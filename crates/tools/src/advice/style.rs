@@ -6,7 +6,7 @@ use crate::fold;
 
 /// What a terminal can show.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Style {
+pub struct Style {
     /// Whether there is colour.
     pub(crate) colour: bool,
     /// How wide it is.
@@ -15,7 +15,7 @@ pub(crate) struct Style {
 
 impl Style {
     /// Makes a whole text fit. Commands stay in one piece, for who copies them.
-    pub(crate) fn fit(self, text: String) -> String {
+    pub fn fit(self, text: String) -> String {
         let is_command = |line: &str| PROGRAMS.iter().any(|program| line.contains(&format!("{program} ")));
         match self.columns {
             Some(columns) => fold::hanging(&text, columns, is_command),
@@ -28,27 +28,27 @@ impl Style {
     }
 
     /// What a part is about.
-    pub(crate) fn heading(self, text: &str) -> String {
+    pub fn heading(self, text: &str) -> String {
         self.with("1", text)
     }
 
     /// Well.
-    pub(crate) fn good(self, text: &str) -> String {
+    pub fn good(self, text: &str) -> String {
         self.with("32", text)
     }
 
     /// To be looked at.
-    pub(crate) fn warning(self, text: &str) -> String {
+    pub fn warning(self, text: &str) -> String {
         self.with("33", text)
     }
 
     /// Bad.
-    pub(crate) fn bad(self, text: &str) -> String {
+    pub fn bad(self, text: &str) -> String {
         self.with("1;31", text)
     }
 
     /// Beside the point.
-    pub(crate) fn faint(self, text: &str) -> String {
+    pub fn faint(self, text: &str) -> String {
         self.with("2", text)
     }
 }

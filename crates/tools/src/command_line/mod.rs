@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 
 /// The options every tool has.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub(crate) struct CommonOptions {
+pub struct CommonOptions {
     /// Show help options
     #[arg(short = 'h', long, action = ArgAction::Help, help_heading = "Help Options")]
     help: Option<bool>,
@@ -53,7 +53,7 @@ pub(crate) struct CommonOptions {
 
 impl CommonOptions {
     /// Whether the output goes to a file.
-    pub(crate) fn is_to_file(&self) -> bool {
+    pub fn is_to_file(&self) -> bool {
         self.file().is_some()
     }
 
@@ -74,7 +74,7 @@ impl CommonOptions {
 }
 
 /// A group of options that help shows together.
-pub(crate) struct Group {
+pub struct Group {
     /// The option that shows it, `help-NAME`.
     pub option: &'static str,
     /// The heading, which is also the options' `help_heading`.
@@ -88,7 +88,7 @@ const OUTPUT: Group = Group { option: "help-output", heading: "Output Options", 
 
 /// A tool's command line. Its summary is the `about`, what more there is to say the `long_about`, its examples the
 /// `after_help` of its `clap` definition.
-pub(crate) trait Tool: clap::Parser {
+pub trait Tool: clap::Parser {
     /// The program's name.
     const NAME: &'static str;
     /// How it is called.
@@ -120,7 +120,7 @@ pub(crate) trait Tool: clap::Parser {
 }
 
 /// The order of options on a command line.
-pub(crate) struct Order<'a>(&'a ArgMatches);
+pub struct Order<'a>(&'a ArgMatches);
 
 impl Order<'_> {
     /// Which of these (by the ids of their definition) was given last.
@@ -169,7 +169,7 @@ pub(crate) fn definition<T: Tool>() -> clap::Command {
 }
 
 /// The same for man pages and completion, which say what values there are.
-pub(crate) fn documentation<T: Tool>() -> clap::Command {
+pub fn documentation<T: Tool>() -> clap::Command {
     let forms = ["text", "xml", "json", "none"].into_iter().chain(T::HAS_PAGES.then_some("html"));
     let forms = PossibleValuesParser::new(forms);
     definition::<T>().mut_arg("output_as", |arg| arg.value_parser(forms))
@@ -195,7 +195,7 @@ fn groups<T: Tool>() -> impl Iterator<Item = &'static Group> {
 }
 
 /// The program around a tool's work, on the process's own streams.
-pub(crate) fn main<T: Tool>(
+pub fn main<T: Tool>(
     args: &[OsString],
     work: impl FnOnce(&T, &mut Output<'_>) -> Result<ExitCode, Failure>,
 ) -> ExitCode {
@@ -205,7 +205,7 @@ pub(crate) fn main<T: Tool>(
 /// The program around a tool's work: `args` begin with the name it was called by.
 ///
 /// The work's `Ok` is the exit code for when there is nothing more to say; its `Err` is told.
-pub(crate) fn run<T: Tool>(
+pub fn run<T: Tool>(
     args: &[OsString],
     out: &mut dyn Write,
     err: &mut dyn Write,

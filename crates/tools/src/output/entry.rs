@@ -8,7 +8,7 @@ use xml::{Element, Node};
 
 /// A value of an attribute. XML writes all of them as text; JSON keeps what they are.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Value {
+pub enum Value {
     /// Words, names, and everything that only looks like a number (ids, versions).
     Text(String),
     /// A count, a code, an amount.
@@ -91,7 +91,7 @@ pub(super) enum Content {
 
 /// An element of a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub struct Entry {
     pub(super) name: String,
     pub(super) attributes: Vec<(String, Value)>,
     pub(super) content: Vec<Content>,

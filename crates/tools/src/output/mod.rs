@@ -10,7 +10,7 @@ mod entry;
 mod json;
 mod xml_form;
 
-pub(crate) use entry::Entry;
+pub use entry::Entry;
 pub(crate) use json::value;
 
 use crate::failure::Failure;
@@ -26,7 +26,7 @@ pub(crate) const API_VERSION: &str = "2.42";
 
 /// How it is printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Format {
+pub enum Format {
     /// For people.
     #[default]
     Text,
@@ -41,7 +41,7 @@ pub(crate) enum Format {
 }
 
 /// One thing a tool has to say.
-pub(crate) trait Message {
+pub trait Message {
     /// For people: whole lines. `quiet` says that only the essential is wanted.
     fn text(&self, quiet: bool) -> String;
 
@@ -62,7 +62,7 @@ pub(crate) trait Message {
 }
 
 /// Where a tool's messages go.
-pub(crate) struct Output<'a> {
+pub struct Output<'a> {
     program: String,
     format: Format,
     quiet: bool,

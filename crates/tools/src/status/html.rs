@@ -120,7 +120,7 @@ fn escaped(text: &str) -> String {
 
 /// Something on a page that is in no outline.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Block {
+pub enum Block {
     /// A piece of a line.
     Piece(String),
     /// A line.
