@@ -216,8 +216,13 @@ fn hosts_are_judged() {
         ("etc/default/pacemaker", "SYSTOLE_PROFILE=3.0", Some(("blocker", "pinned-level"))),
         (
             "usr/sbin/corosync",
-            "#!/bin/sh\necho \"Corosync Cluster Engine, version '2.4.5'\"",
+            "#!/bin/sh\necho \"Corosync Cluster Engine, version '2.3.6'\"",
             Some(("blocker", "corosync-version")),
+        ),
+        (
+            "usr/sbin/corosync",
+            "#!/bin/sh\necho \"Corosync Cluster Engine, version '2.4.5'\"",
+            Some(("warning", "corosync-version")),
         ),
         (
             "usr/sbin/pacemakerd",

@@ -10,8 +10,10 @@ use model::{CompatLevel, FeatureSet};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Corosync 3 is the first with the IPC layouts that `cluster::corosync` implements.
+/// The only major version of Corosync that Systole has been run with.
 const COROSYNC_MAJOR: u32 = 3;
+/// The oldest Corosync that a package accepts: that of SLES 15.
+const COROSYNC_OLDEST: [u32; 3] = [2, 4, 0];
 
 pub fn check(facts: &Facts, findings: &mut Vec<Finding>) -> Option<CompatLevel> {
     facts.software.iter().for_each(|software| check_software(software, findings));
@@ -56,10 +58,17 @@ fn check_software(software: &Software, findings: &mut Vec<Finding>) {
         )),
     }
     match &software.corosync {
-        Some(version) if release_numbers(version)[0] != COROSYNC_MAJOR => findings.push(Blocker.finding(
+        Some(version) if release_numbers(version) < COROSYNC_OLDEST => findings.push(Blocker.finding(
             "corosync-version",
-            format!("Corosync on {node} is {version}; Systole needs Corosync {COROSYNC_MAJOR}"),
+            format!("Corosync on {node} is {version}; Systole needs 2.4 or later"),
             format!("Move the cluster to Corosync {COROSYNC_MAJOR} first"),
+        )),
+        Some(version) if release_numbers(version)[0] != COROSYNC_MAJOR => findings.push(Warning.finding(
+            "corosync-version",
+            format!(
+                "Corosync on {node} is {version}; Systole has been run only with Corosync {COROSYNC_MAJOR}"
+            ),
+            "Try the change-over on a test cluster first",
         )),
         Some(_) => {}
         // Pacemaker Remote nodes have no Corosync, and no pacemakerd to report a feature set.
