@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const DAEMONS: [&str; 7] = ["pacemakerd", "based", "attrd", "execd", "fenced", "schedulerd", "controld"];
 
 /// Each room, and the rooms it may name. What is not here may not be.
-const ROOMS: [(&str, &[&str]); 26] = [
+const ROOMS: [(&str, &[&str]); 27] = [
     ("model", &[]),
     ("xml", &["model"]),
     ("cib", &["model", "xml", "rules"]),
@@ -43,6 +43,7 @@ const ROOMS: [(&str, &[&str]); 26] = [
             "remote",
         ],
     ),
+    ("migrate", &["model", "xml", "cib", "graph", "scheduler", "agents", "compat", "shell", "tools"]),
     ("watch", &["model", "xml", "cib", "scheduler", "messages", "ipc", "tools"]),
     ("web", &["model", "xml", "messages", "remote", "sbd", "tools", "watch"]),
     ("top", &["model", "watch"]),
@@ -70,7 +71,7 @@ const ROOMS: [(&str, &[&str]); 26] = [
     ),
     ("sbd", &["model", "xml", "cib", "scheduler", "messages", "memory", "ipc", "cluster", "shell"]),
     ("fuzz_targets", &["model", "xml", "cib", "rules"]),
-    ("xtask", &["model", "xml", "cib", "graph", "scheduler", "tools", "fuzz_targets"]),
+    ("xtask", &["model", "xml", "cib", "graph", "scheduler", "tools", "migrate", "fuzz_targets"]),
 ];
 
 /// Checks every dependency between the workspace's crates, those of tests excepted.

@@ -6,7 +6,6 @@
 
 mod account;
 mod beside;
-mod better;
 mod case;
 mod diff;
 mod events;

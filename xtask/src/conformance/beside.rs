@@ -4,7 +4,7 @@
 //! Decides: what counts as the same. Given: a CIB, arguments, the other `crm_simulate`. Leaves to others: where CIBs come from.
 
 use super::case::{Shared, sorted_dot, without_release};
-use super::{better, given_up};
+use super::given_up;
 use anyhow::{Context, Result};
 use model::{ExitCode, WallTime};
 use std::ffi::{OsStr, OsString};
@@ -150,7 +150,7 @@ impl Beside<'_> {
             ("walk", ours.complete),
         ];
         let different: Vec<&str> = parts.iter().filter(|(_, same)| !same).map(|&(name, _)| name).collect();
-        Ok(match better::situation(cib) {
+        Ok(match migrate::deliberate::situation(cib) {
             _ if different.is_empty() => Verdict::Same,
             Some(what) => Verdict::Better(what),
             None => Verdict::Different(different),
