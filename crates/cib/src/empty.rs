@@ -10,7 +10,7 @@ pub fn empty(compat: CompatLevel) -> Element {
     let mut cib = Element::new("cib")
         .with_attr("crm_feature_set", compat.feature_set())
         .with_attr("validate-with", SchemaVersion::newest(compat).to_string());
-    let order = if compat.has_reworked_cib_operations() {
+    let order = if compat.erases_in_place() {
         ["admin_epoch", "epoch", "num_updates"]
     } else {
         ["epoch", "num_updates", "admin_epoch"]

@@ -43,12 +43,14 @@ pub enum Operation {
     Shutdown,
     /// Send the whole CIB to all nodes.
     Sync,
+    /// Send the whole CIB to the peer that asks.
+    SyncOne,
     /// Upgrade to the newest schema.
     Upgrade,
 }
 
 impl Operation {
-    const NAMES: [(Operation, &'static str); 19] = [
+    const NAMES: [(Operation, &'static str); 20] = [
         (Operation::AbsDelete, "cib_delete_alt"),
         (Operation::ApplyPatch, "cib_apply_diff"),
         (Operation::Bump, "cib_bump"),
@@ -67,6 +69,7 @@ impl Operation {
         (Operation::Secondary, "cib_slave"),
         (Operation::Shutdown, "cib_shutdown_req"),
         (Operation::Sync, "cib_sync"),
+        (Operation::SyncOne, "cib_sync_one"),
         (Operation::Upgrade, "cib_upgrade"),
     ];
 
@@ -152,6 +155,8 @@ impl CallOptions {
     pub const NO_CHILDREN: CallOptions = CallOptions(0x20);
     /// Query for the paths of what the XPath finds.
     pub const XPATH_ADDRESS: CallOptions = CallOptions(0x40);
+    /// Modify also deletes every element with a `__delete__` attribute (`cib_mixed_update`).
+    pub const MIXED_UPDATE: CallOptions = CallOptions(0x80);
     /// Only on this node.
     pub const SCOPE_LOCAL: CallOptions = CallOptions(0x100);
     /// Say what would come out, change nothing.
@@ -166,6 +171,8 @@ impl CallOptions {
     pub const NO_MTIME: CallOptions = CallOptions(0x2000);
     /// Tell no subscriber.
     pub const INHIBIT_NOTIFY: CallOptions = CallOptions(0x10000);
+    /// `cibadmin --no-bcast` of Pacemaker 2.1: every node makes the change, but none raises the version.
+    pub const INHIBIT_BROADCAST: CallOptions = CallOptions(0x100_0000);
 
     /// Any bits.
     pub const fn from_bits(bits: u32) -> CallOptions {

@@ -27,6 +27,8 @@ pub struct Context {
     pub cib_is_valid: bool,
     /// The version may fall: what was changed without quorum gives way to what was changed with it.
     pub may_go_back: bool,
+    /// Pacemaker's nodes execute the request too, so the version must come out as theirs does.
+    pub has_pacemaker_peers: bool,
 }
 
 impl Context {
@@ -113,8 +115,12 @@ fn change_and_finish(
     if !context.may_go_back {
         check_version(cib, &new)?;
     }
-    if !request.keeps_version && touched.any {
-        keep_version(cib, &mut new, touched, request.operation);
+    let counted = change::counted(cib, &new, touched, request, context);
+    let is_inhibited =
+        request.options.has(CallOptions::INHIBIT_BROADCAST) && context.compat.honours_inhibit_broadcast();
+    let raises_version = counted.any && !request.keeps_version && !is_inhibited;
+    if raises_version {
+        keep_version(cib, &mut new, counted, request.operation);
     }
     if !touched.any {
         // What has only moved has moved all the same.
@@ -130,8 +136,8 @@ fn change_and_finish(
             events,
         });
     }
-    if !request.keeps_version {
-        raise_version(&mut new, touched);
+    if raises_version {
+        raise_version(&mut new, counted);
     }
     let patch = patch::make_always(cib, &new);
     if touched.configuration && !request.options.has(CallOptions::NO_MTIME) {

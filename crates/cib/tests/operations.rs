@@ -405,3 +405,65 @@ fn what_only_moves_has_moved_without_a_new_version() {
     assert_eq!(outcome.cib.child("configuration").unwrap().first_element().unwrap().name(), "resources");
     assert_eq!((outcome.patch, cib::Version::of(&outcome.cib)), (None, cib::Version::of(&cib())));
 }
+
+/// The request with which the attribute writer of Pacemaker 2.1.5 sets one node's value and deletes another's.
+fn mixed_update(options: u32) -> Request {
+    let state = |id: u32, value: &str| {
+        format!(
+            "<node_state id='{id}'><transient_attributes id='{id}'><instance_attributes id='status-{id}'>\
+             <nvpair id='status-{id}-shutdown' name='shutdown' {value}/></instance_attributes></transient_attributes></node_state>"
+        )
+    };
+    let message = format!(
+        "<cib_command __name__='cib_command' t='cib' cib_op='cib_modify' cib_section='status' cib_callid='9' \
+         cib_callopt='{options}'><cib_calldata><status>{}{}</status></cib_calldata></cib_command>",
+        state(1, "value='' __delete__='value'"),
+        state(2, "value='1700000000'"),
+    );
+    Request::from_message(&parse(&message)).unwrap()
+}
+
+#[test]
+fn a_mixed_update_deletes_the_marked_values() {
+    let ids = |cib: &Element| -> Vec<String> {
+        let pairs = cib.child("status").unwrap().descendants().filter(|element| element.name() == "nvpair");
+        pairs.map(|pair| pair.id().unwrap().to_owned()).collect()
+    };
+    let outcome = run(&mixed_update(0x10_0180)).unwrap();
+    assert_eq!(ids(&outcome.cib), ["status-2-shutdown"]);
+    assert_eq!((version(&outcome).as_str(), outcome.configuration_changed), ("1.5.4", false));
+    // To create and delete a value that was not there counts as a change.
+    let again = perform(&outcome.cib, &mixed_update(0x10_0180), &context()).unwrap();
+    assert_eq!((version(&again).as_str(), ids(&again.cib).len()), ("1.5.5", 1));
+
+    let stored = run(&mixed_update(0x10_0000)).unwrap().cib;
+    assert_eq!(ids(&stored).len(), 2, "without the option, the marker is an attribute");
+    let unrelated = request(Operation::Modify, "status", "<status/>").with(CallOptions::MIXED_UPDATE);
+    assert_eq!(ids(&perform(&stored, &unrelated, &context()).unwrap().cib), ["status-2-shutdown"]);
+}
+
+#[test]
+fn a_change_without_broadcast_keeps_the_version_before_3_0() {
+    let request = request(Operation::Modify, "nodes", "<node id='1' type='member'/>");
+    let request = request.with(CallOptions::INHIBIT_BROADCAST);
+    for (compat, expected) in [(CompatLevel::V2_1_7, "1.5.3"), (CompatLevel::V3_0_0, "1.6.0")] {
+        assert_eq!(version(&perform(&cib(), &request, &Context { compat, ..context() }).unwrap()), expected);
+    }
+}
+
+#[test]
+fn each_operation_changes_with_the_release_that_changed_it() {
+    let at =
+        |compat, request: &Request| perform(&cib(), request, &Context { compat, ..context() }).unwrap().cib;
+    let create = request(Operation::Create, "status", "<node_state id='2' x='x++'/>");
+    let counted = |compat| at(compat, &create).to_string().contains(r#"x="1""#);
+    assert!(counted(CompatLevel::V2_1_7) && !counted(CompatLevel::V2_1_8));
+
+    let delete = Request::new(Operation::Delete).xpath("//node_state/@crmd");
+    let keeps_element = |compat| at(compat, &delete).descend(&["status", "node_state"]).is_some();
+    assert!(!keeps_element(CompatLevel::V3_0_0) && keeps_element(CompatLevel::V3_0_1));
+
+    let erased = |compat| at(compat, &Request::new(Operation::Erase)).to_string();
+    assert!(erased(CompatLevel::V3_0_1).contains(r#" epoch="6" num_updates="0" admin_epoch="2""#));
+    assert!(erased(CompatLevel::V3_0_2).contains(r#" admin_epoch="2" epoch="6" num_updates="0""#));
+}

@@ -158,7 +158,7 @@ pub fn feature_set_after(patchset: &Element) -> Option<&str> {
 /// The answer to [`register`].
 pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
     let name =
-        if compat.has_reworked_cib_operations() { "dispatch_common" } else { "cib_common_callback_worker" };
+        if compat.accepts_retired_notifications() { "cib_common_callback_worker" } else { "dispatch_common" };
     Element::new(name)
         .with_attr("cib_op", "register")
         .with_attr("cib_clientid", client_id)

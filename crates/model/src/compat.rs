@@ -50,7 +50,7 @@ impl CompatLevel {
     pub const V2_1_7: CompatLevel = CompatLevel(FeatureSet::new(3, 19, 0));
     /// Pacemaker 2.1.8.
     pub const V2_1_8: CompatLevel = CompatLevel(FeatureSet::new(3, 19, 5));
-    /// Pacemaker 2.1.9 and 2.1.10.
+    /// Pacemaker 2.1.9 to 2.1.11.
     pub const V2_1_10: CompatLevel = CompatLevel(FeatureSet::new(3, 19, 6));
     /// Pacemaker 3.0.0, as in Debian 13.
     pub const V3_0_0: CompatLevel = CompatLevel(FeatureSet::new(3, 20, 0));
@@ -108,6 +108,8 @@ impl CompatLevel {
 }
 
 /// Behaviour that differs between releases. Code elsewhere asks these methods and compares no levels itself.
+///
+/// Each threshold is the first upstream tag whose source has the behaviour.
 impl CompatLevel {
     /// The newest CIB schema, as major and minor number.
     pub fn newest_schema(self) -> (u8, u8) {
@@ -145,9 +147,57 @@ impl CompatLevel {
         self >= Self::V2_1_8
     }
 
-    /// Create, delete, replace, erase and XPath operations follow the rules of the 3.0 series.
+    /// Create copies its input instead of merging it, and delete matches only elements (`lib/cib/cib_ops.c`).
     pub fn has_reworked_cib_operations(self) -> bool {
+        self >= Self::V2_1_8
+    }
+
+    /// An XPath may select an attribute or comment itself, not its element, and is no section name (`pcmk__xpath_result()`).
+    pub fn has_exact_xpath_results(self) -> bool {
+        self >= Self::V3_0_1
+    }
+
+    /// Erase keeps the order of the root's attributes, and an empty CIB starts with `admin_epoch` (`cib__process_erase()`,
+    /// `createEmptyCib()`).
+    pub fn erases_in_place(self) -> bool {
+        self >= Self::V3_0_2
+    }
+
+    /// Every added element counts for the CIB's version (`pcmk__xml_mark_created()`). Earlier releases miss one without
+    /// attributes, and count one that Modify adds for lack of a match as a change of the status.
+    pub fn counts_all_added_elements(self) -> bool {
+        self >= Self::V2_1_8
+    }
+
+    /// Replacing an element by an equal one raises the CIB's version (`replace_node()`).
+    pub fn counts_equal_replacement(self) -> bool {
+        self >= Self::V2_1_10
+    }
+
+    /// Replacing the whole CIB by an equal one raises its version (`replace_cib()`).
+    pub fn counts_equal_cib_replacement(self) -> bool {
+        self >= Self::V3_0_2
+    }
+
+    /// A change with the `cib_inhibit_bcast` option leaves the CIB's version as it is (`cib_process_command()`).
+    pub fn honours_inhibit_broadcast(self) -> bool {
+        self < Self::V3_0_0
+    }
+
+    /// An attribute manager takes several updates in one message (attrd protocol 4).
+    pub fn has_multiple_attribute_updates(self) -> bool {
+        self >= Self::V2_1_5
+    }
+
+    /// IDs of transient attributes follow `pcmk__xml_sanitize_id()`, which keeps colons, not `crm_xml_sanitize_id()`.
+    pub fn sanitizes_ids_as_xml_names(self) -> bool {
         self >= Self::V3_0_0
+    }
+
+    /// The attribute writer erases a removed node's transient attributes from the CIB; controllers did that before
+    /// (`attrd_peer_remove()`).
+    pub fn writer_erases_removed_nodes(self) -> bool {
+        self >= Self::V3_0_2
     }
 
     /// CIB notifications name the client that made the change.
@@ -155,7 +205,12 @@ impl CompatLevel {
         self >= Self::V2_1_7
     }
 
-    /// The CIB manager accepts the notification types and sends the details that 3.0 dropped.
+    /// Clients may subscribe to `cib_pre_notify` and the other notifications that are never sent.
+    pub fn accepts_retired_notifications(self) -> bool {
+        self < Self::V3_0_2
+    }
+
+    /// CIB notifications carry the request's input and the CIB's version (`cib_diff_notify()`).
     pub fn has_legacy_notifications(self) -> bool {
         self < Self::V3_0_0
     }
@@ -170,9 +225,9 @@ impl CompatLevel {
         self >= Self::V3_0_1
     }
 
-    /// The number of a scheduler's first transition.
+    /// The number of a scheduler's first transition (`transition_id` in `pcmk_graph_producer.c`).
     pub fn first_transition(self) -> i32 {
-        i32::from(self >= Self::V3_0_0)
+        i32::from(self >= Self::V2_1_10)
     }
 
     /// Names such as `stonith-enabled`, which the shells of older releases write, are reported as deprecated.

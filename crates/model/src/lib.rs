@@ -4,6 +4,7 @@
 //! Decides: how these values are read from text, compared, combined and written. Given: text and numbers.
 //! Leaves to others: everything that has a place (nodes, resources, the CIB). No I/O, no clock.
 
+mod attribute;
 mod census;
 mod codes;
 mod compat;
@@ -23,6 +24,7 @@ pub mod status;
 mod table_order;
 mod time;
 
+pub use attribute::{DELETE_MARKER, requests_shutdown};
 pub use census::Census;
 pub use codes::{ExecStatus, ExitCode, LegacyRc, OcfCode, StandardRc};
 pub use compat::{CompatLevel, UnknownRelease};

@@ -68,7 +68,7 @@ fn add(parent: &mut Element, node: &Node) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Pacemaker 2.1 makes elements of comments that it adds, by the name that comments go by.
+/// Pacemaker before 2.1.8 makes elements of comments that it adds, by the name that comments go by.
 fn with_named_comments(element: &Element) -> Element {
     let children = element.children().iter().map(|node| match node {
         Node::Element(child) => with_named_comments(child).into(),

@@ -21,7 +21,7 @@ pub(super) enum Values {
 }
 
 impl Values {
-    /// As a request wants them. Before 3.0, values were always counted.
+    /// As a request wants them. Before 2.1.8, values were always counted.
     pub(super) fn of(request: &Request, context: &Context) -> Values {
         if !context.compat.expands_scores_on_request() {
             Values::CountedFromZero
@@ -154,15 +154,15 @@ fn has_comment(element: &Element, text: &str) -> bool {
     element.children().iter().any(same)
 }
 
-/// What creation adds is the input itself. Before 3.0, it was merged into nothing.
+/// What creation adds is the input itself. Before 2.1.8, it was merged into nothing.
 pub(super) fn created(input: Element, compat: CompatLevel) -> Element {
     if compat.has_reworked_cib_operations() { input } else { fresh(&input, Values::CountedFromZeroById) }
 }
 
-/// What is put in the place of something is the input itself. Before 3.0, its values were counted.
+/// What is put in the place of something is the input itself. Before 2.1.8, its values were counted.
 pub(super) fn replacement(input: Element, compat: CompatLevel) -> Element {
     let counts = |attribute: &xml::Attribute<'_>| counted(attribute.name(), "0", attribute.value()).is_some();
-    if compat.has_reworked_cib_operations()
+    if compat.expands_scores_on_request()
         || !input.descendants().any(|element| element.attributes().iter().any(|a| counts(&a)))
     {
         return input;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operations: what each makes of a CIB. Versions, checks of the outcome and patches are `perform`'s.
 
+mod counted;
 mod create;
 mod delete;
 mod merge;
@@ -10,6 +11,7 @@ mod replace;
 mod simple;
 mod transaction;
 
+pub(crate) use counted::counted;
 pub(crate) use query::query;
 
 use crate::acl::{Change, Note};
@@ -108,14 +110,14 @@ pub(crate) fn seen_by_acl(cib: &Element, request: &Request, compat: CompatLevel)
     Ok(Change::removing(removed))
 }
 
-/// The input of a request. Of a whole CIB, only the section that was asked for counts (and since 3.0, an XPath is the name
+/// The input of a request. Of a whole CIB, only the section that was asked for counts (and since 3.0.1, an XPath is the name
 /// of no section).
 pub(crate) fn input(request: &Request, compat: CompatLevel) -> Option<Element> {
     let input = request.input.as_ref()?;
     let Some(section) = request.section.as_deref().filter(|_| input.name() == "cib") else {
         return Some(input.clone());
     };
-    if !compat.has_reworked_cib_operations()
+    if !compat.has_exact_xpath_results()
         && (request.operation == Operation::ApplyPatch || request.options.has(CallOptions::XPATH))
     {
         return Some(input.clone());
@@ -127,13 +129,13 @@ fn required_input(request: &Request, compat: CompatLevel) -> Result<Element, Ref
     input(request, compat).ok_or(Refusal::NoInput(request.operation))
 }
 
-/// What the XPath of a request finds. Before 3.0, what is no element stands for the one it is in.
+/// What the XPath of a request finds. Before 3.0.1, what is no element stands for the one it is in.
 fn found(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Found>, Refusal> {
     let xpath = request.section.as_deref().unwrap_or_default();
     let xpath = XPath::parse(xpath).map_err(Refusal::XPath)?;
     let selected = xpath.select(cib).map_err(Refusal::XPath)?;
     let found = selected.iter().map(|one| {
-        if compat.has_reworked_cib_operations() {
+        if compat.has_exact_xpath_results() {
             one.found()
         } else {
             Found { path: one.nearest_element().0.to_vec(), attribute: None }

@@ -7,7 +7,7 @@ use crate::path::{self, Path};
 use crate::section::{locate, section_path};
 use crate::{CallOptions, Context, Operation, Refusal, Request};
 use model::CompatLevel;
-use xml::{Element, Found};
+use xml::{Element, Found, Node};
 
 pub(super) fn modify(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
     let input = input(request, context.compat);
@@ -49,7 +49,27 @@ pub(super) fn in_section(
         }
         None => return Err(not_found(request, &described(input))),
     }
+    if request.options.has(CallOptions::MIXED_UPDATE) {
+        delete_marked(&mut new);
+    }
     Ok(new)
+}
+
+/// Deletes the marked elements of the whole CIB, not only those of the input, as `cib_process_modify()` of Pacemaker 2.1 does.
+fn delete_marked(parent: &mut Element) {
+    let is_marked = |element: &Element| element.attr(model::DELETE_MARKER).is_some();
+    if parent.elements().any(is_marked) {
+        parent.remove_elements(is_marked);
+    }
+    for at in 0..parent.children().len() {
+        // A mutable borrow copies the child, which would count as a change of it.
+        let child = parent.children().get(at).and_then(Node::element);
+        if child.is_some_and(|child| child.descendants().any(is_marked))
+            && let Some(child) = parent.element_at_mut(at)
+        {
+            delete_marked(child);
+        }
+    }
 }
 
 /// Whether a modification (or a creation that is one) merges its input into something, not only adds it.

@@ -29,8 +29,8 @@ fn at_xpath(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Ele
     let mut wrapper = Element::new("xpath-query");
     let mut wrapped = selected.len() > 1;
     for one in &selected {
-        // Since 3.0, what is no element is answered as what it is.
-        if !addresses && compat.has_reworked_cib_operations() && one.element().is_none() {
+        // Since 3.0.1, what is no element is answered as what it is.
+        if !addresses && compat.has_exact_xpath_results() && one.element().is_none() {
             wrapped = true;
             match one.target() {
                 Target::Attribute(_, attribute) => {

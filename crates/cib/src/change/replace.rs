@@ -22,6 +22,10 @@ pub(super) fn replace(cib: &Element, request: &Request, context: &Context) -> Re
     let place = place(cib, request, &input, context.compat)?;
     let mut new = cib.clone();
     path::put(&mut new, &place, replacement(input, context.compat));
+    if !context.compat.counts_equal_replacement() {
+        let touched = Touched::by_content(cib, &new);
+        return Ok(Changed::new(new, touched));
+    }
     let mut touched = Touched { any: true, ..Touched::by_copies(cib, &new) };
     if let ([_], Some("configuration")) = (place.as_slice(), new.at(&place).map(Element::name)) {
         // The configuration itself: only if it is another one. (Parts of it count as changed even if they are equal.)
@@ -81,7 +85,8 @@ fn whole(cib: &Element, request: &Request, input: Element, context: &Context) ->
         // What it follows it then follows still.
         new.set_attr_opt("validate-with", cib.attr("validate-with"));
     }
-    let touched = Touched { any: true, ..Touched::by_content(cib, &new) };
+    let mut touched = Touched::by_content(cib, &new);
+    touched.any |= request.keeps_version || context.compat.counts_equal_cib_replacement();
     Ok(Changed::new(new, touched))
 }
 

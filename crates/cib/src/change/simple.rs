@@ -9,10 +9,10 @@ use crate::{Context, Refusal, Request, patch, upgrade};
 use model::CompatLevel;
 use xml::Element;
 
-/// An empty CIB with the attributes of this one, and the next `admin_epoch`. (Before 3.0, those come first that every CIB
+/// An empty CIB with the attributes of this one, and the next `admin_epoch`. (Before 3.0.2, those come first that every CIB
 /// has.)
 pub(super) fn erase(cib: &Element, compat: CompatLevel) -> Element {
-    let mut new = if compat.has_reworked_cib_operations() {
+    let mut new = if compat.erases_in_place() {
         cib.clone()
     } else {
         let mut new = empty(compat);

@@ -13,7 +13,7 @@
 //! | variable | says |
 //! |---|---|
 //! | `SYSTOLE_CIBADMIN` | another `cibadmin` |
-//! | `SYSTOLE_CIBADMIN_PROFILE` | which Pacemaker that is: `3.0` (or `2.1`) |
+//! | `SYSTOLE_CIBADMIN_PROFILE` | its release, such as `3.0.0` |
 //! | `SYSTOLE_STEPS`, `SYSTOLE_SEED` | how many steps, and where to begin |
 //! | `SYSTOLE_BLESS` | `1`: write down what Pacemaker 3 decides about ACLs (`acls.decided`) |
 //! | `SYSTOLE_CORPUS` | CIBs to begin with (a folder with `scheduler/xml`), besides the one that is built in |
@@ -74,10 +74,8 @@ impl Ending {
 
 fn theirs() -> Option<Theirs> {
     let chosen = env::var_os("SYSTOLE_CIBADMIN").map(PathBuf::from);
-    let compat = match env::var("SYSTOLE_CIBADMIN_PROFILE").as_deref() {
-        Ok("3.0") => CompatLevel::NEWEST,
-        _ => CompatLevel::V2_1_5,
-    };
+    let compat =
+        env::var("SYSTOLE_CIBADMIN_PROFILE").map_or(CompatLevel::V2_1_5, |name| name.parse().unwrap());
     let program = chosen.unwrap_or_else(|| PathBuf::from("/usr/sbin/cibadmin"));
     if program.is_file() {
         return Some(Theirs { program, compat, folder: tempfile::tempdir().unwrap() });
@@ -119,7 +117,7 @@ impl Theirs {
     }
 
     fn writes_odd_values(&self) -> bool {
-        self.compat == CompatLevel::NEWEST
+        self.compat.has_modern_escaping()
     }
 
     fn escaping(&self) -> Escaping {
@@ -133,13 +131,7 @@ impl Theirs {
     fn comparable(&self, mut ending: Ending) -> Ending {
         if self.compat == CompatLevel::V2_1_5 {
             for text in [&mut ending.output, &mut ending.file] {
-                if let Ok(mut tree) = xml::parse_with(text, TextPolicy::Drop, Limits::default()) {
-                    // Which elements without attributes (and which with) count as a change of the configuration when
-                    // they are added, Pacemaker 2.1 decides by what it happens to have marked.
-                    if tree.name() == "cib" {
-                        tree.set_attr("epoch", "any");
-                        tree.set_attr("num_updates", "any");
-                    }
+                if let Ok(tree) = xml::parse_with(text, TextPolicy::Drop, Limits::default()) {
                     *text = xml::write_indented(&tree);
                 }
             }
@@ -153,7 +145,13 @@ fn ours(file: &str, step: &Step, compat: CompatLevel) -> Ending {
     cib.child_or_insert("status");
     // Pacemaker 3 takes files of any feature set.
     let feature_set = (compat == CompatLevel::V2_1_5).then(|| compat.feature_set());
-    let context = Context { compat, feature_set, acl: Facts::default(), ..Context::default() };
+    let context = Context {
+        compat,
+        feature_set,
+        acl: Facts::default(),
+        has_pacemaker_peers: true,
+        ..Context::default()
+    };
     let as_it_was = |code: i32| Ending { code, output: String::new(), file: file.to_owned() };
     if step.is_query() {
         return match query(&cib, &step.request, &context) {

@@ -232,7 +232,7 @@ fn apply(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
             1 + cib.attr("num_updates").and_then(|n| n.parse::<i64>().ok()).unwrap_or(0),
         );
     }
-    let escaping = if compat == CompatLevel::NEWEST { Escaping::Modern } else { Escaping::Legacy };
+    let escaping = if compat.has_modern_escaping() { Escaping::Modern } else { Escaping::Legacy };
     let patch = patch::make(cib, &new).unwrap_or_else(|| Element::new("diff").with_attr("format", 2));
     let patch = if random.once_in(2) { patch::with_digest(patch, &new, escaping) } else { patch };
     let patch = if random.once_in(6) { random.edited(&patch, &patch, 0) } else { patch };

@@ -3,6 +3,7 @@
 //! ([`Standing`]).
 
 use super::Based;
+use super::recent::Recent;
 use ::cib::{Request, Version};
 use messages::cib::{Remarks, Standing};
 use messages::core::Level;
@@ -62,7 +63,18 @@ impl Based {
     pub(super) fn object(&mut self, request: &Request, message: &Element) {
         // The epoch alone does not say it: both sides may have counted as far with other changes.
         let has_ours = |copy: &Element| copy.child("configuration") == self.cib.child("configuration");
-        if message.attr(ORIGINAL_OP) != Some("cib_sync") || request.input.as_ref().is_none_or(has_ours) {
+        let Some(copy) = &request.input else { return };
+        let is_due = match message.attr(ORIGINAL_OP) {
+            Some("cib_sync") => !has_ours(copy),
+            // Pacemaker's primary answers a differing digest with its own CIB, however old, and never asks for ours. A difference
+            // of the epochs would stay until the next join.
+            Some("ping") => {
+                let epochs = |cib| (Version::of(cib).admin_epoch, Version::of(cib).epoch);
+                message.attr(Recent::LAST).is_none() && epochs(copy) < epochs(&self.cib)
+            }
+            _ => false,
+        };
+        if !is_due {
             return;
         }
         // Others may object to this one, too. It was not taken here, so theirs has to count more than all that was changed since.
@@ -70,7 +82,7 @@ impl Based {
         let sender = message.attr("src").unwrap_or_default();
         // Who has just started would take from others what they know of the status.
         let knows_less = !self.knows_status && !Remarks::of(message).is_partial;
-        if self.lineage.is_kin(sender) || knows_less {
+        if self.lineage.is_kin(sender) && message.attr(ORIGINAL_OP) == Some("cib_sync") || knows_less {
             return;
         }
         self.log(

@@ -118,7 +118,7 @@ impl Based {
                 ExitCode::OK
             }
             Some(old)
-                if self.config.compat.level().has_legacy_notifications()
+                if self.config.compat.level().accepts_retired_notifications()
                     && OLD_NOTIFICATIONS.contains(&old) =>
             {
                 ExitCode::OK

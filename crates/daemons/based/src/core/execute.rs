@@ -6,6 +6,7 @@ use super::agreement::ORIGINAL_OP;
 use super::lineage::Lineage;
 use super::recent::Recent;
 use ::cib::acl::{Facts, is_restricted};
+use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
 use ::cib::{
     CallOptions, Context, Operation, Origin, Outcome, Refusal, Request, Version, last_written, query,
@@ -98,6 +99,10 @@ impl Based {
             Operation::Primary => Some(self.become_primary(true)),
             Operation::Secondary => Some(self.become_primary(false)),
             Operation::Sync => self.copy_to_all(message),
+            Operation::SyncOne => self.copy_to_sender(request, message),
+            Operation::Schemas if self.lacks_no_schema(request) => {
+                Some(Answer::with(Element::new("schemas")))
+            }
             Operation::Schemas | Operation::AbsDelete => {
                 Some(Answer::refused(&Refusal::Unsupported(request.operation)))
             }
@@ -127,7 +132,20 @@ impl Based {
             },
             cib_is_valid: self.is_valid,
             may_go_back: false,
+            has_pacemaker_peers: self.has_pacemaker_peers(),
         }
+    }
+
+    /// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes agree.
+    fn has_pacemaker_peers(&self) -> bool {
+        let is_online =
+            |state: &&Element| state.attr("crmd").is_some_and(|crmd| !matches!(crmd, "offline" | "0"));
+        let is_ours = |state: &Element| {
+            let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
+            pairs.any(|pair| pair.attr("name") == Some(CompatLevel::HIGHEST_ATTRIBUTE))
+        };
+        let states = self.cib.child("status").into_iter().flat_map(Element::elements);
+        !self.config.compat.level().counts_all_added_elements() && !states.filter(is_online).all(is_ours)
     }
 
     fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
@@ -293,6 +311,24 @@ impl Based {
         self.log(Level::Debug, "Syncing CIB to all peers".to_owned());
         self.send_copy(message, None);
         None
+    }
+
+    /// Answers a Pacemaker peer that could not apply a patch. It skips further patches until it has a whole CIB.
+    fn copy_to_sender(&mut self, request: &Request, message: &Element) -> Option<Answer> {
+        match request.origin.node.as_deref().filter(|node| !self.is_here(node)) {
+            Some(peer) => {
+                self.send_copy(message, Some(peer));
+                None
+            }
+            None => Some(Answer::only(LegacyRc::OK)),
+        }
+    }
+
+    /// Whether a remote node that asks for newer schema files knows every schema of the cluster's level already.
+    fn lacks_no_schema(&self, request: &Request) -> bool {
+        let theirs = request.input.as_ref().and_then(|input| input.attr("version")?.parse().ok());
+        theirs
+            .is_some_and(|theirs: SchemaVersion| theirs >= SchemaVersion::newest(self.config.compat.level()))
     }
 
     /// Sends the CIB as an answer to a message: to all, or to one manager.
