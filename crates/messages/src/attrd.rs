@@ -375,7 +375,9 @@ fn read_updates(message: &Element, kind: UpdateKind) -> Vec<Update> {
     if message.first_element().is_none() {
         vec![Update::read(message, message, kind)]
     } else {
-        message.elements_named("op").map(|child| Update::read(child, message, kind)).collect()
+        // Since 2.1.8, `attrd_broadcast_value()` wraps a node's own value as in a sync response.
+        let updates = message.elements().filter(|child| matches!(child.name(), "op" | "attrd_add_value_xml"));
+        updates.map(|child| Update::read(child, message, kind)).collect()
     }
 }
 

@@ -7,6 +7,7 @@
 
 use super::cib::Purpose;
 use super::clients::Request;
+use super::ids::ValueIds;
 use super::table::{Attribute, key};
 use super::write::node_state;
 use super::{Attrd, HELD_MAX};
@@ -152,6 +153,12 @@ impl Attrd {
             Attribute::new(&Update { set_type: Some(set_type.to_owned()), ..update.clone() }, name).ok()?;
         let attribute = self.attributes.get(name).filter(|known| !known.is_private).unwrap_or(&new);
         // The ID of a remote node is its name.
-        Some(node_state(attribute, PROBE_VALUE, self.ids.of(node).unwrap_or(node)))
+        let id = self.ids.of(node).unwrap_or(node);
+        Some(node_state(
+            attribute,
+            PROBE_VALUE,
+            id,
+            &ValueIds::new(attribute, id, self.config.compat.level()),
+        ))
     }
 }

@@ -170,7 +170,9 @@ impl Attrd {
             self.acknowledge(answer, ExitCode::INDETERMINATE);
             return;
         }
-        let can_take_several = self.peers.values().all(|p| p.protocol.is_none_or(|v| v >= PROTOCOL_MULTIPLE));
+        let by_level = self.config.compat.level().has_multiple_attribute_updates();
+        let can_take_several =
+            self.peers.values().all(|peer| peer.protocol.map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
         if complete.len() > 1 && !can_take_several {
             // Peers of old take one at a time and know of no sync points over several.
             self.acknowledge(answer, ExitCode::INDETERMINATE);

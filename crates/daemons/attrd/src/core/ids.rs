@@ -2,6 +2,7 @@
 //! Node ids, and the ids under which values are written to the CIB.
 
 use super::table::{Attribute, Value, key};
+use model::CompatLevel;
 use std::collections::BTreeMap;
 use xml::sanitized_id;
 
@@ -31,21 +32,24 @@ impl NodeIds {
     }
 }
 
-/// The id of the set that an attribute's value is written into. A set given by name is the same for every node.
-pub(super) fn set_id(attribute: &Attribute, node_id: &str) -> String {
-    sanitized_id(&match &attribute.set {
-        Some(set) => set.clone(),
-        None => format!("status-{node_id}"),
-    })
+/// The IDs under which one value is written.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ValueIds {
+    /// A set given by name is the same for every node.
+    pub set: String,
+    pub nvpair: String,
 }
 
-/// The id of the value itself.
-pub(super) fn nvpair_id(attribute: &Attribute, node_id: &str) -> String {
-    let name = &attribute.name;
-    sanitized_id(&match &attribute.set {
-        Some(set) => format!("{set}-{name}"),
-        None => format!("status-{node_id}-{name}"),
-    })
+impl ValueIds {
+    /// Returns the IDs that a writer of this level uses.
+    pub fn new(attribute: &Attribute, node_id: &str, level: CompatLevel) -> ValueIds {
+        let sanitized = |id: &str| match level.sanitizes_ids_as_xml_names() {
+            true => sanitized_id(id),
+            false => id.replace([':', '#'], "."),
+        };
+        let set = attribute.set.clone().unwrap_or_else(|| format!("status-{node_id}"));
+        ValueIds { nvpair: sanitized(&format!("{set}-{}", attribute.name)), set: sanitized(&set) }
+    }
 }
 
 #[cfg(test)]
@@ -56,10 +60,11 @@ mod tests {
     #[test]
     fn ids_are_names() {
         let attribute = Attribute::new(&Update::default(), "fail-count-db#start_0").unwrap();
-        assert_eq!(set_id(&attribute, "1"), "status-1");
-        assert_eq!(nvpair_id(&attribute, "1"), "status-1-fail-count-db.start_0");
+        let ids = ValueIds::new(&attribute, "1", CompatLevel::NEWEST);
+        assert_eq!(ids.set, "status-1");
+        assert_eq!(ids.nvpair, "status-1-fail-count-db.start_0");
         let update = Update { set: Some("0 set:é×".into()), ..Update::default() };
         let attribute = Attribute::new(&update, "a").unwrap();
-        assert_eq!(set_id(&attribute, "1"), "_.set:é..");
+        assert_eq!(ValueIds::new(&attribute, "1", CompatLevel::NEWEST).set, "_.set:é..");
     }
 }

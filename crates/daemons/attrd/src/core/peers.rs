@@ -13,6 +13,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
+/// The reason for removing all of a node's values.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Removal<'a> {
+    /// The node or its attribute manager is gone.
+    Loss,
+    /// The node has begun a new session.
+    Restart,
+    /// A client of this peer has asked for it.
+    Request { peer: &'a str },
+}
+
 fn readable_value(value: Option<&str>) -> &str {
     value.unwrap_or("(unset)")
 }
@@ -56,7 +67,7 @@ impl Attrd {
                 self.peer_updates(now, peer, &updates, false);
             }
             Body::PeerRemove { host: Some(host), reap, .. } => {
-                self.remove_node(now, host, reap.unwrap_or(true), peer);
+                self.remove_node(now, host, reap.unwrap_or(true), Removal::Request { peer });
             }
             Body::SyncResponse(values) => self.sync_response(now, peer, message.writer, values),
             Body::Confirm => {
@@ -131,8 +142,9 @@ impl Attrd {
                 }
             }
         }
+        // A sync response has the versions of all nodes, not only its sender's.
         if name == PROTOCOL_ATTRIBUTE
-            && let Some(peer) = self.peers.get_mut(&key(peer))
+            && let Some(peer) = self.peers.get_mut(&key(update.host.as_deref().unwrap_or(peer)))
         {
             peer.protocol = update.value.as_deref().and_then(|value| value.parse().ok());
         }
@@ -237,7 +249,14 @@ impl Attrd {
     }
 
     /// Forgets all of a node's values, here and in the CIB.
-    pub(super) fn remove_node(&mut self, now: Now, node: &str, reap: bool, source: &str) {
+    pub(super) fn remove_node(&mut self, now: Now, node: &str, reap: bool, removal: Removal<'_>) {
+        let (source, is_own_duty) = match removal {
+            Removal::Loss => ("loss", true),
+            // The node erases its old values itself; a second erasure could overtake its new ones.
+            Removal::Restart => ("restart", false),
+            Removal::Request { peer } => (peer, self.is_local(peer)),
+        };
+        let erases = self.is_writer() || is_own_duty && self.writer_never_erases();
         let reaping = if reap { "and" } else { "without" };
         let text =
             format!("Removing all {node} attributes for node {source} | {reaping} reaping node from cache");
@@ -247,7 +266,7 @@ impl Attrd {
         }
         self.sessions.forget(node);
         self.journal.invalidate();
-        if self.is_writer() {
+        if erases {
             self.erase(now, node);
         } else {
             // The writer erases them. Should it be lost before, or there be none: whoever is next does.
@@ -259,6 +278,21 @@ impl Attrd {
         }
     }
 
+    /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our controllers
+    /// leave it to attribute managers.
+    pub(super) fn writer_never_erases(&self) -> bool {
+        let is_pacemaker = |writer: &String| self.value(SESSION_ATTRIBUTE, writer).is_none();
+        !self.config.compat.level().writer_erases_removed_nodes()
+            && self.writer.as_ref().is_some_and(is_pacemaker)
+    }
+
+    /// Erases the nodes that were removed while no writer would do it.
+    pub(super) fn erase_removed(&mut self, now: Now) {
+        for node in std::mem::take(&mut self.removed).values() {
+            self.erase(now, node);
+        }
+    }
+
     /// What was said of a node while it had no attribute manager, its request to leave for instance, ends with the machine, too.
     fn forget_lost_machines(&mut self, now: Now, membership: &Membership) {
         let present = membership.nodes.iter().filter(|member| member.is_member());
@@ -267,7 +301,7 @@ impl Attrd {
         for (key, node) in before {
             let has_values = || self.attributes.values().any(|attribute| attribute.values.contains_key(&key));
             if !self.machines.contains_key(&key) && !self.is_local(&node) && has_values() {
-                self.remove_node(now, &node, false, "loss");
+                self.remove_node(now, &node, false, Removal::Loss);
             }
         }
     }

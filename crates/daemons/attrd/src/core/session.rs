@@ -15,6 +15,7 @@
 //! Pacemaker and earlier releases treat the session as an ordinary private attribute, and drop a node's values as soon as
 //! its manager leaves. Rule 4 gives them back.
 
+use super::peers::Removal;
 use super::table::{Attribute, Value, key};
 use super::{Attrd, journal};
 use messages::attrd::{Body, Update};
@@ -83,7 +84,7 @@ impl Sessions {
 
     /// Notes an attribute's new value, which may be a shutdown request.
     pub fn observe(&mut self, node: &str, attribute: &str, value: Option<&str>) {
-        if attribute == "shutdown" && !matches!(value, None | Some("" | "0")) {
+        if attribute == "shutdown" && value.is_some_and(model::requests_shutdown) {
             self.leaving.insert(key(node));
         }
     }
@@ -160,14 +161,14 @@ impl Attrd {
             );
             self.sessions.absent.insert(key(node), (Arc::clone(node), now.instant + RESPAWN_GRACE));
         } else {
-            self.remove_node(now, node, false, "loss");
+            self.remove_node(now, node, false, Removal::Loss);
         }
     }
 
     pub(super) fn expire_absences(&mut self, now: Now) {
         let expired = self.sessions.absent.values().filter(|(_, until)| *until <= now.instant);
         for node in expired.map(|(node, _)| Arc::clone(node)).collect::<Vec<_>>() {
-            self.remove_node(now, &node, false, "loss");
+            self.remove_node(now, &node, false, Removal::Loss);
         }
     }
 
@@ -179,7 +180,7 @@ impl Attrd {
                 continue;
             }
             if node.eq_ignore_ascii_case(peer) && !self.is_local(node) {
-                self.remove_node(now, node, false, "restart");
+                self.remove_node(now, node, false, Removal::Restart);
             } else {
                 obsolete.insert(key(node));
             }

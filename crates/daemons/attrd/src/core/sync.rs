@@ -37,6 +37,9 @@ impl Attrd {
             values.for_each(|value| value.is_from_peer = false);
         }
         self.peer_updates(now, peer, values, true);
+        if is_writer && self.writer_never_erases() {
+            self.erase_removed(now);
+        }
         let recovers = self.sessions.is_recovering() && (is_writer || self.has_local_session(values));
         if recovers {
             self.recover_from_sync();

@@ -3,6 +3,7 @@
 //! CIB manager is the test's: it records what it is asked, does it to a real CIB, and answers with the result or as told.
 
 mod acl;
+mod pacemaker;
 mod respawn;
 
 use super::*;

@@ -111,10 +111,7 @@ impl Attrd {
         self.log(Level::Notice, format!("Recorded local node as attribute writer (was {before})"));
         self.end_recovery();
         self.sync_peers(None);
-        let removed = std::mem::take(&mut self.removed);
-        for node in removed.values() {
-            self.erase(now, node);
-        }
+        self.erase_removed(now);
         self.write_all(now, Scope::All, false);
     }
 

@@ -6,11 +6,11 @@
 
 use super::Attrd;
 use super::cib::{Purpose, xpath_string};
-use super::ids::{nvpair_id, set_id};
+use super::ids::ValueIds;
 use super::table::{Attribute, Value};
 use messages::cib::{Command, option, transaction};
 use messages::core::Level;
-use model::{LegacyRc, Now};
+use model::{CompatLevel, LegacyRc, Now};
 use xml::Element;
 
 /// Which attributes to write.
@@ -27,34 +27,31 @@ fn plural(count: usize) -> &'static str {
 }
 
 /// The part of the status section that holds one value.
-pub(super) fn node_state(attribute: &Attribute, value: &str, node_id: &str) -> Element {
+pub(super) fn node_state(attribute: &Attribute, value: &str, node_id: &str, ids: &ValueIds) -> Element {
     let nvpair = Element::new("nvpair")
-        .with_attr("id", nvpair_id(attribute, node_id))
+        .with_attr("id", &ids.nvpair)
         .with_attr("name", &attribute.name)
         .with_attr("value", value);
-    let set = Element::new(attribute.set_type.clone())
-        .with_attr("id", set_id(attribute, node_id))
-        .with_child(nvpair);
+    let set = Element::new(attribute.set_type.clone()).with_attr("id", &ids.set).with_child(nvpair);
     let transient = Element::new("transient_attributes").with_attr("id", node_id).with_child(set);
     Element::new("node_state").with_attr("id", node_id).with_child(transient)
 }
 
 /// The command that brings one value into the CIB, or removes it.
-fn change(attribute: &Attribute, value: Option<&str>, node_id: &str) -> Command {
+fn change(attribute: &Attribute, value: Option<&str>, node_id: &str, ids: &ValueIds) -> Command {
     let mut command = match value {
         Some(value) => {
-            let state = node_state(attribute, value, node_id);
+            let state = node_state(attribute, value, node_id, ids);
             Command::new("cib_modify", 0, option::CAN_CREATE).section("status").data(state)
         }
         None => {
-            let (set, nvpair) = (set_id(attribute, node_id), nvpair_id(attribute, node_id));
             let id = |id: &str| xpath_string(id).unwrap_or_else(|| "''".to_owned());
             let name = xpath_string(&attribute.name).map(|name| format!(" and @name={name}"));
             let xpath = format!(
                 "/cib/status/node_state[@id={node}]/transient_attributes[@id={node}]/{}[@id={}]/nvpair[@id={}{}]",
                 attribute.set_type,
-                id(&set),
-                id(&nvpair),
+                id(&ids.set),
+                id(&ids.nvpair),
                 name.unwrap_or_default(),
                 node = id(node_id),
             );
@@ -63,6 +60,21 @@ fn change(attribute: &Attribute, value: Option<&str>, node_id: &str) -> Command 
     };
     command.user.clone_from(&attribute.user);
     command
+}
+
+/// The commands that write one value. A writer of another level may have written it under other IDs, which must not stay.
+fn value_changes(
+    attribute: &Attribute,
+    value: Option<&str>,
+    node_id: &str,
+    level: CompatLevel,
+) -> Vec<Command> {
+    let ids = ValueIds::new(attribute, node_id, level);
+    let others =
+        [CompatLevel::OLDEST, CompatLevel::NEWEST].map(|level| ValueIds::new(attribute, node_id, level));
+    let outdated =
+        others.iter().filter(|other| **other != ids).map(|other| change(attribute, None, node_id, other));
+    std::iter::once(change(attribute, value, node_id, &ids)).chain(outdated).collect()
 }
 
 impl Attrd {
@@ -135,12 +147,13 @@ impl Attrd {
     /// What writing an attribute means, and what is to be said about values that cannot be written yet.
     fn changes(&mut self, name: &str) -> (Vec<Command>, Vec<String>) {
         let (mut changes, mut unknown) = (Vec::new(), Vec::new());
+        let level = self.config.compat.level();
         let Some(attribute) = self.attributes.get_mut(name) else { return (changes, unknown) };
         let ids: Vec<Option<String>> =
             attribute.values.values().map(|value| self.ids.of_value(value)).collect();
         for (value, id) in attribute.values.values().zip(&ids) {
             match id {
-                Some(id) => changes.push(change(attribute, value.current.as_deref(), id)),
+                Some(id) => changes.extend(value_changes(attribute, value.current.as_deref(), id, level)),
                 None => unknown.push(format!(
                     "Cannot write {name}[{}]='{}' to CIB because node's XML ID is unknown (will retry if learned)",
                     value.node,
