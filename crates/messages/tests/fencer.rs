@@ -137,13 +137,42 @@ fn query_answers_survive_the_wire() {
             id: "f1".into(),
             agent: "fence_lab".into(),
             namespace: None,
-            flags: SupportFlags(SupportFlags::VERIFIED.0 | SupportFlags::REBOOT.0),
+            flags: SupportFlags(
+                SupportFlags::VERIFIED.0 | SupportFlags::REBOOT.0 | SupportFlags::CIB_REGISTERED.0,
+            ),
             limits,
             remap: Some(RemapLimits { off, on }),
             parameters: None,
         }],
     };
     assert_eq!(QueryReply::from_xml(&over_the_wire(&reply.to_xml(&command))).unwrap(), reply);
+}
+
+#[test]
+fn support_for_on_is_read_and_written_in_the_layouts_of_all_releases() {
+    let device = |attributes: &str| {
+        let text = format!(
+            "<st-reply t='stonith-ng' st_op='st_query' st_remote_op='op-1'><st_calldata>\
+             <stonith_query_capable_device_cb st_target='n2' st-available-devices='1'>\
+             <st_device_id id='f1' namespace='stonith-ng' agent='fence_scsi' {attributes}/>\
+             </stonith_query_capable_device_cb></st_calldata></st-reply>"
+        );
+        QueryReply::from_xml(&xml::parse(&text).unwrap()).unwrap()
+    };
+    for (release, attributes, supports_on) in [
+        ("2.1.4", "st_monitor_verified='0'", true),
+        ("2.1.5, on and plug", "st_monitor_verified='0' st_device_support_flags='40'", true),
+        ("2.1.5, status and reboot", "st_monitor_verified='1' st_device_support_flags='6'", false),
+        ("3.0.1, on", "st_monitor_verified='0' st_device_support_flags='130'", true),
+        ("3.0.1, verified and reboot", "st_monitor_verified='1' st_device_support_flags='164'", false),
+    ] {
+        let reply = device(attributes);
+        assert_eq!(reply.devices[0].flags.has(SupportFlags::ON), supports_on, "{release}");
+        let sent = reply.to_xml(&Command::new(Request::Query { target: None, action: None }, 1, 0, 60));
+        let bits = sent.descendants().find_map(|element| element.attr("st_device_support_flags")).unwrap();
+        let bits: u32 = bits.parse().unwrap();
+        assert_eq!((bits & 0x02 != 0, bits & 0x20 != 0), (supports_on, supports_on), "{release}");
+    }
 }
 
 #[test]

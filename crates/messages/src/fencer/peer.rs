@@ -27,6 +27,32 @@ impl SupportFlags {
     /// The CIB has it.
     pub const CIB_REGISTERED: SupportFlags = SupportFlags(1 << 7);
 
+    /// The bit for `on` up to Pacemaker 3.0.0 (`enum st_device_flags`), whose bit 1 stands for `status`. Later releases use
+    /// this bit for [`SupportFlags::VERIFIED`], but read that only from `st_monitor_verified`.
+    const LEGACY_ON: SupportFlags = SupportFlags(1 << 5);
+
+    /// Encodes the flags for peers of every release, which read only the bit for `on`.
+    fn to_wire(mut self) -> u32 {
+        self.set(Self::LEGACY_ON, self.has(Self::ON));
+        self.0
+    }
+
+    /// Decodes either layout. A device of the newer one is always registered, and the older has no such bits.
+    fn from_wire(bits: u32) -> SupportFlags {
+        let mut flags = SupportFlags(bits);
+        if !flags.has(Self::API_REGISTERED) && !flags.has(Self::CIB_REGISTERED) {
+            let legacy = flags;
+            flags = SupportFlags(bits & (Self::LIST.0 | Self::REBOOT.0));
+            flags.set(Self::STATUS, legacy.has(SupportFlags(1 << 1)));
+            flags.set(Self::ON, legacy.has(Self::LEGACY_ON));
+        }
+        flags
+    }
+
+    fn set(&mut self, flags: SupportFlags, is_set: bool) {
+        if is_set { self.insert(flags) } else { self.remove(flags) }
+    }
+
     /// All of `flags` are in it.
     pub const fn has(self, flags: SupportFlags) -> bool {
         self.0 & flags.0 == flags.0
@@ -128,7 +154,7 @@ impl PeerDevice {
         device.set_attr_opt("namespace", self.namespace.as_ref());
         device.set_attr("agent", &self.agent);
         device.set_attr("st_monitor_verified", u8::from(self.flags.has(SupportFlags::VERIFIED)));
-        device.set_attr("st_device_support_flags", self.flags.0);
+        device.set_attr("st_device_support_flags", self.flags.to_wire());
         self.limits.write(&mut device);
         if let Some(remap) = &self.remap {
             for (action, limits) in [("off", &remap.off), ("on", &remap.on)] {
@@ -146,12 +172,8 @@ impl PeerDevice {
     fn from_xml(device: &Element) -> Option<PeerDevice> {
         let number = |name| device.attr(name).and_then(|text| text.parse::<u32>().ok());
         // Fencers before 2.1.5 do not tell; they can be trusted to turn on.
-        let mut flags = SupportFlags(number("st_device_support_flags").unwrap_or(SupportFlags::ON.0));
-        if number("st_monitor_verified").is_some_and(|verified| verified > 0) {
-            flags.insert(SupportFlags::VERIFIED);
-        } else {
-            flags.remove(SupportFlags::VERIFIED);
-        }
+        let mut flags = number("st_device_support_flags").map_or(SupportFlags::ON, SupportFlags::from_wire);
+        flags.set(SupportFlags::VERIFIED, number("st_monitor_verified").is_some_and(|verified| verified > 0));
         let inner = |action| device.child_with_id("st_device_action", action).map(ActionLimits::read);
         let remap = match (inner("off"), inner("on")) {
             (None, None) => None,
