@@ -8,7 +8,7 @@ use super::ActionId;
 use crate::cluster::Parameters;
 use crate::notation::{number, op_key};
 use crate::{Cluster, NodeId, ResourceId};
-use model::FeatureSet;
+use model::{CompatLevel, FeatureSet};
 use std::sync::Arc;
 use xml::{Element, Escaping, Name, digest_v1_sorted};
 
@@ -32,6 +32,8 @@ pub(crate) struct Definition {
     pub all: String,
     /// That of those that take a restart.
     pub restart: Option<String>,
+    /// The same two with the escaping before Pacemaker 2.1.8, if a value is escaped differently there.
+    legacy: Option<(String, Option<String>)>,
     /// What was said of it last. What is given to one operation only takes a restart.
     verdict: DigestVerdict,
 }
@@ -46,8 +48,8 @@ pub struct Digest {
 }
 
 impl Digest {
-    fn of(parameters: Element) -> Digest {
-        Digest { hash: digest_v1_sorted(&parameters, Escaping::Modern), parameters }
+    fn of(parameters: Element, escaping: Escaping) -> Digest {
+        Digest { hash: digest_v1_sorted(&parameters, escaping), parameters }
     }
 }
 
@@ -96,6 +98,17 @@ fn is_before_secure_timeouts(version: Option<&str>) -> bool {
     version.is_some_and(|version| version < FeatureSet::new(3, 16, 0))
 }
 
+/// Returns the escaping in the digests of nodes with this feature set.
+fn escaping_of(version: Option<&str>) -> Escaping {
+    let is_legacy = CompatLevel::of_attribute(version).is_some_and(|level| !level.has_modern_escaping());
+    if is_legacy { Escaping::Legacy } else { Escaping::Modern }
+}
+
+/// Whether the two escapings may differ for these parameters.
+fn depends_on_escaping(parameters: &Parameters) -> bool {
+    parameters.values().any(|value| value.bytes().any(|byte| byte == b'\'' || !(b' '..=b'~').contains(&byte)))
+}
+
 /// Adds what is not there yet, in the order in which Pacemaker would.
 fn add_parameters(element: &mut Element, parameters: &Parameters) {
     let all: Vec<_> = parameters.iter().collect();
@@ -114,8 +127,8 @@ fn element_of(parameters: &Parameters) -> Element {
     element
 }
 
-fn digest(parameters: &Parameters) -> String {
-    digest_v1_sorted(&element_of(parameters), Escaping::Modern)
+fn digest(parameters: &Parameters, escaping: Escaping) -> String {
+    digest_v1_sorted(&element_of(parameters), escaping)
 }
 
 impl Cluster {
@@ -200,9 +213,13 @@ impl Cluster {
                 let names: Vec<&str> = list.split(' ').collect();
                 restart.retain_attrs(|a| names.contains(&a.name().as_str()));
             }
-            Digest::of(restart)
+            Digest::of(restart, escaping_of(version))
         });
-        Digests { all: Digest::of(all), secure: Digest::of(secure), restart }
+        Digests {
+            all: Digest::of(all, escaping_of(version)),
+            secure: Digest::of(secure, escaping_of(version)),
+            restart,
+        }
     }
 
     /// Compares an operation of the history with what is configured.
@@ -222,12 +239,18 @@ impl Cluster {
             Some(known) => known,
             None => self.define(resource, node, (task, interval), operation, recorded_restart.is_some()),
         };
+        // An entry has the DC's feature set, and the node that made its digests may be newer.
+        let may_be_legacy = |_: &_| escaping_of(operation.attr("crm_feature_set")) == Escaping::Legacy;
+        let legacy = known.legacy.as_ref().filter(may_be_legacy);
+        let needs_restart = |theirs: &str| {
+            known.restart.as_ref().is_some_and(|ours| ours != theirs)
+                && legacy.is_none_or(|(_, restart)| restart.as_deref() != Some(theirs))
+        };
+        let is_same = |theirs: &str| theirs == known.all || legacy.is_some_and(|(all, _)| theirs == all);
         let verdict = match (recorded_restart, operation.attr("op-digest")) {
-            (Some(theirs), _) if known.restart.as_ref().is_some_and(|ours| ours != theirs) => {
-                DigestVerdict::Restart
-            }
+            (Some(theirs), _) if needs_restart(theirs) => DigestVerdict::Restart,
             (_, None) => DigestVerdict::Unknown,
-            (_, Some(theirs)) if theirs == known.all => DigestVerdict::Match,
+            (_, Some(theirs)) if is_same(theirs) => DigestVerdict::Match,
             _ if interval == 0 && known.verdict == DigestVerdict::Restart => DigestVerdict::Restart,
             _ => DigestVerdict::Mismatch,
         };
@@ -251,10 +274,14 @@ impl Cluster {
                 let names: Vec<&str> = list.split(' ').collect();
                 restart.retain(|name, _| names.contains(&&**name));
             }
-            digest(&restart)
+            restart
         });
+        let digests =
+            |escaping| (digest(&all, escaping), restart.as_ref().map(|some| digest(some, escaping)));
+        let legacy = depends_on_escaping(&all).then(|| digests(Escaping::Legacy));
+        let (all, restart) = digests(Escaping::Modern);
         let verdict = if has_own { DigestVerdict::Restart } else { DigestVerdict::Match };
-        Definition { all: digest(&all), restart, verdict }
+        Definition { all, restart, legacy, verdict }
     }
 
     /// Notes with an unfencing what the devices' definitions are, so that the node can tell later that they changed.
@@ -271,12 +298,12 @@ impl Cluster {
             }
             let agent = resource.agent.as_ref().map(|agent| agent.name.clone()).unwrap_or_default();
             let name = resource.id.clone();
-            let (all, secure) = self.unfencing_digests(device, node);
+            let (all, secure, all_of_any_level) = self.unfencing_digests(device, node);
             let known = |attribute: &str, digest: &str| {
                 let text = self.node(node).attributes.get(attribute)?;
                 Some(text.contains(&format!("{name}:{agent}:{digest}")))
             };
-            if known("#digests-all", &all) == Some(false) {
+            if all_of_any_level.iter().all(|all| known("#digests-all", all) == Some(false)) {
                 let only_secrets = known("#digests-secure", &secure) == Some(true);
                 optional &= only_secrets;
                 if only_secrets || self.sanitized {
@@ -294,11 +321,13 @@ impl Cluster {
         optional
     }
 
-    fn unfencing_digests(&mut self, device: ResourceId, node: NodeId) -> (String, String) {
+    /// Returns a device's full and secure digests at the cluster's level, and the full ones that any level may have recorded.
+    fn unfencing_digests(&mut self, device: ResourceId, node: NodeId) -> (String, String, [String; 2]) {
         let (all, _) = self.definition(device, node, "stonith-on", 0);
         let version = self.cib.attr("crm_feature_set").map(str::to_owned);
         let secure = self.secure_digest(device, node, &all, Some(SECRETS), version.as_deref());
-        (digest(&all), secure)
+        let of_any_level = [Escaping::Modern, Escaping::Legacy].map(|escaping| digest(&all, escaping));
+        (digest(&all, escaping_of(version.as_deref())), secure, of_any_level)
     }
 
     /// The digest without what is secret. Feature sets before 3.16.0 left out some more.
@@ -319,7 +348,7 @@ impl Cluster {
             let for_fencer = old && fences && is_fencer_parameter(name);
             !secrets.contains(&&**name) && !is_provenance(name) && !for_fencer
         });
-        digest(&secure)
+        digest(&secure, escaping_of(version))
     }
 
     /// Whether an operation was run with the same parameters but for secret ones.

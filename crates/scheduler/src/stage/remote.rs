@@ -38,7 +38,8 @@ impl Cluster {
             }
             // Until the reconnect interval is over nobody knows whether it can be made again.
             let node = self.node(node);
-            let leaving = node.attributes.get("shutdown").is_some_and(|value| **value != *"0");
+            let leaving =
+                node.attributes.get("shutdown").is_some_and(|value| model::requests_shutdown(value));
             let waits = state.next_role == Role::Stopped
                 && work.reconnect_ms > 0
                 && node.state.remote_fenced

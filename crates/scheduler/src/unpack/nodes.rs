@@ -68,7 +68,7 @@ impl Cluster {
         let mut read = crate::cluster::Parameters::new();
         let mut utilization = crate::cluster::Parameters::new();
         let mut news = RuleNews::since(self.recheck_by);
-        if let Some(holder) = holder {
+        if let Some(holder) = holder.map(without_deleted_values).as_ref() {
             let input = rule_input(self.now, &self.cib);
             unpack_blocks(holder, "instance_attributes", &input, &mut news, &mut read);
             unpack_blocks(holder, "utilization", &input, &mut news, &mut utilization);
@@ -106,6 +106,20 @@ impl Cluster {
         let by_id = self.nodes.iter().position(fits);
         by_id.map(NodeId::new).or_else(|| self.node_named(name?))
     }
+}
+
+/// Leaves out the values that Pacemaker 2.1 had deleted, but an earlier Systole stored as empty. The marker stays on a value
+/// that was set again.
+fn without_deleted_values(holder: &Element) -> Element {
+    let is_deleted =
+        |pair: &Element| pair.attr(model::DELETE_MARKER).is_some() && pair.attr("value") == Some("");
+    let mut holder = holder.clone();
+    if holder.elements().any(|set| set.elements().any(is_deleted)) {
+        for set in holder.elements_mut() {
+            set.remove_elements(is_deleted);
+        }
+    }
+    holder
 }
 
 /// Puts a node among the others, in the order of names.

@@ -296,7 +296,7 @@ impl Cluster {
         }
         self.add_node_attributes(node, xml.child("transient_attributes"), true);
         let attribute = |name: &str| self.node(node).attributes.get(name).map(|value| &**value);
-        let shutdown = attribute("shutdown").is_some_and(|value| value != "0");
+        let shutdown = attribute("shutdown").is_some_and(model::requests_shutdown);
         let standby = is_true(attribute("standby"));
         let unmanaged = self.node(node).connection.is_some_and(|id| !self.state(id).managed);
         let maintenance = is_true(attribute("maintenance")) || unmanaged;

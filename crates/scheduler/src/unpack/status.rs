@@ -99,7 +99,8 @@ impl Cluster {
 
     fn determine_online(&mut self, node: NodeId, state: &Element) {
         let seen = Membership::read(state, self.now.secs);
-        let shutdown = self.node(node).attributes.get("shutdown").is_some_and(|value| **value != *"0");
+        let shutdown =
+            self.node(node).attributes.get("shutdown").is_some_and(|value| model::requests_shutdown(value));
         let node_state = &mut self.node_mut(node).state;
         node_state.shutdown = shutdown;
         if !shutdown && seen.expected.is_some_and(|e| e.eq_ignore_ascii_case("member")) {
