@@ -108,7 +108,7 @@ impl Context {
     pub fn renew_leaves(&mut self, status: &Element) {
         let has_leave = |id: &str| {
             let state = status.child_with_id("node_state", id);
-            state.is_some_and(|state| has_attribute(state, "shutdown"))
+            state.is_some_and(|state| attribute(state, "shutdown").is_some_and(model::requests_shutdown))
         };
         let waits = |peer: &&Peer| peer.farewell && peer.is_active() && peer.join == JoinPhase::Confirmed;
         let forgotten = self.peers.iter().filter(waits).filter(|peer| !has_leave(&peer.id.to_string()));
@@ -165,8 +165,12 @@ impl Context {
 
 /// Whether a node's entry in the status has this attribute.
 pub(super) fn has_attribute(state: &Element, name: &str) -> bool {
-    let sets = state.child("transient_attributes");
-    sets.is_some_and(|sets| sets.descendants().any(|pair| pair.attr("name") == Some(name)))
+    attribute(state, name).is_some()
+}
+
+fn attribute<'a>(state: &'a Element, name: &str) -> Option<&'a str> {
+    let mut pairs = state.child("transient_attributes")?.descendants();
+    pairs.find(|pair| pair.attr("name") == Some(name))?.attr("value")
 }
 
 /// The name of the attribute that counts an operation's failures.

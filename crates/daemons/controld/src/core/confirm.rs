@@ -86,7 +86,7 @@ impl Dc {
             }
             "lrm_resources" => self.resources_change(cx, &node(), Some(result)),
             "lrm_resource" => self.resource_change(cx, &node(), result),
-            "lrm_rsc_op" => self.event(cx, result, &node()),
+            "lrm_rsc_op" => self.event(cx, result, &node(), false),
             _ => {}
         }
         Seen::More
@@ -117,7 +117,7 @@ impl Dc {
 
     fn resource_change(&mut self, cx: &mut Context, node: &str, resource: &Element) {
         for operation in resource.elements_named("lrm_rsc_op") {
-            self.event(cx, operation, node);
+            self.event(cx, operation, node, false);
         }
         if locks::is_cleared(resource) {
             // What is colocated with it, say, may now run elsewhere.
@@ -186,12 +186,12 @@ impl Dc {
         let events: Vec<_> =
             state.descendants().filter(|element| element.name() == "lrm_rsc_op").cloned().collect();
         for event in events {
-            self.event(cx, &event, &node);
+            self.event(cx, &event, &node, true);
         }
     }
 
     /// One operation's record has appeared or changed.
-    fn event(&mut self, cx: &mut Context, event: &Element, node: &str) {
+    fn event(&mut self, cx: &mut Context, event: &Element, node: &str, is_direct: bool) {
         let number = |name| event.attr(name).and_then(|text| text.parse::<i32>().ok());
         let Some(key) = event.attr("transition-key") else { return };
         let status = ExecStatus::from_value(number("op-status").unwrap_or(-1));
@@ -207,7 +207,7 @@ impl Dc {
             return;
         };
         let rc = effective(OcfCode::new(number("rc-code").unwrap_or(-1)));
-        let seen = Record { element: event, node, operation: &operation, key: &key, rc, status };
+        let seen = Record { element: event, node, operation: &operation, key: &key, rc, status, is_direct };
         if key.transition == -1 {
             if self.outside_events.insert(key.action) {
                 self.restart(cx, "Unexpected event", Some(&by));

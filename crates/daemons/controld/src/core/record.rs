@@ -18,6 +18,8 @@ pub(super) struct Record<'a> {
     pub key: &'a TransitionKey,
     pub rc: OcfCode,
     pub status: ExecStatus,
+    /// It came in a message, not with a change of the CIB.
+    pub is_direct: bool,
 }
 
 impl Record<'_> {
@@ -42,7 +44,10 @@ impl Record<'_> {
             ActionKind::Cluster => about && matches!(&*key.operation, "delete" | "lrm_delete"),
             ActionKind::Resource => {
                 let here = match (self.element.attr("on_node"), &identity.node) {
-                    (Some(on), Some(node)) => node.name.eq_ignore_ascii_case(on),
+                    // Pacemaker's direct acknowledgement for a remote node names the node that hosts the connection.
+                    (Some(on), Some(node)) => std::iter::once(&node.name)
+                        .chain(identity.router_node.iter().filter(|_| self.is_direct))
+                        .any(|name| name.eq_ignore_ascii_case(on)),
                     (None, Some(node)) => node.id == self.node,
                     (_, None) => false,
                 };
@@ -112,10 +117,24 @@ mod tests {
     }
 
     fn is_result(operation: &str, on_node: &str, action: &Action) -> bool {
+        is_result_by(operation, on_node, action, false)
+    }
+
+    fn is_result_by(operation: &str, on_node: &str, action: &Action, is_direct: bool) -> bool {
         let element = Element::new("lrm_rsc_op").with_attr("on_node", on_node);
         let key = "1:1:0:x".parse().unwrap();
         let (rc, status) = (OcfCode::OK, ExecStatus::Done);
-        Record { element: &element, node: "1", operation, key: &key, rc, status }.is_result_of(action)
+        Record { element: &element, node: "1", operation, key: &key, rc, status, is_direct }
+            .is_result_of(action)
+    }
+
+    #[test]
+    fn a_direct_acknowledgement_may_name_the_host_of_a_remote_connection() {
+        let mut notify = action("rsc_op", "notify", "web_pre_notify_start_0", "");
+        std::sync::Arc::make_mut(&mut notify.identity).router_node = Some("host".into());
+        assert!(is_result_by("web_notify_0", "host", &notify, true));
+        assert!(!is_result_by("web_notify_0", "host", &notify, false));
+        assert!(!is_result_by("web_notify_0", "other", &notify, true));
     }
 
     #[test]
