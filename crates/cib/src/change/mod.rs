@@ -77,7 +77,14 @@ pub(crate) fn change(cib: &Element, request: &Request, context: &Context) -> Res
         Operation::Create => create::create(cib, request, context).map(copied),
         Operation::Modify => modify::modify(cib, request, context).map(copied),
         Operation::Delete => delete::delete(cib, request, context).map(copied),
-        Operation::Erase => Ok(copied(simple::erase(cib, context.compat))),
+        Operation::Erase if context.compat.erases_in_place() => {
+            Ok(copied(simple::erase(cib, context.compat)))
+        }
+        Operation::Erase => {
+            let new = simple::erase(cib, context.compat);
+            let touched = Touched::by_content(cib, &new);
+            Ok(Changed::new(new, touched))
+        }
         Operation::Bump => Ok(copied(simple::bump(cib))),
         Operation::Upgrade => simple::upgrade(cib, request, context),
         Operation::Replace => replace::replace(cib, request, context),

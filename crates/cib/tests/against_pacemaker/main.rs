@@ -128,10 +128,15 @@ impl Theirs {
     }
 
     /// The form in which both are compared.
-    fn comparable(&self, mut ending: Ending) -> Ending {
-        if self.compat == CompatLevel::V2_1_5 {
+    fn comparable(&self, mut ending: Ending, step: &Step) -> Ending {
+        if self.compat < CompatLevel::NEWEST {
             for text in [&mut ending.output, &mut ending.file] {
-                if let Ok(tree) = xml::parse_with(text, TextPolicy::Drop, Limits::default()) {
+                if let Ok(mut tree) = xml::parse_with(text, TextPolicy::Drop, Limits::default()) {
+                    // Before 3.0.2, some replacements of the configuration by an equal one count as a change of it.
+                    if tree.name() == "cib" && step.request.operation == cib::Operation::Replace {
+                        tree.set_attr("epoch", "any");
+                        tree.set_attr("num_updates", "any");
+                    }
                     *text = xml::write_indented(&tree);
                 }
             }
@@ -213,8 +218,8 @@ fn compare(
         let wanted = theirs.perform(&file, &step);
         let file_after = wanted.file.clone();
         decided.push_str(&wanted.written_down());
-        let wanted = theirs.comparable(wanted);
-        let found = theirs.comparable(ours(&file, &step, theirs.compat));
+        let wanted = theirs.comparable(wanted, &step);
+        let found = theirs.comparable(ours(&file, &step, theirs.compat), &step);
         if wanted.code == CRASHED {
             crashes += 1;
             continue;

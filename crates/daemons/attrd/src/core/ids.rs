@@ -43,7 +43,8 @@ pub(super) struct ValueIds {
 impl ValueIds {
     /// Returns the IDs that a writer of this level uses.
     pub fn new(attribute: &Attribute, node_id: &str, level: CompatLevel) -> ValueIds {
-        let sanitized = |id: &str| match level.sanitizes_ids_as_xml_names() {
+        // An ID with quotes may be beyond the XPath that deletes the value.
+        let sanitized = |id: &str| match level.sanitizes_ids_as_xml_names() || id.contains(['\'', '"']) {
             true => sanitized_id(id),
             false => id.replace([':', '#'], "."),
         };
