@@ -63,6 +63,12 @@ impl Host {
         self.stored_level().unwrap_or_else(|| self.distribution_level())
     }
 
+    /// The level of the node that this machine is, or `None` if it has neither a CIB nor Systole's package.
+    pub fn node_level(&self) -> Option<CompatLevel> {
+        self.stored_level()
+            .or_else(|| self.path("usr/share/systole").is_dir().then(|| self.distribution_level()))
+    }
+
     /// A daemon's level, given the value of [`PIN_VARIABLE`].
     pub fn node_compat(&self, pin: Option<&str>) -> Result<NodeCompat, UnknownRelease> {
         match pin {

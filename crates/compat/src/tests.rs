@@ -103,6 +103,12 @@ fn drbds_handler_counts_when_it_is_configured_and_old() {
 }
 
 #[test]
+fn a_machine_without_the_package_and_a_cib_is_no_node() {
+    assert_eq!(host(&[DEBIAN_12]).1.node_level(), None);
+    assert_eq!(host(&[DEBIAN_12, ("usr/share/systole/x", "")]).1.node_level(), Some(CompatLevel::V2_1_5));
+}
+
+#[test]
 fn a_pin_outranks_the_host() {
     let (_root, host) = host(&[DEBIAN_12]);
     assert_eq!(host.node_compat(Some("3.0")), Ok(NodeCompat::pinned(CompatLevel::V3_0_2)));

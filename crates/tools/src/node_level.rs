@@ -3,8 +3,8 @@
 
 use model::CompatLevel;
 
-/// Returns this node's level by its pin or its CIB on disk. A machine that is no cluster node has the newest.
+/// Returns this node's level. A machine that is no cluster node has the newest.
 pub(crate) fn node_level() -> CompatLevel {
     let pinned = std::env::var(compat::PIN_VARIABLE).ok().and_then(|release| release.parse().ok());
-    pinned.or_else(|| compat::Host::from_environment().stored_level()).unwrap_or(CompatLevel::NEWEST)
+    pinned.or_else(|| compat::Host::from_environment().node_level()).unwrap_or(CompatLevel::NEWEST)
 }
