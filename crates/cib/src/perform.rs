@@ -109,7 +109,8 @@ fn change_and_finish(
         }
     }
     check_feature_set(&new, context)?;
-    if context.feature_set.is_some() && !request.keeps_version {
+    // An upgrade stops at the schema that the primary has chosen for all.
+    if context.feature_set.is_some() && !request.keeps_version && request.operation != Operation::Upgrade {
         crate::compat::check_schema(cib, &new)?;
     }
     if !context.may_go_back {

@@ -44,9 +44,10 @@ impl Record<'_> {
             ActionKind::Cluster => about && matches!(&*key.operation, "delete" | "lrm_delete"),
             ActionKind::Resource => {
                 let here = match (self.element.attr("on_node"), &identity.node) {
-                    // Pacemaker's direct acknowledgement for a remote node names the node that hosts the connection.
+                    // For a remote node, Pacemaker names the host of the connection. A record in the CIB is in the
+                    // remote node's own history all the same.
                     (Some(on), Some(node)) => std::iter::once(&node.name)
-                        .chain(identity.router_node.iter().filter(|_| self.is_direct))
+                        .chain(identity.router_node.iter().filter(|_| self.is_direct || node.id == self.node))
                         .any(|name| name.eq_ignore_ascii_case(on)),
                     (None, Some(node)) => node.id == self.node,
                     (_, None) => false,
@@ -129,12 +130,16 @@ mod tests {
     }
 
     #[test]
-    fn a_direct_acknowledgement_may_name_the_host_of_a_remote_connection() {
+    fn a_result_may_name_the_host_of_a_remote_connection() {
         let mut notify = action("rsc_op", "notify", "web_pre_notify_start_0", "");
         std::sync::Arc::make_mut(&mut notify.identity).router_node = Some("host".into());
         assert!(is_result_by("web_notify_0", "host", &notify, true));
-        assert!(!is_result_by("web_notify_0", "host", &notify, false));
+        assert!(is_result_by("web_notify_0", "host", &notify, false));
         assert!(!is_result_by("web_notify_0", "other", &notify, true));
+        // A record in the host's own history is about the host.
+        std::sync::Arc::make_mut(&mut notify.identity).node.as_mut().unwrap().id = "remote".into();
+        assert!(is_result_by("web_notify_0", "host", &notify, true));
+        assert!(!is_result_by("web_notify_0", "host", &notify, false));
     }
 
     #[test]
