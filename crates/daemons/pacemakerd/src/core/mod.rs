@@ -248,6 +248,8 @@ pub struct Pacemakerd {
     is_fatal: bool,
     /// See `sbd`.
     waits_for_sbd: bool,
+    /// SBD has pinged before the daemons could start. ClusterLabs' sbd sends that ping only once (`servant_pcmk()`).
+    has_early_ping: bool,
     /// The client by which SBD was told that all has stopped.
     told: Option<ClientId>,
     next_check: Option<Instant>,
@@ -270,6 +272,7 @@ impl Pacemakerd {
             is_cluster_up: false,
             is_fatal: false,
             waits_for_sbd: false,
+            has_early_ping: false,
             told: None,
             next_check: None,
             check_turn: 0,

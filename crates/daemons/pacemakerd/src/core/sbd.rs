@@ -18,7 +18,7 @@ impl Pacemakerd {
 
     /// All daemons have been looked at: starts those that do not run, or waits until it may.
     pub(super) fn ready(&mut self, now: Now) {
-        if self.waits_for_sbd {
+        if self.waits_for_sbd && !self.has_early_ping {
             self.log(Level::Notice, "Waiting for startup-trigger from SBD".to_owned());
             self.phase = Phase::Held { remind_at: now.instant + STOP_REMINDER };
         } else {
@@ -48,6 +48,7 @@ impl Pacemakerd {
             return;
         }
         match self.phase {
+            Phase::Waiting | Phase::Looking => self.has_early_ping = true,
             Phase::Held { .. } => {
                 self.log(Level::Notice, "Received startup-trigger from SBD".to_owned());
                 self.begin(now);

@@ -434,6 +434,15 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
 }
 
 #[test]
+fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
+    let mut machine = Machine::off();
+    machine.core =
+        Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).in_step_with_sbd();
+    machine.ask_as("7_sbd:pcmk", "ping", true);
+    assert_eq!(machine.did("start").len(), SUBDAEMONS.len());
+}
+
+#[test]
 fn with_sbd_nothing_starts_before_it_pings_and_it_hears_of_the_end() {
     let mut machine = Machine::off();
     let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
