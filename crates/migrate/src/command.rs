@@ -106,7 +106,10 @@ pub fn run(args: &[OsString], root: &Path, out: &mut dyn Write, err: &mut dyn Wr
 
 /// Returns the definition of the command line, for the man page and completion.
 pub fn command() -> clap::Command {
-    cli::documentation::<Options>().mut_arg("subcommand", |argument| argument.value_parser([CHECK]))
+    // `mut_arg` would move the argument behind the other positional one.
+    cli::documentation::<Options>().mut_args(|argument| {
+        if argument.get_id() == "subcommand" { argument.value_parser([CHECK]) } else { argument }
+    })
 }
 
 /// Threads and child processes inherit the priority and the limit.

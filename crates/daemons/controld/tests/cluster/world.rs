@@ -457,7 +457,7 @@ impl World {
     fn change_by(&mut self, node: Option<usize>, message: &Element, client: &str) -> LegacyRc {
         let request = cib::Request::from_message(message).unwrap();
         let context = cib::Context {
-            compat: CompatLevel::NEWEST.into(),
+            compat: CompatLevel::NEWEST,
             feature_set: Some(CompatLevel::NEWEST.feature_set()),
             last_written: "now".into(),
             ..cib::Context::default()
