@@ -79,7 +79,12 @@ fn differences(
     trials: impl Iterator<Item = Trial>,
 ) -> (usize, usize, Vec<String>) {
     let (mut tried, mut valid, mut differences) = (0, 0, Vec::new());
-    let mut trials = trials.peekable();
+    // The levels of a series share a grammar; `cib::compat` refuses the schema names above a level.
+    let is_named_within_level = |trial: &Trial| {
+        let named = trial.tree.attr("validate-with").and_then(|name| name.parse::<SchemaVersion>().ok());
+        named.is_none_or(|named| named <= SchemaVersion::newest(compat))
+    };
+    let mut trials = trials.filter(is_named_within_level).peekable();
     while trials.peek().is_some() {
         let batch: Vec<Trial> = trials.by_ref().take(400).collect();
         for (trial, theirs) in batch.iter().zip(xmllint.verdicts(&batch)) {

@@ -154,8 +154,9 @@ impl World {
     pub fn boot(&mut self, index: usize) {
         let now = self.now();
         let mut config = config(index + 100 * self.generation as usize);
-        if self.older.contains(&index) {
-            config.compat = model::NodeCompat::pinned(CompatLevel::V2_1_5);
+        if !self.older.is_empty() {
+            let level = if self.older.contains(&index) { CompatLevel::V2_1_5 } else { CompatLevel::NEWEST };
+            config.compat = model::NodeCompat::pinned(level);
         }
         self.nodes[index].core = Controld::new(config, now);
         self.nodes[index].up = true;
