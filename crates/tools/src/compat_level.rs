@@ -135,7 +135,7 @@ impl Limits {
             return Limits::Unknown("it is offline");
         }
         // Pacemaker and earlier releases of Systole stay at their own feature set; 2.1.2 does not publish even that.
-        let own = node.state.feature_set.as_deref().and_then(|text| text.parse().ok());
+        let own = attribute("#feature-set");
         let highest =
             attribute(CompatLevel::HIGHEST_ATTRIBUTE).or(own).unwrap_or(CompatLevel::OLDEST.feature_set());
         Limits::Known { highest, readable: attribute(CompatLevel::READABLE_ATTRIBUTE).unwrap_or(highest) }
