@@ -32,6 +32,14 @@ pub trait Core {
     fn states(&self) -> Vec<MachineState> {
         Vec::new()
     }
+
+    /// Checks the relations between the core's fields. The simulator calls this after every input; no daemon does.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    fn check_invariants(&self) -> Result<(), String> {
+        Ok(())
+    }
 }
 
 /// One connected IPC client, as long as it is connected. Never used again.

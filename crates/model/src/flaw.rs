@@ -55,6 +55,17 @@ flaws! {
     FirstInputIsEnough, "first-input-is-enough", "an action begins when the first has ended of those it waits for";
     CopiesIgnored, "copies-ignored", "only the DC's manager takes over a CIB that another has sent";
     ErrorExitsWell, "error-exits-well", "a controller that gives up exits as if it had been told to";
+    WatchdogWithoutEvidence, "watchdog-without-evidence", "a timeout counts as fencing although the target's SBD saw a clean stop";
+    RemoteSilenceIsHealth, "remote-silence-is-health", "the SBD of a remote node treats a silent connection as healthy";
+    SbdForgetsPeers, "sbd-forgets-peers", "SBD forgets on reconnecting to Corosync that it has seen both nodes";
+    StaleFencerConfig, "stale-fencer-config", "the fencer acts on a configuration older than the transition's";
+    NodeListIsFixed, "node-list-is-fixed", "node IDs and names do not follow Corosync's node list after start";
+    LateQuorumIsLost, "late-quorum-is-lost", "quorum that a quorum device has not confirmed within 2 s is treated as lost";
+    RingOutranksEpoch, "ring-outranks-epoch", "CIBs are ranked by Corosync's ring number, which can restart at 0";
+    RemoteRestartIsFailure, "remote-restart-is-failure", "a restart of pacemaker_remote in maintenance mode is treated as a failure";
+    RefreshDropsConnections, "refresh-drops-connections", "a refresh unregisters remote connections and purges their nodes' attributes";
+    CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
+    MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }
 
 /// Whether the product makes this mistake now.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Cores of different daemons behind one type, so that one world can hold them all.
 
+use crate::digest::Digest;
 use messages::core::{Core, Input, Output};
 use model::{Instant, MachineState, Now};
 use std::any::Any;
@@ -14,12 +15,14 @@ pub type AnyEffect = Box<dyn Any>;
 pub trait AnyCore {
     /// See [`Core::handle`].
     fn handle(&mut self, now: Now, input: Input<AnyEvent>);
-    /// See [`Core::poll`].
-    fn poll(&mut self) -> Option<Output<AnyEffect>>;
+    /// See [`Core::poll`]. Adds the output to `digest`, unless it is a log message.
+    fn poll(&mut self, digest: Option<&mut Digest>) -> Option<Output<AnyEffect>>;
     /// See [`Core::next_timeout`].
     fn next_timeout(&self) -> Option<Instant>;
     /// See [`Core::states`].
     fn states(&self) -> Vec<MachineState>;
+    /// See [`Core::check_invariants`].
+    fn check_invariants(&self) -> Result<(), String>;
 }
 
 struct Erased<C>(C);
@@ -39,8 +42,12 @@ where
         }
     }
 
-    fn poll(&mut self) -> Option<Output<AnyEffect>> {
-        Some(self.0.poll()?.map(|effect| Box::new(effect) as AnyEffect))
+    fn poll(&mut self, digest: Option<&mut Digest>) -> Option<Output<AnyEffect>> {
+        let output = self.0.poll()?;
+        if let Some(digest) = digest.filter(|_| !matches!(output, Output::Log { .. })) {
+            digest.add(&output);
+        }
+        Some(output.map(|effect| Box::new(effect) as AnyEffect))
     }
 
     fn next_timeout(&self) -> Option<Instant> {
@@ -49,6 +56,10 @@ where
 
     fn states(&self) -> Vec<MachineState> {
         self.0.states()
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.0.check_invariants()
     }
 }
 

@@ -12,6 +12,7 @@
 mod chance;
 pub mod checks;
 mod coverage;
+mod digest;
 mod erased;
 pub mod fault;
 pub mod generate;
@@ -27,9 +28,10 @@ pub mod workload;
 pub mod world;
 
 pub use coverage::Coverage;
+pub use digest::Digest;
 pub use erased::{AnyCore, AnyEffect, AnyEvent, erase};
 pub use fault::Fault;
-pub use run::{Outcome, keep_inputs, run, watch};
+pub use run::{Outcome, digest, keep_inputs, run, watch};
 pub use scenario::Scenario;
 pub use shrink::shrink;
 pub use vary::vary;

@@ -80,6 +80,9 @@ struct Options {
     /// Make what fails as short as it can be, and show it as a scenario
     #[arg(long)]
     shrink: bool,
+    /// Print a hash of all outputs except log messages for each seed of --seeds and each scenario in PATH, to compare two builds
+    #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["seed", "hours", "scenario", "replay"])]
+    digest: Option<Known>,
 }
 
 impl Options {
@@ -225,6 +228,13 @@ fn main() -> ExitCode {
             (Some(_), [flaw]) => model::flaw::put_back(Some(*flaw)),
             _ => return flaws::look_for(&flaws, &options),
         }
+    }
+    if let Some(known) = &options.digest {
+        let seeds = options.seeds.clone().unwrap_or_default().map(|seed| options.scenario_of(seed));
+        for scenario in known.iter().cloned().chain(seeds) {
+            say(format_args!("{:016x} {}\n", simulator::digest(&scenario), scenario.guards));
+        }
+        return ExitCode::SUCCESS;
     }
     if let Some(seed) = options.plan {
         say(options.scenario_of(seed));

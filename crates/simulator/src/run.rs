@@ -3,6 +3,7 @@
 
 use crate::World;
 use crate::checks::{self, Evidence, Kind, Violation};
+use crate::digest::Digest;
 use crate::fault::Fault;
 use crate::machines::{Allowed, Fact, Machines, boot};
 use crate::operator::Operator;
@@ -82,15 +83,18 @@ pub fn keep_inputs(scenario: &Scenario) -> Outcome {
     carry_out(scenario, Some(Journal::default()), true)
 }
 
+/// Runs a scenario, and returns the hash of all outputs of the cores except log messages.
+pub fn digest(scenario: &Scenario) -> u64 {
+    let mut run = Run::new(scenario, None);
+    run.world.digest = Some(Digest::default());
+    run.play(scenario);
+    run.world.digest.as_ref().map_or(0, Digest::finish)
+}
+
 fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) -> Outcome {
     let mut run = Run::new(scenario, journal);
     run.world.physics.inputs = keeps_inputs.then(BTreeMap::new);
-    for moment in &scenario.faults {
-        run.pass_to(moment.at);
-        run.world.note("--", &moment.fault);
-        run.apply(&moment.fault);
-    }
-    let violations = run.come_to_rest();
+    let violations = run.play(scenario);
     Outcome {
         violations,
         lasted: run.world.now().instant.elapsed(),
@@ -102,6 +106,15 @@ fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) 
 }
 
 impl Run {
+    fn play(&mut self, scenario: &Scenario) -> Vec<Violation> {
+        for moment in &scenario.faults {
+            self.pass_to(moment.at);
+            self.world.note("--", &moment.fault);
+            self.apply(&moment.fault);
+        }
+        self.come_to_rest()
+    }
+
     fn new(scenario: &Scenario, journal: Option<Journal>) -> Run {
         let names = scenario.names();
         let mut workload = Workload::new(&names, scenario.seed);
@@ -413,6 +426,7 @@ impl Run {
         let machines = &self.world.physics;
         let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
         for (kind, check, texts) in [
+            (Kind::Safety, "invariants", self.world.broken_invariants()),
             // The cause first: an action whose key is ambiguous is looked for in the wrong graph.
             (Kind::Safety, "one key, one action", self.world.ambiguous_keys()),
             (Kind::Safety, "order of a graph", self.world.done_too_early()),

@@ -13,6 +13,7 @@ mod queue;
 mod supervisor;
 mod walks;
 
+use crate::digest::Digest;
 use crate::erased::{AnyCore, AnyEffect, AnyEvent};
 use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
@@ -150,6 +151,8 @@ pub struct World<P> {
     pub journal: Option<Journal>,
     /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
     pub keeps_record: bool,
+    /// The hash of the cores' outputs; `None` unless it was asked for.
+    pub digest: Option<Digest>,
     network: Network,
     epoch: WallTime,
     clock: Duration,
@@ -191,6 +194,8 @@ pub struct World<P> {
     storm: Option<String>,
     ended_uncalled: Vec<String>,
     unsafe_plans: Vec<String>,
+    /// Only the first: a core that is corrupt stays so.
+    broken_invariant: Option<String>,
     /// What each node's controller knows of quorum.
     quorum: BTreeMap<u32, bool>,
     walks: Walks,
@@ -204,6 +209,7 @@ impl<P: Physics> World<P> {
             physics,
             journal: None,
             keeps_record: true,
+            digest: None,
             network: Network::new((1..).zip(nodes).map(named).collect()),
             epoch,
             clock: Duration::ZERO,
@@ -233,6 +239,7 @@ impl<P: Physics> World<P> {
             storm: None,
             ended_uncalled: Vec::new(),
             unsafe_plans: Vec::new(),
+            broken_invariant: None,
             quorum: BTreeMap::new(),
             walks: Walks::default(),
         }
@@ -269,6 +276,11 @@ impl<P: Physics> World<P> {
     /// What schedulers have found when they looked for unsafe starts in their own graphs.
     pub fn unsafe_plans(&self) -> &[String] {
         &self.unsafe_plans
+    }
+
+    /// The first invariant of a core that did not hold.
+    pub fn broken_invariants(&self) -> &[String] {
+        self.broken_invariant.as_slice()
     }
 
     /// What was done before something that had to be done first had ended.
@@ -380,6 +392,12 @@ impl<P: Physics> World<P> {
         };
         process.called_off |= matches!(input, Input::Shutdown);
         process.core.handle(now, input);
+        if self.broken_invariant.is_none()
+            && let Err(text) = process.core.check_invariants()
+        {
+            let (program, node) = (to.1.program(), self.name(to.0));
+            self.broken_invariant = Some(format!("{program} on {node}, at {:.3?}: {text}", self.clock));
+        }
         if let Some(quorum) = quorum
             && self.quorum.insert(to.0, quorum) != Some(quorum)
         {

@@ -23,7 +23,10 @@ impl<P: Physics> World<P> {
                 return;
             }
             let Some(process) = self.processes.get_mut(&place) else { return };
-            let Some(output) = process.core.poll() else { break };
+            let Some(output) = process.core.poll(self.digest.as_mut()) else { break };
+            if let Some(digest) = self.digest.as_mut().filter(|_| !matches!(output, Output::Log { .. })) {
+                digest.add_origin(self.clock, place.0, place.1);
+            }
             self.carry_out(place, output);
         }
         let Some(process) = self.processes.get_mut(&place) else { return };
