@@ -37,7 +37,7 @@ const STORM_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How this node stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum ElectionState {
     /// No election yet.
     Idle,
     /// This node would be better than one that voted: its owner should call [`Election::start`].
@@ -87,11 +87,11 @@ pub struct Election {
     local: ClusterNode,
     feature_set: FeatureSet,
     timeout: Duration,
-    reluctant: bool,
+    ineligible: bool,
     /// Active peers by name in lower case, this node among them when it is one.
     members: BTreeMap<String, ClusterNode>,
     round: u64,
-    standing: Standing,
+    state: ElectionState,
     votes: BTreeMap<String, VoteKind>,
     /// When the round began that is waited for.
     begun: Option<Instant>,
@@ -121,10 +121,10 @@ impl Election {
             local,
             feature_set,
             timeout: DEFAULT_TIMEOUT,
-            reluctant: false,
+            ineligible: false,
             members: BTreeMap::new(),
             round: 0,
-            standing: Standing::Idle,
+            state: ElectionState::Idle,
             votes: BTreeMap::new(),
             begun: None,
             unanswered: BTreeMap::new(),
@@ -139,15 +139,15 @@ impl Election {
     }
 
     /// How this node stands.
-    pub fn standing(&self) -> Standing {
-        self.standing
+    pub fn state(&self) -> ElectionState {
+        self.state
     }
 
     /// Lets others win from now on, if there are any who can lead: its own votes have no processor time behind them, and it
     /// agrees with those of others. Those who call for an election all the same are heard, so a node that must not lead can
     /// have another one elected.
-    pub fn set_reluctant(&mut self, reluctant: bool) {
-        self.reluctant = reluctant;
+    pub fn set_ineligible(&mut self, ineligible: bool) {
+        self.ineligible = ineligible;
     }
 
     /// Sets how long to wait for votes.
@@ -185,14 +185,14 @@ impl Election {
             return;
         }
         self.votes.clear();
-        self.standing = Standing::InProgress;
+        self.state = ElectionState::InProgress;
         self.round += 1;
         self.begun = Some(now.instant);
         self.patience.get_or_insert(now.instant + self.timeout);
         for name in self.members.keys() {
             self.unanswered.entry(name.clone()).or_insert(now.instant);
         }
-        let age = if self.reluctant { Duration::ZERO } else { self.own_age(now) };
+        let age = if self.ineligible { Duration::ZERO } else { self.own_age(now) };
         let reference = self.references.next("vote", &self.system, now.wall);
         let vote = Envelope::request("vote", reference, &self.system, &self.system)
             .with_extra("election-owner", self.local.id)
@@ -208,21 +208,21 @@ impl Election {
     pub fn stop(&mut self) {
         self.votes.clear();
         (self.begun, self.patience) = (None, None);
-        if matches!(self.standing, Standing::InProgress | Standing::Challenged) {
-            self.standing = Standing::Idle;
+        if matches!(self.state, ElectionState::InProgress | ElectionState::Challenged) {
+            self.state = ElectionState::Idle;
         }
     }
 
     /// Takes in a `vote` or `no-vote` of `from` (as the cluster layer knows the sender). `can_win`: this node may lead.
     /// Returns how this node stands afterwards.
-    pub fn on_message(&mut self, now: Now, from: &str, message: &Envelope, can_win: bool) -> Standing {
+    pub fn on_message(&mut self, now: Now, from: &str, message: &Envelope, can_win: bool) -> ElectionState {
         match Vote::read(message) {
             Ok(vote) => self.on_vote(now, from, &vote, can_win),
             Err(error) => {
                 self.log(Level::Warning, format!("Invalid {} message from {from}: {error}", message.task));
             }
         }
-        self.standing
+        self.state
     }
 
     /// To be called at [`Election::next_timeout`]: who has not lost by then has won.
@@ -253,7 +253,7 @@ impl Election {
     fn on_vote(&mut self, now: Now, from: &str, vote: &Vote, can_win: bool) {
         self.unanswered.remove(&from.to_ascii_lowercase());
         let ours = vote.owner == self.local.id.to_string();
-        let can_win = can_win && !self.reluctant;
+        let can_win = can_win && !self.ineligible;
         let better = if !can_win && vote.kind == VoteKind::NoVote {
             // Nobody stands here who could be agreed with, and an answer would be answered.
             return self.log_counted(vote, from, "Not eligible");
@@ -296,7 +296,7 @@ impl Election {
     /// Whether this node has voted for itself and has not heard that vote yet, which comes to all in one order.
     fn is_on_its_way(&self) -> bool {
         let own = self.local.name.to_ascii_lowercase();
-        self.standing == Standing::InProgress && !self.votes.contains_key(&own)
+        self.state == ElectionState::InProgress && !self.votes.contains_key(&own)
     }
 
     /// Whether this node is better (`Ok`) or worse (`Err`) than the voter, and in what.
@@ -324,7 +324,7 @@ impl Election {
             self.log(Level::Warning, text);
             return;
         }
-        if self.standing != Standing::InProgress {
+        if self.state != ElectionState::InProgress {
             return self.log_counted(vote, from, "No election in progress");
         }
         self.votes.insert(from.to_ascii_lowercase(), vote.kind);
@@ -335,7 +335,7 @@ impl Election {
     /// Wins when everybody has voted.
     fn count(&mut self) {
         let everybody = !self.members.is_empty() && self.votes.len() >= self.members.len();
-        if self.standing == Standing::InProgress && everybody {
+        if self.state == ElectionState::InProgress && everybody {
             self.log(Level::Info, "Election won by local node".into());
             self.win();
         }
@@ -344,7 +344,7 @@ impl Election {
     fn win(&mut self) {
         self.votes.clear();
         (self.begun, self.patience) = (None, None);
-        self.standing = Standing::Won;
+        self.state = ElectionState::Won;
         self.outputs.push_back(Output::Won);
     }
 
@@ -357,7 +357,7 @@ impl Election {
         self.log(Level::Info, text);
         self.last_loss = None;
         self.begun = None;
-        self.standing = Standing::Challenged;
+        self.state = ElectionState::Challenged;
         self.outputs.push_back(Output::Challenged);
     }
 
@@ -371,7 +371,7 @@ impl Election {
         self.last_loss = Some(now.instant);
         self.votes.clear();
         (self.begun, self.patience) = (None, None);
-        self.standing = Standing::Lost;
+        self.state = ElectionState::Lost;
         if from.eq_ignore_ascii_case(&self.local.name) {
             self.outputs.push_back(Output::Lost { to: Arc::from(from) });
             return;

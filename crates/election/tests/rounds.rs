@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used)] // a broken vote must fail the test
 
-use election::{Election, Output, Standing};
+use election::{Election, ElectionState, Output};
 use messages::controller::Envelope;
 use messages::core::ClusterNode;
 use model::{FeatureSet, Instant, Now, WallTime};
@@ -95,8 +95,8 @@ impl World {
         }
     }
 
-    fn standings(&self) -> Vec<Standing> {
-        self.peers.iter().map(|peer| peer.election.standing()).collect()
+    fn states(&self) -> Vec<ElectionState> {
+        self.peers.iter().map(|peer| peer.election.state()).collect()
     }
 }
 
@@ -109,7 +109,11 @@ fn equals_elect_the_first_name_whoever_calls() {
         let mut world = World::new(&[("b", NEW, 1), ("A", NEW, 1), ("c", NEW, 1)]);
         world.start(caller);
         world.run(&[0, 1, 2]);
-        assert_eq!(world.standings(), [Standing::Lost, Standing::Won, Standing::Lost], "caller {caller}");
+        assert_eq!(
+            world.states(),
+            [ElectionState::Lost, ElectionState::Won, ElectionState::Lost],
+            "caller {caller}"
+        );
         assert_eq!(world.peers.iter().map(|peer| peer.won).sum::<usize>(), 1);
     }
 }
@@ -119,12 +123,12 @@ fn lower_feature_set_beats_work_done_beats_name() {
     let mut world = World::new(&[("a", NEW, 9), ("b", OLD, 0), ("c", NEW, 5)]);
     world.start(0);
     world.run(&[0, 1, 2]);
-    assert_eq!(world.standings()[1], Standing::Won);
+    assert_eq!(world.states()[1], ElectionState::Won);
 
     let mut world = World::new(&[("a", NEW, 0), ("b", NEW, 1), ("c", NEW, 5)]);
     world.start(0);
     world.run(&[0, 1, 2]);
-    assert_eq!(world.standings(), [Standing::Lost, Standing::Lost, Standing::Won]);
+    assert_eq!(world.states(), [ElectionState::Lost, ElectionState::Lost, ElectionState::Won]);
 }
 
 #[test]
@@ -132,15 +136,15 @@ fn a_silent_peer_delays_until_the_timeout_or_its_leave() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1), ("c", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1]);
-    assert_eq!(world.standings()[0], Standing::InProgress);
+    assert_eq!(world.states()[0], ElectionState::InProgress);
     let deadline = world.peers[0].election.next_timeout().unwrap();
     assert_eq!(deadline.elapsed(), Duration::from_secs(220));
     let mut timed_out = world.peers[0].election.clone();
     timed_out.tick(Now { instant: deadline, ..Now::default() });
-    assert_eq!(timed_out.standing(), Standing::Won);
+    assert_eq!(timed_out.state(), ElectionState::Won);
 
     world.members(&[0, 1]);
-    assert_eq!((world.standings()[0], world.peers[0].won), (Standing::Won, 1));
+    assert_eq!((world.states()[0], world.peers[0].won), (ElectionState::Won, 1));
 }
 
 /// Whoever misses a leader calls for another election, long before a silent peer is given up.
@@ -150,7 +154,7 @@ fn calls_for_more_elections_do_not_prolong_the_wait_for_a_silent_peer() {
     world.start(0);
     for _ in 0..14 {
         world.run(&[0, 1]);
-        assert_eq!(world.standings()[0], Standing::InProgress);
+        assert_eq!(world.states()[0], ElectionState::InProgress);
         world.now += Duration::from_secs(8);
         world.start(1);
     }
@@ -170,8 +174,8 @@ fn silence_counts_across_elections_until_the_peer_answers() {
     let left = |world: &World| world.peers[0].election.next_timeout().unwrap().elapsed() - world.now;
     world.start(0);
     world.run(&[0, 1]);
-    assert_eq!(world.standings()[0], Standing::Lost);
-    world.peers[1].election.set_reluctant(true);
+    assert_eq!(world.states()[0], ElectionState::Lost);
+    world.peers[1].election.set_ineligible(true);
     for (pause, wait) in [(50, 70), (100, 10)] {
         world.peers[0].election.stop();
         world.now += Duration::from_secs(pause);
@@ -204,7 +208,7 @@ fn two_callers_at_once_still_make_one_winner() {
         world.start(index);
     }
     world.run(&[0, 1, 2]);
-    assert_eq!(world.standings(), [Standing::Won, Standing::Lost, Standing::Lost]);
+    assert_eq!(world.states(), [ElectionState::Won, ElectionState::Lost, ElectionState::Lost]);
 }
 
 #[test]
@@ -212,7 +216,7 @@ fn who_just_lost_does_not_start_another_round() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1]);
-    assert_eq!(world.standings(), [Standing::Won, Standing::Lost]);
+    assert_eq!(world.states(), [ElectionState::Won, ElectionState::Lost]);
     // Node a is replaced by a node with a later name: b is better but has only just lost.
     let late = ClusterNode { id: 9, name: "z".into() };
     let vote = Envelope::request("vote", "r".into(), "crmd", "crmd")
@@ -225,9 +229,9 @@ fn who_just_lost_does_not_start_another_round() {
     world.peers[1].election.set_members([&local, &late]);
     let now = world.now(1);
     let mut cleared = world.peers[1].election.clone();
-    assert_eq!(world.peers[1].election.on_message(now, "z", &vote, true), Standing::Lost);
+    assert_eq!(world.peers[1].election.on_message(now, "z", &vote, true), ElectionState::Lost);
     cleared.clear_dampening();
-    assert_eq!(cleared.on_message(now, "z", &vote, true), Standing::Challenged);
+    assert_eq!(cleared.on_message(now, "z", &vote, true), ElectionState::Challenged);
 }
 
 #[test]
@@ -247,12 +251,12 @@ fn hostile_votes_change_nothing() {
         Envelope::request("noop", "r".into(), "crmd", "crmd"),
     ] {
         let bad = Envelope::from_xml(&bad.to_xml("test", NEW)).unwrap();
-        assert_eq!(world.peers[0].election.on_message(now, "b", &bad, true), Standing::InProgress);
+        assert_eq!(world.peers[0].election.on_message(now, "b", &bad, true), ElectionState::InProgress);
     }
     // A full vote of somebody who is no peer does not count either.
     let stranger = age("99").with_extra("election-age-nano-sec", 0);
     let stranger = Envelope::from_xml(&stranger.to_xml("test", NEW)).unwrap();
-    assert_eq!(world.peers[0].election.on_message(now, "nobody", &stranger, true), Standing::InProgress);
+    assert_eq!(world.peers[0].election.on_message(now, "nobody", &stranger, true), ElectionState::InProgress);
 }
 
 #[test]
@@ -262,7 +266,7 @@ fn who_may_not_lead_says_so() {
     let (_, _, vote) = world.wire.pop_front().unwrap();
     let vote = Envelope::from_xml(&vote).unwrap();
     let now = world.now(0);
-    assert_eq!(world.peers[0].election.on_message(now, "b", &vote, false), Standing::Lost);
+    assert_eq!(world.peers[0].election.on_message(now, "b", &vote, false), ElectionState::Lost);
     let sent = std::iter::from_fn(|| world.peers[0].election.poll()).any(
         |output| matches!(&output, Output::Send { to, message } if &**to == "b" && message.task == "no-vote"),
     );
@@ -297,9 +301,9 @@ fn the_vote_of_a_process_that_is_gone_does_not_count() {
     let now = world.now(0);
     let answer = Envelope::from_xml(&c).unwrap();
     world.peers[0].election.on_message(now, "c", &answer, true);
-    assert_eq!(world.standings()[0], Standing::InProgress);
+    assert_eq!(world.states()[0], ElectionState::InProgress);
     world.peers[0].election.on_message(now, "b", &answer, true);
-    assert_eq!(world.standings()[0], Standing::Won);
+    assert_eq!(world.states()[0], ElectionState::Won);
 }
 
 #[test]
@@ -307,24 +311,24 @@ fn who_is_reluctant_has_another_elected() {
     let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 2), ("c", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1, 2]);
-    assert_eq!(world.standings()[0], Standing::Won);
+    assert_eq!(world.states()[0], ElectionState::Won);
     world.now += Duration::from_secs(10);
-    world.peers[0].election.set_reluctant(true);
+    world.peers[0].election.set_ineligible(true);
     world.start(0);
     world.run(&[0, 1, 2]);
-    assert_eq!(world.standings(), [Standing::Lost, Standing::Won, Standing::Lost]);
+    assert_eq!(world.states(), [ElectionState::Lost, ElectionState::Won, ElectionState::Lost]);
 }
 
 #[test]
 fn nobody_leads_at_once_if_the_reluctant_one_is_the_oldest() {
     // It must lead as long as it stands: newer ones wait until nobody has led for a while, and elect one of themselves.
     let mut world = World::new(&[("a", OLD, 9), ("b", NEW, 2)]);
-    world.peers[0].election.set_reluctant(true);
+    world.peers[0].election.set_ineligible(true);
     world.start(0);
     world.run(&[0, 1]);
-    assert_eq!(world.standings(), [Standing::Lost, Standing::Lost]);
+    assert_eq!(world.states(), [ElectionState::Lost, ElectionState::Lost]);
     world.now += Duration::from_secs(20);
     world.start(1);
     world.run(&[0, 1]);
-    assert_eq!(world.standings(), [Standing::Lost, Standing::Won]);
+    assert_eq!(world.states(), [ElectionState::Lost, ElectionState::Won]);
 }

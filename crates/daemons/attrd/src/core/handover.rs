@@ -5,7 +5,7 @@
 //! but if none comes, no node's failures would be counted, and no node could ask to be shut down.
 
 use super::Attrd;
-use election::Standing;
+use election::ElectionState;
 use messages::core::Level;
 use model::{Instant, Now};
 use std::time::Duration;
@@ -52,8 +52,8 @@ impl Attrd {
     fn vote_if_vacant(&mut self, now: Now, is_reluctant: bool) {
         let is_vacant = self.writer.as_ref().is_none_or(|writer| self.is_local(writer));
         let Some(election) = &mut self.election else { return };
-        election.set_reluctant(is_reluctant);
-        if is_vacant || matches!(election.standing(), Standing::InProgress | Standing::Won) {
+        election.set_ineligible(is_reluctant);
+        if is_vacant || matches!(election.state(), ElectionState::InProgress | ElectionState::Won) {
             election.start(now);
             self.drain_election(now);
         }

@@ -31,7 +31,7 @@ mod tests;
 
 use alerts::AlertLink;
 use cib::CibLink;
-use election::{Election, Standing};
+use election::{Election, ElectionState};
 use ids::NodeIds;
 use messages::attrd::{Body, Message};
 use messages::core::{ClientId, ClusterNode, Core, Credentials, Input, Level, Output, Service};
@@ -316,11 +316,11 @@ impl Core for Attrd {
     }
 
     fn states(&self) -> Vec<MachineState> {
-        let state = |election: &Election| match election.standing() {
-            Standing::Idle => MachineState::WriterNoVote,
-            Standing::Challenged | Standing::InProgress => MachineState::WriterVotes,
-            Standing::Won => MachineState::WriterWon,
-            Standing::Lost => MachineState::WriterLost,
+        let state = |election: &Election| match election.state() {
+            ElectionState::Idle => MachineState::WriterNoVote,
+            ElectionState::Challenged | ElectionState::InProgress => MachineState::WriterVotes,
+            ElectionState::Won => MachineState::WriterWon,
+            ElectionState::Lost => MachineState::WriterLost,
         };
         self.election.iter().map(state).collect()
     }

@@ -3,7 +3,7 @@
 
 use super::Attrd;
 use super::write::Scope;
-use election::Standing;
+use election::ElectionState;
 use messages::controller::Envelope;
 use messages::core::{ClusterNode, Level, Output};
 use model::{Flaw, Now, flaw};
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
 
-/// What peers are told of the state of the election ([`Standing`] in numbers of the wire); this one is the writer's.
+/// What peers are told of the state of the election ([`ElectionState`] in numbers of the wire); this one is the writer's.
 pub(super) const WRITER: i32 = 3;
 
 /// How long a node that this one has lost to may take to win. Pacemaker's waits two minutes for votes, anew after each call for an
@@ -21,22 +21,22 @@ const PRESUMPTION: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration:
 impl Attrd {
     /// This node writes to the CIB.
     pub(super) fn is_writer(&self) -> bool {
-        self.election.as_ref().is_some_and(|election| election.standing() == Standing::Won)
+        self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Won)
     }
 
     pub(super) fn writer_state(&self) -> i32 {
-        match self.election.as_ref().map(election::Election::standing) {
-            None | Some(Standing::Idle | Standing::Challenged) => 0,
-            Some(Standing::InProgress) => 1,
-            Some(Standing::Lost) => 2,
-            Some(Standing::Won) => WRITER,
+        match self.election.as_ref().map(election::Election::state) {
+            None | Some(ElectionState::Idle | ElectionState::Challenged) => 0,
+            Some(ElectionState::InProgress) => 1,
+            Some(ElectionState::Lost) => 2,
+            Some(ElectionState::Won) => WRITER,
         }
     }
 
     /// Sees to it that there is a writer or will be one.
     pub(super) fn elect_if_needed(&mut self, now: Now) {
         let Some(election) = &mut self.election else { return };
-        if self.writer.is_some() || self.is_shutting_down || election.standing() == Standing::InProgress {
+        if self.writer.is_some() || self.is_shutting_down || election.state() == ElectionState::InProgress {
             return;
         }
         election.start(now);
@@ -46,7 +46,7 @@ impl Attrd {
 
     pub(super) fn election_message(&mut self, now: Now, from: &ClusterNode, message: &Element) {
         let Some(election) = &mut self.election else { return };
-        let before = election.standing();
+        let before = election.state();
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,
             Err(error) => {
@@ -54,9 +54,9 @@ impl Attrd {
                 return;
             }
         };
-        let standing = election.on_message(now, &from.name, &envelope, !self.is_shutting_down);
+        let state = election.on_message(now, &from.name, &envelope, !self.is_shutting_down);
         // Whoever we lost to may lose to another yet; until the writer says it is, this stops us from asking again.
-        if standing == Standing::Lost && (self.writer.is_none() || before != Standing::Lost) {
+        if state == ElectionState::Lost && (self.writer.is_none() || before != ElectionState::Lost) {
             self.log(Level::Debug, format!("Election lost, presuming {} is writer for now", from.name));
             self.writer = Some(from.name.to_string());
             self.presumed_until = Some(now.instant + PRESUMPTION);
@@ -67,7 +67,7 @@ impl Attrd {
     /// Where votes cross, two nodes can each lose to the other. Neither would ever write, and neither would miss a writer.
     pub(super) fn doubt_the_writer(&mut self, now: Now) {
         let is_over = self.presumed_until.take_if(|until| *until <= now.instant).is_some();
-        let has_lost = self.election.as_ref().is_some_and(|election| election.standing() == Standing::Lost);
+        let has_lost = self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Lost);
         if !is_over || !has_lost {
             return;
         }

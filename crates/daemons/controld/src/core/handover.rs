@@ -156,7 +156,7 @@ impl Controld {
     fn lead_gladly(&mut self, gladly: bool) {
         self.cx.reluctant = !gladly;
         if let Some(election) = &mut self.election {
-            election.set_reluctant(!gladly);
+            election.set_ineligible(!gladly);
         }
     }
 

@@ -5,7 +5,7 @@ use super::Controld;
 use super::dc::{Dc, Phase, Scheduling};
 use super::peers::{JoinPhase, Peer};
 use super::state::State;
-use election::Standing;
+use election::ElectionState;
 use graph::ActionKind;
 use graph::walk::{Ending, Walk};
 use model::MachineState as Is;
@@ -23,11 +23,11 @@ impl Controld {
             State::Stopping | State::Terminate => Some(Is::Ending),
         });
         states.extend(self.cx.shutting_down.then_some(Is::WantsToLeave));
-        states.extend(self.election.as_ref().map(|election| match election.standing() {
-            Standing::Idle => Is::NoVote,
-            Standing::Challenged | Standing::InProgress => Is::Votes,
-            Standing::Won => Is::Won,
-            Standing::Lost => Is::Lost,
+        states.extend(self.election.as_ref().map(|election| match election.state() {
+            ElectionState::Idle => Is::NoVote,
+            ElectionState::Challenged | ElectionState::InProgress => Is::Votes,
+            ElectionState::Won => Is::Won,
+            ElectionState::Lost => Is::Lost,
         }));
         if let State::Dc(dc) = &self.state {
             states.push(of_dc(dc));
