@@ -59,7 +59,7 @@ fn notes_alone_take_no_backups_place() {
     store.write(&numbered(5), WHEN).unwrap();
     let backups = || fs::read_dir(folder.path()).unwrap().count();
     let before = backups();
-    let notes = Notes { census: Some("12/8 1 3".parse().unwrap()), ..Notes::default() };
+    let notes = Notes { quorum_record: Some("12/8 1 3".parse().unwrap()), ..Notes::default() };
     store.write_noted(&numbered(5), WHEN, &notes).unwrap();
     assert_eq!((store.read().unwrap().notes, backups()), (notes, before));
     store.write(&numbered(6), WHEN).unwrap();

@@ -4,9 +4,9 @@
 //! A client registers, sends commands and gets replies; it may subscribe to be told of every change. Managers pass each
 //! other's clients' commands on as they are, with where they came from. What the operations do is the `cib` crate's.
 
-mod standing;
+mod rank;
 
-pub use standing::{Remarks, Standing};
+pub use rank::{CibMetadata, CibRank};
 
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;

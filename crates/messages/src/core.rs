@@ -222,7 +222,7 @@ pub struct Membership {
     /// Grows with every change.
     pub generation: u64,
     /// The number of the cluster layer's agreement on who is there. Of two that have a node in common, the later one has the
-    /// greater number, whatever was restarted in between. 0 if the cluster layer knows none.
+    /// greater number, unless Corosync's `ringid_*` files were lost in between. 0 if the cluster layer knows none.
     pub ring: u64,
     /// Enough nodes are there to act for the whole cluster.
     pub quorate: bool,
@@ -343,7 +343,7 @@ pub enum Input<E> {
 }
 
 /// What a core wants done.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Output<F> {
     /// Answer a request of which the client waits for the response.
     Respond {

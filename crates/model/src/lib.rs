@@ -5,7 +5,6 @@
 //! Leaves to others: everything that has a place (nodes, resources, the CIB). No I/O, no clock.
 
 mod attribute;
-mod census;
 mod codes;
 mod compat;
 mod duration;
@@ -18,6 +17,7 @@ mod machine_state;
 mod node_compat;
 mod op;
 pub mod options;
+mod quorum_record;
 mod role;
 mod score;
 pub mod status;
@@ -25,7 +25,6 @@ mod table_order;
 mod time;
 
 pub use attribute::{DELETE_MARKER, requests_shutdown};
-pub use census::Census;
 pub use codes::{ExecStatus, ExitCode, LegacyRc, OcfCode, StandardRc};
 pub use compat::{CompatLevel, UnknownRelease};
 pub use duration::{Duration, DurationProblem};
@@ -36,6 +35,7 @@ pub use level::Level;
 pub use machine_state::MachineState;
 pub use node_compat::NodeCompat;
 pub use op::{OpKey, ParseKeyError, TransitionKey, TransitionMagic, is_meta};
+pub use quorum_record::QuorumRecord;
 pub use role::{ParseRoleError, Role};
 pub use score::{ParseScoreError, Score};
 pub use table_order::table_order;

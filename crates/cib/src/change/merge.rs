@@ -71,7 +71,7 @@ fn key(element: &Element, values: Values) -> Key<'_> {
 /// To merge more children than this, tables are made instead of looking at all children for each.
 const MANY: usize = 16;
 
-/// What is there already.
+/// Index of the target's existing children.
 #[derive(Default)]
 struct Known<'a> {
     /// The first child for every key that can lead to it.
@@ -154,12 +154,12 @@ fn has_comment(element: &Element, text: &str) -> bool {
     element.children().iter().any(same)
 }
 
-/// What creation adds is the input itself. Before 2.1.8, it was merged into nothing.
+/// Returns the element that a create operation adds: the input itself. Before 2.1.8, it was merged into nothing.
 pub(super) fn created(input: Element, compat: CompatLevel) -> Element {
     if compat.has_reworked_cib_operations() { input } else { fresh(&input, Values::CountedFromZeroById) }
 }
 
-/// What is put in the place of something is the input itself. Before 2.1.8, its values were counted.
+/// Returns the element that a replace operation inserts: the input itself. Before 2.1.8, its values were counted.
 pub(super) fn replacement(input: Element, compat: CompatLevel) -> Element {
     let counts = |attribute: &xml::Attribute<'_>| counted(attribute.name(), "0", attribute.value()).is_some();
     if compat.expands_scores_on_request()
@@ -199,7 +199,7 @@ fn position(parent: &Element, wanted: Key<'_>) -> Option<usize> {
     }
 }
 
-/// What `name++` or `name+=n` comes to; `None` for any other value. All nodes must count alike, so `5s` counts as
+/// Evaluates `name++` or `name+=n`; `None` for any other value. All nodes must count alike, so `5s` counts as
 /// 5 here, as it does for them.
 fn counted(name: &str, old: &str, value: &str) -> Option<String> {
     let sum = value.strip_prefix(name)?.strip_prefix('+')?;

@@ -21,13 +21,13 @@ use crate::{CallOptions, Context, Operation, Refusal, Request, patch};
 use model::CompatLevel;
 use xml::{Element, Found, XPath};
 
-/// What an operation made.
+/// The result of an operation.
 pub(crate) struct Changed {
     pub cib: Element,
     pub touched: Touched,
-    /// What ACLs decided of the steps of a transaction.
+    /// ACL decisions on the steps of a transaction.
     pub notes: Vec<Note>,
-    /// What happened on the way to another schema.
+    /// Events of a schema upgrade.
     pub events: Vec<Event>,
 }
 
@@ -37,7 +37,7 @@ impl Changed {
     }
 }
 
-/// What counts as changed, whether or not it is other than before: versions are raised by it, on all nodes alike.
+/// The parts that count as changed, even if their content is the same. They decide which version fields rise, on all nodes alike.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Touched {
     /// Anything.
@@ -136,7 +136,7 @@ fn required_input(request: &Request, compat: CompatLevel) -> Result<Element, Ref
     input(request, compat).ok_or(Refusal::NoInput(request.operation))
 }
 
-/// What the XPath of a request finds. Before 3.0.1, what is no element stands for the one it is in.
+/// Returns the matches of a request's XPath. Before 3.0.1, a match that is not an element stands for its parent.
 fn found(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Found>, Refusal> {
     let xpath = request.section.as_deref().unwrap_or_default();
     let xpath = XPath::parse(xpath).map_err(Refusal::XPath)?;
@@ -151,7 +151,7 @@ fn found(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Fo
     Ok(found.collect())
 }
 
-/// What is worked on of that: the first, or all, the last first (so that the places of those still to go stay right).
+/// Returns the matches to operate on: the first, or all in reverse order (so that the remaining positions stay valid).
 fn targets(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<Found>, Refusal> {
     let mut found = found(cib, request, compat)?;
     if request.options.has(CallOptions::MULTIPLE) {

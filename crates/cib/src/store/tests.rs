@@ -372,9 +372,9 @@ fn backups_begin_again_after_the_last_number() {
 }
 
 /// With something left running whose name has so many bytes.
-fn notes(census: &str, bytes: usize) -> Notes {
+fn notes(quorum_record: &str, bytes: usize) -> Notes {
     let left = Element::new("status").with_attr("id", "x".repeat(bytes));
-    Notes { census: census.parse().ok(), left: Some(left), ..Notes::default() }
+    Notes { quorum_record: quorum_record.parse().ok(), left: Some(left), ..Notes::default() }
 }
 
 /// As [`written`], by the manager of a cluster's node.

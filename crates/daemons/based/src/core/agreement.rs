@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Which changes count when nodes meet: those made without quorum do only if the others have none of their own
-//! ([`Standing`]).
+//! ([`CibRank`]).
 
 use super::Based;
 use super::recent::Recent;
 use ::cib::{Request, Version};
-use messages::cib::{Remarks, Standing};
+use messages::cib::{CibMetadata, CibRank};
 use messages::core::Level;
 use model::{Flaw, flaw};
 use std::cmp::Ordering;
@@ -23,16 +23,16 @@ pub(super) fn has_resources(cib: &Element) -> bool {
 
 impl Based {
     /// What other nodes are told of it beside the CIB's version.
-    pub(super) fn remarks(&self) -> Remarks {
+    pub(super) fn metadata(&self) -> CibMetadata {
         if flaw::has(Flaw::HighestVersionWins) {
-            return Remarks::default();
+            return CibMetadata::default();
         }
         let agreed = self.agreed.map(|version| version.to_string());
-        let (census, left) = (self.census(), self.left.note());
-        Remarks {
+        let (quorum_record, left) = (self.quorum_record(), self.left.note());
+        CibMetadata {
             agreed,
             is_partial: !self.knows_status,
-            census,
+            quorum_record,
             is_uncounted: self.is_uncounted,
             left,
             is_blank: Some(self.is_blank),
@@ -40,12 +40,12 @@ impl Based {
     }
 
     /// The same for anybody. What was left running is part of the status: that is large, and ACLs may hide it.
-    pub(super) fn public_remarks(&self) -> Remarks {
-        Remarks { left: None, ..self.remarks() }
+    pub(super) fn public_metadata(&self) -> CibMetadata {
+        CibMetadata { left: None, ..self.metadata() }
     }
 
-    pub(super) fn standing(&self) -> Standing {
-        Standing::new(&self.cib, &self.remarks())
+    pub(super) fn rank(&self) -> CibRank {
+        CibRank::new(&self.cib, &self.metadata())
     }
 
     /// Whether the CIB that a request brings from another node counts more than ours, or less, whatever their numbers are.
@@ -53,8 +53,8 @@ impl Based {
         let copy = request.input.as_ref().filter(|copy| request.keeps_version && !copy.ptr_eq(&self.cib));
         // Whoever has taken what a DC had chosen counts it as everybody's. Those who object have not.
         let proposed = self.proposed.filter(|_| message.attr(ORIGINAL_OP) == Some(OBJECTION));
-        let ours = || proposed.unwrap_or_else(|| self.standing());
-        copy.map_or(Ordering::Equal, |copy| Standing::new(copy, &Remarks::of(message)).cmp(&ours()))
+        let ours = || proposed.unwrap_or_else(|| self.rank());
+        copy.map_or(Ordering::Equal, |copy| CibRank::new(copy, &CibMetadata::of(message)).cmp(&ours()))
     }
 
     /// A CIB was sent to all that counts less than ours, by somebody who does not know ours: the DC asks controllers whose CIB is
@@ -81,7 +81,7 @@ impl Based {
         self.proposed = None;
         let sender = message.attr("src").unwrap_or_default();
         // Who has just started would take from others what they know of the status.
-        let knows_less = !self.knows_status && !Remarks::of(message).is_partial;
+        let knows_less = !self.knows_status && !CibMetadata::of(message).is_partial;
         if self.lineage.is_kin(sender) && message.attr(ORIGINAL_OP) == Some("cib_sync") || knows_less {
             return;
         }
@@ -98,25 +98,25 @@ impl Based {
         let (old, new) = (Version::of(&self.cib), Version::of(cib));
         let sender = message.attr("src").unwrap_or_default();
         // Our own copy comes back as the CIB is now, and what was said of it when it was sent may no longer be true.
-        let describe = || if self.is_here(sender) { self.remarks() } else { Remarks::of(message) };
+        let describe = || if self.is_here(sender) { self.metadata() } else { CibMetadata::of(message) };
         let copied = request.keeps_version.then(describe);
         // What a client has asked for, all take: the DC has compared them. What one manager has asked for may be refused by those
         // who know better.
         let is_chosen = message.attr("cib_clientid").is_some();
         let is_shared = is_chosen && self.lineage.was_for_all(message);
-        if let Some(remarks) = &copied {
+        if let Some(metadata) = &copied {
             self.give_way_to(sender);
             let for_all = is_shared && message.attr(ORIGINAL_OP) == Some("cib_sync");
             // A copy that all are given is the beginning, if they are enough to begin.
-            self.knows_status = (self.has_quorum && for_all) || !remarks.is_partial;
+            self.knows_status = (self.has_quorum && for_all) || !metadata.is_partial;
             self.proposed = None;
             if for_all {
                 self.lineage.unite(self.has_quorum);
                 // As the others have heard of it, for all have to judge an objection alike.
-                self.proposed = Some(Standing::new(cib, &Remarks::of(message)));
+                self.proposed = Some(CibRank::new(cib, &CibMetadata::of(message)));
             }
         }
-        let was_blank = copied.as_ref().and_then(|remarks| remarks.is_blank).unwrap_or(self.is_blank);
+        let was_blank = copied.as_ref().and_then(|metadata| metadata.is_blank).unwrap_or(self.is_blank);
         self.is_blank = was_blank && !has_resources(cib);
         self.recount(cib, copied.as_ref());
         self.left.follow(cib, copied.as_ref());
@@ -125,7 +125,7 @@ impl Based {
         self.agreed = match (self.agreed, copied) {
             // What all are given is agreed on by those who are there.
             (_, Some(_)) if has_quorum && is_shared => None,
-            (_, Some(remarks)) => remarks.agreed.and_then(|text| text.parse().ok()),
+            (_, Some(metadata)) => metadata.agreed.and_then(|text| text.parse().ok()),
             // The others make this change, too.
             (Some(agreed), None) if has_quorum => {
                 let epochs = new.epoch.saturating_sub(old.epoch).max(0);

@@ -5,7 +5,7 @@ use super::lineage::Lineage;
 use super::recent::Recent;
 use super::{Based, MAX_WAITING, Pending, ids};
 use ::cib::{CallOptions, Operation, Refusal, Request};
-use messages::cib::{self, Remarks, Reply};
+use messages::cib::{self, CibMetadata, Reply};
 use messages::core::{ClientId, Credentials, Level, Output};
 use model::{ExitCode, Flaw, LegacyRc, Now, flaw};
 use std::collections::BTreeMap;
@@ -238,8 +238,8 @@ impl Based {
         let mut reply = answer.to_reply(message);
         // A controller asks for the version alone when it joins.
         let is_for_join = is_daemon && options.has(CallOptions::NO_CHILDREN);
-        let remarks = if is_for_join { self.remarks() } else { self.public_remarks() };
-        remarks.write(&mut reply);
+        let metadata = if is_for_join { self.metadata() } else { self.public_metadata() };
+        metadata.write(&mut reply);
         match answer.after {
             // The cluster goes on, whatever this node's disk does: what its daemons write, they or their like write again.
             Some(effect) if waits => self.promise(client, request, reply, effect, is_daemon),
@@ -307,7 +307,7 @@ impl Client {
             Lineage::FOR,
         ]
         .into_iter()
-        .chain(Remarks::NAMES)
+        .chain(CibMetadata::NAMES)
         {
             message.remove_attr(name);
         }

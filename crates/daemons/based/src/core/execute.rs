@@ -181,7 +181,7 @@ impl Based {
             return Answer::only(LegacyRc::OK);
         }
         self.log_upgrade(&outcome.events);
-        let (old, agreed, census) = (self.cib.clone(), self.agreed, self.census.clone());
+        let (old, agreed, quorum_record) = (self.cib.clone(), self.agreed, self.quorum_record.clone());
         let left = self.left.note();
         self.count_change(request, message, &outcome.cib);
         // Ports are no part of the configuration, but whoever sets one wants it to stay; and they are followed on disk.
@@ -191,7 +191,7 @@ impl Based {
             || ports(&old) != ports(&outcome.cib)
             || old.attr("crm_feature_set") != outcome.cib.attr("crm_feature_set");
         let after = self.activate(&outcome, must_be_written, context.last_written);
-        if !must_be_written && (self.census != census || self.left.note() != left) {
+        if !must_be_written && (self.quorum_record != quorum_record || self.left.note() != left) {
             // Nobody waits for that.
             self.write_notes();
         }
@@ -361,7 +361,7 @@ impl Based {
         copy.set_attr_opt(ORIGINAL_OP, message.attr("cib_op"));
         copy.set_attr("cib_update", true);
         copy.set_attr("crm_feature_set", self.config.compat.level().feature_set());
-        self.remarks().write(&mut copy);
+        self.metadata().write(&mut copy);
         copy.set_attr(Recent::LAST, self.recent.last());
         // Nobody has agreed on what one alone is given.
         copy.set_attr(Lineage::FOR, if to.is_none() { self.lineage.recipients() } else { String::new() });

@@ -6,7 +6,7 @@
 //! started a second time.
 
 use super::unmanaged::Unmanaged;
-use messages::cib::Remarks;
+use messages::cib::CibMetadata;
 use model::status::{is_called_down, may_run_after, online_since};
 use model::{Interval, OcfCode};
 use std::collections::BTreeMap;
@@ -47,14 +47,14 @@ impl Left {
     }
 
     /// The CIB is about to change; it may be a copy from somebody who knows all of the status, or only some of it.
-    pub fn follow(&mut self, cib: &Element, copied: Option<&Remarks>) {
+    pub fn follow(&mut self, cib: &Element, copied: Option<&CibMetadata>) {
         let is_as_before = !self.reconfigure(cib.child("configuration"));
-        if let Some(remarks) = copied {
+        if let Some(metadata) = copied {
             // What is missing in it was not removed: whoever sent it may never have known.
             self.seen.clear();
-            if !remarks.is_partial {
+            if !metadata.is_partial {
                 // It may have been, and a DC has not put back yet what was noted.
-                self.nodes = by_node(remarks.left.as_ref());
+                self.nodes = by_node(metadata.left.as_ref());
             }
         }
         let states = cib.child("status").into_iter().flat_map(Element::elements);

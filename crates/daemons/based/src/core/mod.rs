@@ -11,7 +11,6 @@
 //! stay the same without anybody asking; to be sure, the DC's manager compares their digests when changes have ceased.
 
 mod agreement;
-mod census;
 mod clients;
 mod execute;
 mod groups;
@@ -21,6 +20,7 @@ mod lineage;
 mod peers;
 mod ping;
 mod promises;
+mod quorum_record;
 mod recent;
 mod shutdown;
 mod unmanaged;
@@ -36,9 +36,9 @@ use clients::Client;
 use groups::GroupMembership;
 use left::Left;
 use lineage::Lineage;
-use messages::cib::Standing;
+use messages::cib::CibRank;
 use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Membership, Output};
-use model::{Census, ExitCode, Instant, LegacyRc, NodeCompat, Now};
+use model::{ExitCode, Instant, LegacyRc, NodeCompat, Now, QuorumRecord};
 use ping::Ping;
 use promises::Promise;
 use recent::Recent;
@@ -128,13 +128,13 @@ pub struct Based {
     /// As in [`Notes::is_blank`].
     is_blank: bool,
     /// Who may run something, as it was last known with quorum.
-    census: Census,
-    /// As in [`Remarks::is_uncounted`].
+    quorum_record: QuorumRecord,
+    /// As in [`CibMetadata::is_uncounted`].
     ///
-    /// [`Remarks::is_uncounted`]: messages::cib::Remarks::is_uncounted
+    /// [`CibMetadata::is_uncounted`]: messages::cib::CibMetadata::is_uncounted
     is_uncounted: bool,
     /// How much the CIB counted that a DC gave to all, if this one comes from there and no later one was refused.
-    proposed: Option<Standing>,
+    proposed: Option<CibRank>,
     /// Who may run something by the status that is known here.
     active: BTreeSet<u32>,
     /// What nodes that are down have left running.
@@ -179,7 +179,7 @@ impl Based {
         let mut based = Based {
             cib: config.cib.clone(),
             agreed: config.notes.agreed,
-            census: config.notes.census.clone().unwrap_or_default(),
+            quorum_record: config.notes.quorum_record.clone().unwrap_or_default(),
             is_blank: (config.notes.is_blank || Version::of(&config.cib).epoch == 0)
                 && !has_resources(&config.cib),
             is_uncounted: false,
@@ -289,7 +289,7 @@ impl Based {
         self.unwritten.insert(id);
         let notes = Notes {
             agreed: self.agreed,
-            census: self.census(),
+            quorum_record: self.quorum_record(),
             left: self.left.note(),
             is_blank: self.is_blank,
         };

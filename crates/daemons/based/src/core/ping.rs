@@ -4,7 +4,7 @@
 
 use super::Based;
 use ::cib::Version;
-use messages::cib::{Remarks, Standing};
+use messages::cib::{CibMetadata, CibRank};
 use messages::core::{ClusterNode, Level};
 use model::{Instant, Now};
 use xml::Element;
@@ -59,7 +59,7 @@ impl Based {
             .with_attr("crm_feature_set", self.config.compat.level().feature_set())
             .with_attr("digest", digest);
         pong.set_attr_opt("cib_ping_id", message.attr("cib_ping_id"));
-        self.public_remarks().write(&mut pong);
+        self.public_metadata().write(&mut pong);
         pong.with_child(Element::new("cib_calldata").with_child(root))
     }
 
@@ -101,14 +101,13 @@ impl Based {
             field("num_updates"),
         );
         self.log(Level::Notice, text);
-        let remarks = Remarks::of(pong);
-        let is_theirs_better =
-            their_cib.is_some_and(|theirs| Standing::new(theirs, &remarks) > self.standing());
+        let metadata = CibMetadata::of(pong);
+        let is_theirs_better = their_cib.is_some_and(|theirs| CibRank::new(theirs, &metadata) > self.rank());
         // Who has just started would take from others what they know of the status. The DC's join is about to bring that together.
         let takes_status = if is_theirs_better {
-            remarks.is_partial && self.knows_status
+            metadata.is_partial && self.knows_status
         } else {
-            !remarks.is_partial && !self.knows_status
+            !metadata.is_partial && !self.knows_status
         };
         if takes_status {
             return;

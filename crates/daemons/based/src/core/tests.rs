@@ -8,7 +8,7 @@ use ::cib::acl::Groups;
 use ::cib::patch;
 use ::cib::store::Notes;
 use messages::cib::{
-    Command, DIFF_NOTIFY, Notification, Remarks, Reply, Standing, option, register, subscribe, transaction,
+    CibMetadata, CibRank, Command, DIFF_NOTIFY, Notification, Reply, option, register, subscribe, transaction,
 };
 use messages::core::{
     ClientId, ClusterNode, Core, Credentials, EffectId, Input, Level, Member, Membership, Output,
@@ -445,7 +445,7 @@ fn what_was_changed_without_quorum_gives_way() {
         let query = Command::new("cib_query", 8, option::NO_CHILDREN).to_xml();
         cluster.say(index, query, true);
         let answer = cluster.nodes[index].heard.pop().unwrap().2;
-        Standing::new(Reply::from_xml(&answer).unwrap().data.as_ref().unwrap(), &Remarks::of(&answer))
+        CibRank::new(Reply::from_xml(&answer).unwrap().data.as_ref().unwrap(), &CibMetadata::of(&answer))
     };
     for compared in [false, true] {
         cluster.nodes[2].core = Based::new(Config {

@@ -5,7 +5,7 @@
 
 use super::authorization::Check;
 use super::context::Context;
-use messages::cib::{Command, DIFF_NOTIFY, Remarks, Reply, option, register, subscribe, transaction};
+use messages::cib::{CibMetadata, Command, DIFF_NOTIFY, Reply, option, register, subscribe, transaction};
 use messages::core::Service;
 use model::{Instant, LegacyRc};
 use std::collections::BTreeMap;
@@ -81,7 +81,7 @@ pub(super) struct CibReply {
     pub rc: LegacyRc,
     pub data: Option<Element>,
     /// What the manager says of its CIB.
-    pub remarks: Remarks,
+    pub metadata: CibMetadata,
 }
 
 /// The connection to the CIB manager.
@@ -138,7 +138,7 @@ impl CibCalls {
             purpose,
             rc: LegacyRc::ETIME,
             data: None,
-            remarks: Remarks::default(),
+            metadata: CibMetadata::default(),
         })
         .collect()
     }
@@ -150,8 +150,8 @@ impl CibCalls {
         if matches!(purpose, Purpose::Sync { .. }) {
             self.hasty_syncs = 0;
         }
-        let remarks = Remarks::of(message);
-        Some(CibReply { call: reply.call_id, purpose, rc: reply.rc, data: reply.data, remarks })
+        let metadata = CibMetadata::of(message);
+        Some(CibReply { call: reply.call_id, purpose, rc: reply.rc, data: reply.data, metadata })
     }
 
     /// No request to join follows from the queries made for one.

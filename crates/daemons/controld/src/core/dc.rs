@@ -14,7 +14,7 @@ use super::peers::Peer;
 use super::state::Signal;
 use super::uncounted::remind_of_uncounted;
 use graph::walk::{Next, Walk};
-use messages::cib::Remarks;
+use messages::cib::CibMetadata;
 use messages::core::{Level, Service};
 use model::Instant;
 use std::collections::{BTreeMap, BTreeSet};
@@ -115,7 +115,7 @@ pub(super) struct Join {
     /// The node with the best CIB so far, and its version.
     pub best: Option<(String, Element)>,
     /// What each node's CIB manager says beside its version.
-    pub remarks: BTreeMap<String, Remarks>,
+    pub metadata: BTreeMap<String, CibMetadata>,
     /// All nodes have one CIB.
     pub have_cib: bool,
     /// Nodes whose CIB could not be had, and in which join.

@@ -10,7 +10,7 @@ use super::node_state::Facets;
 use super::peers::{Expected, JoinPhase};
 use super::state::Signal;
 use graph::walk::Next;
-use messages::cib::{Remarks, Standing};
+use messages::cib::{CibMetadata, CibRank};
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::{FeatureSet, Flaw, LegacyRc, Score, flaw};
@@ -44,7 +44,7 @@ impl Dc {
             peer.join = JoinPhase::None;
         }
         self.join.best = None;
-        self.join.remarks.clear();
+        self.join.metadata.clear();
         self.join.have_cib = false;
         cx.cib.forget_syncs();
         cx.leader = None;
@@ -174,14 +174,14 @@ impl Dc {
 
     /// Remembers the best CIB; this node's, if it is as good as any.
     fn consider(&mut self, cx: &mut Context, from: &str, version: &Element) {
-        let remarks = Remarks::of(version);
-        let text = format!("CIB of {from} in join-{}: {}{remarks}", cx.join_id, numbers(version));
+        let metadata = CibMetadata::of(version);
+        let text = format!("CIB of {from} in join-{}: {}{metadata}", cx.join_id, numbers(version));
         cx.log(Level::Debug, text);
-        self.join.remarks.insert(from.to_owned(), remarks);
+        self.join.metadata.insert(from.to_owned(), metadata);
         let better = match &self.join.best {
             None => true,
             Some(_) if flaw::has(Flaw::FirstCibWins) => false,
-            Some((_, best)) => match standing(best).cmp(&standing(version)) {
+            Some((_, best)) => match rank(best).cmp(&rank(version)) {
                 Ordering::Less => true,
                 Ordering::Equal => cx.is_local(from),
                 Ordering::Greater => false,
@@ -457,6 +457,6 @@ fn numbers(version: &Element) -> String {
 }
 
 /// How much the CIB counts whose version a node has sent.
-fn standing(version: &Element) -> Standing {
-    Standing::new(version, &Remarks::of(version))
+fn rank(version: &Element) -> CibRank {
+    CibRank::new(version, &CibMetadata::of(version))
 }

@@ -112,8 +112,8 @@ impl Context {
         self.log(Level::Debug, format!("Responding to join offer join-{join_id} from {}", leader.name));
         let mut tuple = Element::new("generation_tuple");
         tuple.replace_attrs(cib);
-        reply.remarks.write(&mut tuple);
-        self.quorate_ring = self.quorate_ring.max(super::unknown::last_ring(&reply.remarks));
+        reply.metadata.write(&mut tuple);
+        self.quorate_ring = self.quorate_ring.max(super::unknown::last_ring(&reply.metadata));
         let version = self.config.compat.feature_set_for(leader.version);
         let request = self
             .request("join_request", "dc", "crmd")

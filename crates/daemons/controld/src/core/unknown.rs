@@ -16,7 +16,7 @@ use super::node_id::NodeId;
 use super::node_state::Facets;
 use super::peers::{Expected, JoinPhase, Peer};
 use super::state::Signal;
-use messages::cib::Remarks;
+use messages::cib::CibMetadata;
 use messages::core::{Level, Presence};
 use model::status::{self, online_since};
 use model::{Flaw, Instant, flaw};
@@ -179,8 +179,8 @@ fn ids_of<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
 }
 
 /// The last ring with quorum that a node was in.
-pub(super) fn last_ring(remarks: &Remarks) -> u64 {
-    remarks.census.as_ref().map_or(0, |census| census.ring)
+pub(super) fn last_ring(metadata: &CibMetadata) -> u64 {
+    metadata.quorum_record.as_ref().map_or(0, |record| record.term)
 }
 
 /// Whether a status says that a node is not there, and should not be.
@@ -189,10 +189,10 @@ fn is_called_down(state: &Element) -> bool {
     status::is_called_down(state.attr("join").or(Some("down")), state.attr("expected"))
 }
 
-/// The nodes that may run something, by these remarks.
-fn noted<'a>(remarks: impl Iterator<Item = &'a Remarks>) -> BTreeSet<NodeId> {
-    let censuses = remarks.filter_map(|remarks| remarks.census.as_ref());
-    censuses.flat_map(|census| &census.nodes).map(|&id| NodeId::Cluster(id)).collect()
+/// The nodes that may run something, by these metadata.
+fn noted<'a>(metadata: impl Iterator<Item = &'a CibMetadata>) -> BTreeSet<NodeId> {
+    let records = metadata.filter_map(|metadata| metadata.quorum_record.as_ref());
+    records.flat_map(|record| &record.nodes).map(|&id| NodeId::Cluster(id)).collect()
 }
 
 impl Dc {
@@ -216,7 +216,7 @@ impl Dc {
         let (noted, last_noted) = (self.noted_from(0), self.last_noted());
         self.recall_left(cx, status, &last_noted);
         // Where nobody knows the status, startup-fencing says what it means that a node has none.
-        let is_partial = self.best_remarks().is_some_and(|best| best.is_partial);
+        let is_partial = self.best_metadata().is_some_and(|best| best.is_partial);
         let noted_since = if is_partial { BTreeSet::new() } else { self.noted_from(1) };
         let (mut out_of_reach, mut forgotten) = (Vec::new(), Vec::new());
         let (back, still_off) =
@@ -289,55 +289,55 @@ impl Dc {
         let is_back = |peer: &&Peer| {
             let Some(off) = peer.fenced else { return false };
             let state = status.child_with_id("node_state", &peer.id.to_string());
-            let news = self.join.remarks.iter().filter(|(name, remarks)| {
-                last_ring(remarks) > off.ring
+            let news = self.join.metadata.iter().filter(|(name, metadata)| {
+                last_ring(metadata) > off.ring
                     && cx.peers.by_name(name).is_some_and(|witness| witness.came_at > off.at)
             });
             is_from_elsewhere && !state.is_none_or(is_called_down)
-                || noted(news.map(|(_, remarks)| remarks)).contains(&peer.id)
+                || noted(news.map(|(_, metadata)| metadata)).contains(&peer.id)
         };
         cx.peers.iter().filter(is_back).map(|peer| peer.id.clone()).collect()
     }
 
     /// Nodes that may run something, by what was noted so many rings or more after whose CIB all were given knew the status.
     fn noted_from(&self, rings: u64) -> BTreeSet<NodeId> {
-        let Some(best) = self.best_remarks() else { return BTreeSet::new() };
+        let Some(best) = self.best_metadata() else { return BTreeSet::new() };
         let known = last_ring(best).saturating_add(rings);
-        noted(self.join.remarks.values().filter(|remarks| last_ring(remarks) >= known))
+        noted(self.join.metadata.values().filter(|metadata| last_ring(metadata) >= known))
     }
 
     /// Nodes that may run something, by what was noted last with quorum.
     fn last_noted(&self) -> BTreeSet<NodeId> {
         let last = self.last_ring();
-        noted(self.join.remarks.values().filter(|remarks| last_ring(remarks) == last))
+        noted(self.join.metadata.values().filter(|metadata| last_ring(metadata) == last))
     }
 
     /// The last ring with quorum that any node was in.
     fn last_ring(&self) -> u64 {
-        self.join.remarks.values().map(last_ring).max().unwrap_or(0)
+        self.join.metadata.values().map(last_ring).max().unwrap_or(0)
     }
 
     /// What was said beside the CIB that all were given.
-    fn best_remarks(&self) -> Option<&Remarks> {
-        self.join.remarks.get(&self.join.best.as_ref()?.0)
+    fn best_metadata(&self) -> Option<&CibMetadata> {
+        self.join.metadata.get(&self.join.best.as_ref()?.0)
     }
 
     /// What nodes leave running when they are shut down, as they do in maintenance, has been noted. Where the status does not
     /// say it any more, it is put back: else it would be started elsewhere as well.
     fn recall_left(&self, cx: &mut Context, status: &Element, last_noted: &BTreeSet<NodeId>) {
-        let Some(best) = self.best_remarks() else { return };
+        let Some(best) = self.best_metadata() else { return };
         // Where nobody knows the status, all are heard. Whoever was shut down among nodes that were cut off is known to those alone,
         // which counts as long as the others have not seen that node go.
-        let mut heard = if best.is_partial { self.join.remarks.values().collect() } else { vec![best] };
-        heard.sort_by_key(|remarks| Reverse(last_ring(remarks)));
+        let mut heard = if best.is_partial { self.join.metadata.values().collect() } else { vec![best] };
+        heard.sort_by_key(|metadata| Reverse(last_ring(metadata)));
         let last = self.last_ring();
-        let is_over = |remarks: &Remarks, state: &Element| {
+        let is_over = |metadata: &CibMetadata, state: &Element| {
             let id = state.id().map(NodeId::from);
-            last_ring(remarks) < last && id.is_none_or(|id| !last_noted.contains(&id))
+            last_ring(metadata) < last && id.is_none_or(|id| !last_noted.contains(&id))
         };
-        let left = heard.into_iter().flat_map(|remarks| {
-            let states = remarks.left.iter().flat_map(Element::elements);
-            states.filter(move |state| !is_over(remarks, state))
+        let left = heard.into_iter().flat_map(|metadata| {
+            let states = metadata.left.iter().flat_map(Element::elements);
+            states.filter(move |state| !is_over(metadata, state))
         });
         let mut recalled = BTreeSet::new();
         for state in left.filter(|state| state.name() == "node_state") {

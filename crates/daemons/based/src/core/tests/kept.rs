@@ -52,7 +52,8 @@ impl Cluster {
 #[test]
 fn who_may_run_something_is_noted_on_disk() {
     let mut cluster = Cluster::joined(3);
-    let noted = |cluster: &Cluster| cluster.nodes[0].notes_on_disk.census.as_ref().map(ToString::to_string);
+    let noted =
+        |cluster: &Cluster| cluster.nodes[0].notes_on_disk.quorum_record.as_ref().map(ToString::to_string);
     let state = |id: u32, word: &str, crmd: &str| {
         let state = Element::new("node_state").with_attr("id", id).with_attr("crmd", crmd);
         let state = state.with_attr("join", word).with_attr("expected", word);
@@ -137,7 +138,7 @@ fn what_was_left_running_is_noted_on_disk() {
     cluster.nodes[1].core =
         Based::new(Config { notes: notes.clone(), ..config(::cib::empty(CompatLevel::NEWEST)) });
     cluster.connect(1, "cib_rw");
-    assert_eq!(cluster.nodes[1].core.remarks().left, notes.left, "it tells the DC");
+    assert_eq!(cluster.nodes[1].core.metadata().left, notes.left, "it tells the DC");
     cluster.meet(1);
     let bare = Element::new("node_state").with_attr("id", 3).with_attr("crmd", "0");
     let change = Command::new("cib_modify", 8, option::CAN_CREATE | option::SCOPE_LOCAL);
@@ -145,7 +146,7 @@ fn what_was_left_running_is_noted_on_disk() {
     assert_eq!(noted(&cluster), "3 3 a start_9 monitor_10", "that says nothing of what runs there");
     cluster.sync(0);
     assert_eq!(noted(&cluster), "3 3 a start_9 monitor_10");
-    let said = cluster.nodes[0].core.remarks().left;
+    let said = cluster.nodes[0].core.metadata().left;
     assert!(said.is_some(), "the others may go on with the CIB of somebody who does not know it");
 
     write(&mut cluster, state(3, "down", ["stop", "0"]));
@@ -169,7 +170,7 @@ fn who_has_just_started_makes_the_others_forget_nothing() {
     // Only what is new would be done again when a CIB comes.
     cluster.pass(Duration::from_secs(10));
     cluster.call(0, create("p"));
-    let known = cluster.nodes[0].core.remarks();
+    let known = cluster.nodes[0].core.metadata();
     assert!(known.left.is_some() && !known.is_partial);
 
     let newer = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
@@ -180,7 +181,7 @@ fn who_has_just_started_makes_the_others_forget_nothing() {
     assert!(cluster.call(1, Command::new("cib_master", 2, option::NONE)).rc.is_ok());
     cluster.pass(Duration::from_secs(5));
     assert!(!cluster.agree());
-    assert_eq!(cluster.nodes[0].core.remarks(), known);
+    assert_eq!(cluster.nodes[0].core.metadata(), known);
 
     // It is asked for its CIB alone, as by a manager that knows nothing of this.
     let asked = Element::new("cib_command").with_attr("cib_op", "cib_sync_one").with_attr("src", "node1");
@@ -188,8 +189,8 @@ fn who_has_just_started_makes_the_others_forget_nothing() {
     cluster.feed(1, Input::Tick);
     cluster.deliver();
     assert!(cluster.nodes[0].core.cib().descendants().all(|element| element.name() != "lrm"));
-    let remarks = cluster.nodes[0].core.remarks();
-    assert_eq!((remarks.left, remarks.is_partial), (known.left, true), "the next join needs it");
+    let metadata = cluster.nodes[0].core.metadata();
+    assert_eq!((metadata.left, metadata.is_partial), (known.left, true), "the next join needs it");
 }
 
 /// What was changed without quorum is not agreed on because one more node has it.
@@ -199,7 +200,7 @@ fn a_copy_for_one_node_is_agreed_on_by_nobody() {
     cluster.sees(0, &[0], false);
     cluster.call(0, create("p"));
     cluster.sees(0, &[0, 1, 2], true);
-    let agreed = |cluster: &Cluster, index: usize| cluster.nodes[index].core.remarks().agreed;
+    let agreed = |cluster: &Cluster, index: usize| cluster.nodes[index].core.metadata().agreed;
     assert_eq!(agreed(&cluster, 0).as_deref(), Some("0.0.0"));
 
     cluster.nodes[1].core.cib = ::cib::empty(CompatLevel::NEWEST);
@@ -360,7 +361,7 @@ fn a_copy_that_comes_back_does_not_make_its_sender_forget_when_the_cib_was_chang
     cluster.order = late;
     cluster.deliver();
     assert!(cluster.agree());
-    let changed: Vec<_> = cluster.nodes.iter().map(|node| node.core.census.changed).collect();
+    let changed: Vec<_> = cluster.nodes.iter().map(|node| node.core.quorum_record.config_term).collect();
     assert_eq!(changed, [8; 3]);
 }
 
@@ -407,7 +408,7 @@ fn a_cib_is_blank_until_it_has_had_a_resource() {
     let mut cluster = Cluster::joined(1);
     let is_blank_after_restart = |cluster: &Cluster| {
         let (notes, cib) = (cluster.nodes[0].notes_on_disk.clone(), cluster.nodes[0].core.cib().clone());
-        Based::new(Config { notes, ..config(cib) }).remarks().is_blank
+        Based::new(Config { notes, ..config(cib) }).metadata().is_blank
     };
     assert!(cluster.call(0, Command::new("cib_bump", 2, option::NONE)).rc.is_ok());
     assert_eq!(is_blank_after_restart(&cluster), Some(true));
@@ -421,7 +422,7 @@ fn a_removed_node_is_dropped_from_the_record_though_the_status_lacks_it() {
     let mut cib = ::cib::empty(CompatLevel::NEWEST);
     let node = Element::new("node").with_attr("id", 3).with_attr("uname", "node3");
     cib.child_or_insert("configuration").child_or_insert("nodes").push(node.clone());
-    let notes = Notes { census: "8/8 2 3".parse().ok(), ..Notes::default() };
+    let notes = Notes { quorum_record: "8/8 2 3".parse().ok(), ..Notes::default() };
     let mut cluster = Cluster::of(vec![Config { notes, ..config(cib) }]);
     cluster.join(0);
     cluster.connect(0, "cib_rw");
@@ -429,5 +430,5 @@ fn a_removed_node_is_dropped_from_the_record_though_the_status_lacks_it() {
     assert!(
         cluster.call(0, Command::new("cib_delete", 8, option::NONE).section("nodes").data(node)).rc.is_ok()
     );
-    assert_eq!(cluster.nodes[0].notes_on_disk.census.as_ref().unwrap().nodes, [2].into());
+    assert_eq!(cluster.nodes[0].notes_on_disk.quorum_record.as_ref().unwrap().nodes, [2].into());
 }

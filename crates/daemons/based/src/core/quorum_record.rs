@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeps count of who may run something ([`Census`]), for those who come after.
+//! Keeps count of who may run something ([`QuorumRecord`]), for those who come after.
 //!
 //! The status says it, but is gone when all who knew it have been restarted. Then the CIB of nodes without quorum is the best there
 //! is, and calls stopped what others have started since.
@@ -7,9 +7,9 @@
 use super::Based;
 use super::left::is_down;
 use ::cib::Version;
-use messages::cib::Remarks;
+use messages::cib::CibMetadata;
 use messages::core::Membership;
-use model::Census;
+use model::QuorumRecord;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -31,15 +31,15 @@ fn deleted(old: &Element, new: &Element) -> BTreeSet<u32> {
 
 impl Based {
     /// What is to be told of it, if there is anything.
-    pub(super) fn census(&self) -> Option<Census> {
-        Some(self.census.clone()).filter(|census| census.ring.max(census.changed) > 0)
+    pub(super) fn quorum_record(&self) -> Option<QuorumRecord> {
+        Some(self.quorum_record.clone()).filter(|record| record.term.max(record.config_term) > 0)
     }
 
     /// There is a new ring. Whoever shares this CIB knows what happens from now on.
     pub(super) fn count_in_ring(&mut self, membership: &Membership) {
         self.ring = membership.ring;
-        if self.lineage.has_quorum() && self.ring > self.census.ring {
-            self.census.ring = self.ring;
+        if self.lineage.has_quorum() && self.ring > self.quorum_record.term {
+            self.quorum_record.term = self.ring;
             self.write_notes();
         }
     }
@@ -52,18 +52,18 @@ impl Based {
     }
 
     /// A change is about to be made to the CIB.
-    pub(super) fn recount(&mut self, new: &Element, copied: Option<&Remarks>) {
+    pub(super) fn recount(&mut self, new: &Element, copied: Option<&CibMetadata>) {
         let active = active(new);
-        let theirs = copied.map(|remarks| remarks.census.clone().unwrap_or_default());
+        let theirs = copied.map(|metadata| metadata.quorum_record.clone().unwrap_or_default());
         if let Some(theirs) = &theirs {
-            self.census.changed = theirs.changed;
-            self.is_uncounted = copied.is_some_and(|remarks| remarks.is_uncounted);
+            self.quorum_record.config_term = theirs.config_term;
+            self.is_uncounted = copied.is_some_and(|metadata| metadata.is_uncounted);
         } else if Version::of(new).epoch != Version::of(&self.cib).epoch {
             self.is_uncounted |= self.has_quorum;
         }
         // What was changed before they shared a CIB counts as soon as they do: whoever asked for it is told then that it is in.
         if self.is_uncounted && self.lineage.has_last_word() {
-            (self.census.changed, self.is_uncounted) = (self.ring, false);
+            (self.quorum_record.config_term, self.is_uncounted) = (self.ring, false);
         }
         if !self.lineage.has_quorum() || self.ring == 0 {
             self.active = active;
@@ -71,19 +71,19 @@ impl Based {
         }
         if let Some(theirs) = theirs {
             // Whoever knew more than the others is heard by the DC, and says it until it is in the status.
-            if theirs.ring > self.census.ring {
-                self.census.nodes = theirs.nodes;
-            } else if theirs.ring == self.census.ring {
-                self.census.nodes.extend(theirs.nodes);
+            if theirs.term > self.quorum_record.term {
+                self.quorum_record.nodes = theirs.nodes;
+            } else if theirs.term == self.quorum_record.term {
+                self.quorum_record.nodes.extend(theirs.nodes);
             }
-            self.census.ring = self.ring.max(self.census.ring);
+            self.quorum_record.term = self.ring.max(self.quorum_record.term);
         } else {
-            self.census.nodes.retain(|node| active.contains(node) || !self.active.contains(node));
+            self.quorum_record.nodes.retain(|node| active.contains(node) || !self.active.contains(node));
             // The ID of a removed node may be given to another one.
             let deleted = deleted(&self.cib, new);
-            self.census.nodes.retain(|node| !deleted.contains(node));
+            self.quorum_record.nodes.retain(|node| !deleted.contains(node));
         }
-        self.census.nodes.extend(&active);
+        self.quorum_record.nodes.extend(&active);
         self.active = active;
     }
 }
