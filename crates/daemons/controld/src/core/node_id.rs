@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a node is known by.
+//! Node IDs.
 
 use messages::core::ClusterNode;
 use std::fmt;
 use std::sync::Arc;
 
-/// A node's id in the CIB. That of a cluster node is its number in the cluster layer; nodes that are reached in another way
-/// have none, and go by their name.
+/// A node's ID in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum NodeId {
-    /// Of a cluster node.
+pub enum NodeId {
+    /// A cluster node's number in the cluster layer.
     Cluster(u32),
-    /// Of any other.
+    /// A remote or guest node's name.
     Named(Arc<str>),
 }
 
@@ -22,9 +21,9 @@ impl From<&ClusterNode> for NodeId {
 }
 
 impl From<&str> for NodeId {
-    /// As the CIB has it.
+    /// Parses an `id` attribute.
     fn from(id: &str) -> NodeId {
-        // Only what is written the same again: `007` is a name.
+        // Only a canonical number is one: `007` is a name.
         let number = id.parse::<u32>().ok().filter(|number| number.to_string() == id);
         number.map_or_else(|| NodeId::Named(Arc::from(id)), NodeId::Cluster)
     }

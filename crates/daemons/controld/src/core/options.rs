@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cluster options the controller itself obeys, read from the CIB.
+//! The cluster options that the controller uses.
 
 use model::{Interval, WallTime};
 use std::time::Duration;
@@ -10,28 +10,28 @@ use xml::Element;
 pub(super) struct Options {
     pub dc_deadtime: Duration,
     pub election_timeout: Duration,
-    /// None: nothing is looked at again for the time alone, unless the scheduler says when.
+    /// `cluster-recheck-interval`; `None` if it is disabled.
     pub recheck_interval: Option<Duration>,
     pub shutdown_escalation: Duration,
     pub join_integration_timeout: Duration,
     pub join_finalization_timeout: Duration,
-    /// How often fencing a node may fail before it is no longer tried at once.
+    /// The number of failures after which fencing a node is no longer retried at once.
     pub fencing_max_attempts: u32,
-    /// Without quorum, what runs is kept running (`no-quorum-policy=freeze`).
+    /// `no-quorum-policy=freeze`.
     pub freezes_without_quorum: bool,
-    /// Without quorum, nodes are fenced (`no-quorum-policy=fence`, or `suicide`).
+    /// `no-quorum-policy=fence`, or `suicide`.
     pub fences_without_quorum: bool,
-    /// Nodes that were never seen are fenced (`startup-fencing`).
+    /// `startup-fencing`.
     pub startup_fencing: bool,
-    /// Hearing of its own fencing, the node shall be stopped hard, not just its cluster software.
+    /// `fencing-reaction=panic`.
     pub panic_when_fenced: bool,
-    /// In percent: how busy a node should be at most; 0 to leave that out of account.
+    /// `load-threshold`, in percent; 0 disables it.
     pub load_threshold: u32,
-    /// How many operations a node may be at, at once; 0 for what its processors bear.
+    /// `node-action-limit`; 0 for twice the number of cores.
     pub node_action_limit: u32,
-    /// Resources wait for the node they ran on, if it was shut down cleanly (`shutdown-lock`).
+    /// `shutdown-lock`.
     pub shutdown_lock: bool,
-    /// How long they do; none: until it is back.
+    /// `shutdown-lock-limit`; `None` for no limit.
     pub shutdown_lock_limit: Option<Duration>,
     /// `enable-acl`.
     pub enable_acl: bool,
@@ -39,7 +39,7 @@ pub(super) struct Options {
     pub has_pending_timeout: bool,
     /// `fencing-watchdog-timeout`, if it enables watchdog fencing.
     pub watchdog_timeout: Option<String>,
-    /// The configured properties, as they were read (their ids matter when they are changed).
+    /// The section as it was read. Updates need its IDs.
     pub crm_config: Option<Element>,
 }
 
@@ -50,9 +50,9 @@ impl Default for Options {
 }
 
 impl Options {
-    /// From `<crm_config>`, at that moment: sets may have rules.
+    /// Reads `<crm_config>`, with its rules evaluated at `now`.
     pub fn read(crm_config: Option<&Element>, now: WallTime) -> Options {
-        // What the scheduler makes of them: which sets hold and win, older names, values that make no sense.
+        // The scheduler resolves rules, precedence, legacy names and invalid values.
         let configuration = Element::new("configuration").with_children(crm_config.cloned());
         let cib = Element::new("cib").with_child(configuration);
         let (cluster, _) = scheduler::unpack(&cib, now);
@@ -94,7 +94,7 @@ impl Options {
         }
     }
 
-    /// What a property must be written as: the set and pair it has already, or the bootstrap set's.
+    /// Returns the update that sets a property: in its existing pair, or else in the bootstrap set.
     pub fn property_update(&self, name: &str, value: &str) -> Element {
         let known = self.crm_config.iter().flat_map(|config| config.elements_named("cluster_property_set"));
         let known = known.flat_map(|set| set.elements_named("nvpair").map(move |pair| (set, pair)));
@@ -110,7 +110,7 @@ impl Options {
     }
 }
 
-/// The property set that wins over the others.
+/// The property set that takes precedence.
 const BOOTSTRAP_SET: &str = "cib-bootstrap-options";
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a controller can be doing, and what can make it do something else.
+//! The states and inputs of the controller's state machine. Their names in logs are Pacemaker's.
 
 use super::dc::Dc;
 use messages::controller::Envelope;
@@ -7,47 +7,89 @@ use messages::core::Service;
 use model::{ExitCode, Instant};
 use std::fmt;
 
-/// What a controller is doing, with what belongs to it then only.
+/// A state, with the data that exists only in it.
 pub(super) enum State {
-    /// Waits for the daemons and the membership it needs.
+    /// Waiting for the local daemons and the first membership.
     Starting,
-    /// Waits for a DC to offer a place, or for the end of its patience.
+    /// Waiting for a DC's join offer, or for the result of the join.
     Pending {
-        /// When to lose patience.
         dc_deadline: Instant,
-        /// A DC has offered a place: losing patience means asking it again, not calling an election.
+        /// A DC has made an offer. On a timeout the node announces itself again and starts no election.
         offered: bool,
     },
-    /// Votes. A DC that has to stand again keeps what it knows.
+    /// Voting. A DC keeps its state until it has lost.
     Election {
-        /// What it knows as the DC it was.
         former: Option<Box<Dc>>,
     },
-    /// Follows another.
     NotDc,
-    /// Leads.
     Dc(Box<Dc>),
-    /// Waits for the last operations before it ends.
+    /// Waiting for the last operations before the exit.
     Stopping,
-    /// Has said that it ends.
     Terminate,
 }
 
-impl State {
-    /// The name it has in logs and answers.
-    pub fn name(&self) -> &'static str {
+/// A state without its data. Each phase of the DC is a state of its own here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StateName {
+    Starting,
+    Pending,
+    Election,
+    NotDc,
+    Integration,
+    FinalizeJoin,
+    PolicyEngine,
+    TransitionEngine,
+    Idle,
+    Stopping,
+    /// Only logged, on the way to an exit after an error.
+    Recovery,
+    Terminate,
+}
+
+impl StateName {
+    pub fn as_str(self) -> &'static str {
         match self {
-            State::Starting => "S_STARTING",
-            State::Pending { .. } => "S_PENDING",
-            State::Election { .. } => "S_ELECTION",
-            State::NotDc => "S_NOT_DC",
-            State::Dc(dc) => dc.phase.name(),
-            State::Stopping => "S_STOPPING",
-            State::Terminate => "S_TERMINATE",
+            StateName::Starting => "S_STARTING",
+            StateName::Pending => "S_PENDING",
+            StateName::Election => "S_ELECTION",
+            StateName::NotDc => "S_NOT_DC",
+            StateName::Integration => "S_INTEGRATION",
+            StateName::FinalizeJoin => "S_FINALIZE_JOIN",
+            StateName::PolicyEngine => "S_POLICY_ENGINE",
+            StateName::TransitionEngine => "S_TRANSITION_ENGINE",
+            StateName::Idle => "S_IDLE",
+            StateName::Stopping => "S_STOPPING",
+            StateName::Recovery => "S_RECOVERY",
+            StateName::Terminate => "S_TERMINATE",
         }
     }
 
-    /// The DC's side, while this node is it (which it is until it has lost an election).
+    /// Whether the node may begin operations other than stops.
+    pub fn allows_operations(self) -> bool {
+        matches!(self, StateName::NotDc | StateName::PolicyEngine | StateName::TransitionEngine)
+    }
+}
+
+impl fmt::Display for StateName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl State {
+    pub fn name(&self) -> StateName {
+        match self {
+            State::Starting => StateName::Starting,
+            State::Pending { .. } => StateName::Pending,
+            State::Election { .. } => StateName::Election,
+            State::NotDc => StateName::NotDc,
+            State::Dc(dc) => dc.phase.name(),
+            State::Stopping => StateName::Stopping,
+            State::Terminate => StateName::Terminate,
+        }
+    }
+
+    /// Returns the DC's state. A DC remains one until it has lost an election.
     pub fn dc(&mut self) -> Option<&mut Dc> {
         match self {
             State::Dc(dc) | State::Election { former: Some(dc) } => Some(dc),
@@ -59,59 +101,54 @@ impl State {
         matches!(self, State::Dc(_) | State::Election { former: Some(_) })
     }
 
-    pub fn is_over(&self) -> bool {
+    pub fn is_exiting(&self) -> bool {
         matches!(self, State::Stopping | State::Terminate)
     }
 }
 
-/// What moves a controller from one state to another.
+/// An input of the state machine.
 pub(super) enum Signal {
-    /// Find a DC, or wait for one.
+    /// Wait for a DC.
     Pending,
-    /// An election is needed.
+    /// Start an election.
     Election,
-    /// Nobody answered in time.
+    /// No DC has answered in time.
     DcTimeout,
-    /// This node has won an election.
     ElectionWon,
-    /// This node has lost an election.
     ElectionLost,
-    /// A node has come (that one, if it said so itself).
+    /// A node needs a join offer: the one that has announced itself, or any that has none.
     NodeJoin(Option<String>),
-    /// A DC offers a place.
     JoinOffer(Box<Envelope>),
-    /// A node asks for a place.
     JoinRequest(Box<Envelope>),
-    /// The DC has accepted or refused this node.
+    /// The DC has accepted or rejected this node.
     JoinResult(Box<Envelope>),
-    /// A node sends its history.
+    /// A node has sent its history.
     JoinConfirm(Box<Envelope>),
-    /// This node is accepted and follows.
+    /// This node has joined another node's DC.
     NotDc,
-    /// All nodes have answered the offers.
+    /// All nodes have answered their offers.
     Integrated,
     /// All nodes have sent their history.
     Finalized,
-    /// Calculate what to do.
+    /// Run the scheduler.
     PeCalc,
-    /// What to do is known.
+    /// The scheduler has answered.
     PeSuccess(Box<Envelope>),
-    /// The transition is over, and nothing has to follow.
+    /// The transition has ended, and no other has to follow.
     TeSuccess,
-    /// Ask the cluster for leave to end.
+    /// Request shutdown from the DC.
     Shutdown,
-    /// End in good order.
+    /// Exit once the pending operations have ended.
     Stop,
-    /// End now, as it makes no sense to go on.
+    /// Exit with an error.
     Error(String),
-    /// The same: a daemon that it cannot do without is gone.
+    /// Exit with an error, because a required daemon is gone.
     Lost(Service),
-    /// End at once with this code.
+    /// Exit at once with this code.
     Exit(ExitCode),
 }
 
 impl Signal {
-    /// The name it has in logs.
     pub fn name(&self) -> &'static str {
         match self {
             Signal::Pending => "I_PENDING",

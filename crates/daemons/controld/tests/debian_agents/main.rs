@@ -4,7 +4,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[path = "../../src/core/digests.rs"]
+#[path = "../../src/core/executor/digests.rs"]
 mod digests;
 #[path = "../../../../systole/tests/common/not_run.rs"]
 mod not_run;

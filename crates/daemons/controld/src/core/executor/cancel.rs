@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ending operations that recur, or have not begun.
+//! The cancellation of recurring and queued operations.
 
-use super::{ActiveOp, Asked, Asker, Call, quotable};
-use crate::core::cib_calls::Purpose;
-use crate::core::context::Context;
+use super::{ActiveOp, Call, Requested, Requester, quotable};
+use crate::core::context::Operations;
 use messages::core::Level;
 use messages::execd::{Command, Request};
 use model::status::brings_up;
@@ -18,7 +17,7 @@ impl ActiveOp {
     }
 }
 
-impl Context {
+impl Operations<'_> {
     pub(super) fn cancel_recurring(&mut self, which: impl Fn(&ActiveOp) -> bool) {
         let found: Vec<i32> = self
             .executor
@@ -32,42 +31,42 @@ impl Context {
         }
     }
 
-    /// Before this node leaves.
+    /// Cancels all recurring operations before the controller exits.
     pub fn cancel_all_recurring(&mut self) {
         self.cancel_recurring(|_| true);
     }
 
-    /// Quorum is lost: what waits behind something else to bring a resource up might begin minutes from now. The next plan asks for it
-    /// again if it is still wanted.
-    pub fn withdraw_beginnings(&mut self) {
-        self.withdraw_waiting();
+    /// Cancels queued starts and promotions on loss of quorum, since they could begin minutes later. The next transition repeats
+    /// those that are still wanted (rule T4).
+    pub fn cancel_queued_starts(&mut self) {
+        self.cancel_queued_starts_here();
         for name in self.remotes.hosted() {
-            self.at_remote(&name, Context::withdraw_waiting);
+            self.at_remote(&name, |remote| remote.cancel_queued_starts_here());
         }
     }
 
-    fn withdraw_waiting(&mut self) {
+    fn cancel_queued_starts_here(&mut self) {
         let mut busy = BTreeSet::new();
         let waiting = self.executor.ops.iter().filter(|op| !op.recurs() && !busy.insert(&op.result.resource));
-        let beginnings = waiting.filter(|op| brings_up(&op.result.action));
-        for cancel in beginnings.map(ActiveOp::cancellation).collect::<Vec<_>>() {
-            self.executor_call(cancel, Call::Withdraw);
+        let starts = waiting.filter(|op| brings_up(&op.result.action));
+        for cancel in starts.map(ActiveOp::cancellation).collect::<Vec<_>>() {
+            self.call(cancel, Call::Withdraw);
         }
     }
 
-    fn cancel(&mut self, call: i32, remove: bool, request: Option<Asked>) {
+    fn cancel(&mut self, call: i32, remove: bool, request: Option<Requested>) {
         let Some(op) = self.executor.ops.iter_mut().find(|op| op.call == call) else { return };
         op.remove |= remove;
         op.cancelled = true;
         let cancel = op.cancellation();
-        self.executor_call(cancel, Call::Cancel { op: call, request });
+        self.call(cancel, Call::Cancel { op: call, request });
     }
 
-    pub(super) fn cancel_request(&mut self, id: &str, asker: Asker, action: &Element) {
+    pub(super) fn cancel_request(&mut self, id: &str, requester: Requester, action: &Element) {
         let meta = |name: &str| action.child("attributes")?.attr(name).map(str::to_owned);
         let number = |name: &str| meta(name).and_then(|text| text.parse::<u64>().ok());
         let (Some(task), Some(interval)) = (meta("CRM_meta_operation"), number("CRM_meta_interval")) else {
-            self.log(Level::Warning, format!("Ignoring request to cancel an unnamed operation of {id}"));
+            self.io.log(Level::Warning, format!("Ignoring request to cancel an unnamed operation of {id}"));
             return;
         };
         let key = OpKey::new(id, &task, Interval::from_ms(interval)).to_string();
@@ -80,9 +79,9 @@ impl Context {
             Some(op) if op.cancelled => op.remove = true,
             Some(op) => {
                 let call = op.call;
-                self.cancel(call, true, Some((asker, action.clone())));
+                self.cancel(call, true, Some((requester, action.clone())));
             }
-            None => self.nothing_to_cancel(id, &task, &key, call_id, asker, action),
+            None => self.nothing_to_cancel(id, &task, &key, call_id, requester, action),
         }
     }
 
@@ -92,10 +91,10 @@ impl Context {
         task: &str,
         key: &str,
         call_id: Option<i32>,
-        asker: Asker,
+        requester: Requester,
         action: &Element,
     ) {
-        self.log(Level::Info, format!("Nothing known about operation {} for {key}", call_id.unwrap_or(0)));
+        self.io.log(Level::Info, format!("Nothing known about operation {} for {key}", call_id.unwrap_or(0)));
         let node = self.executor.site.name.clone();
         let entry = match call_id {
             Some(call_id) => format!("@id='{key}' and @call-id='{call_id}'"),
@@ -105,10 +104,10 @@ impl Context {
             let xpath = format!(
                 "/cib/status/node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{id}']/lrm_rsc_op[{entry}]"
             );
-            self.cib_delete_xpath(&xpath, false, None, Purpose::Erase { what: key.to_owned() });
+            self.cib().delete_first(&xpath, key.to_owned());
         }
-        let mut done = self.construct(action, id, task);
+        let mut done = self.new_operation(action, id, task);
         (done.status, done.rc) = (ExecStatus::Done, OcfCode::OK);
-        self.tell(asker.host.as_deref(), &asker.system, &done);
+        self.acknowledge(requester.host.as_deref(), &requester.system, &done);
     }
 }

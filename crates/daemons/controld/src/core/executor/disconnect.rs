@@ -3,24 +3,24 @@
 //! waits for is answered here; otherwise the transition would stall until its actions time out.
 
 use super::{ActiveOp, Call, Deletion};
-use crate::core::context::Context;
+use crate::core::context::Operations;
 use messages::execd::OpResult;
 use model::{ExecStatus, LegacyRc, OcfCode};
 
-impl Context {
+impl Operations<'_> {
     /// Records the operations in flight as failed.
     pub fn fail_pending_operations(&mut self) {
         for ActiveOp { agent, mut result, .. } in self.take_awaited_operations() {
             let reason = "Action was pending when executor connection was dropped";
-            self.fake(&mut result, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, reason);
-            self.record_and_tell(&agent, result);
+            self.synthesize(&mut result, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, reason);
+            self.report(&agent, result);
         }
     }
 
     /// Reports the operations in flight as cancelled. The node is probed when it is connected again.
     pub fn cancel_pending_operations(&mut self) {
         for op in self.take_awaited_operations() {
-            self.tell(None, "tengine", &op.cancelled_result());
+            self.acknowledge(None, "tengine", &op.cancelled_result());
         }
     }
 
@@ -37,7 +37,7 @@ impl Context {
             }
         }
         for Deletion { resource, request } in deletions {
-            self.tell_of_deletion(&resource, LegacyRc::ENOTCONN, request);
+            self.acknowledge_deletion(&resource, LegacyRc::ENOTCONN, request);
         }
         self.executor.registered.clear();
         let mut ops = std::mem::take(&mut self.executor.ops);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Forgetting resources, looking at them anew, and calling them failed.
+//! Clean-up, refresh and `crm_resource --fail`.
 
-use super::{ActiveOp, Asked, Asker, Call, Deletion, is_recordable, quotable};
-use crate::core::cib_calls::Purpose;
-use crate::core::context::Context;
-use crate::core::history::{self, ResourceHistory};
+use super::history::{self, ResourceHistory};
+use super::{ActiveOp, Call, Deletion, Requested, Requester, is_recordable};
+use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, Command, OpResult, Request};
@@ -15,16 +15,16 @@ use xml::Element;
 /// failure does not stay the newest entry for ever, because the history is erased when the connection is started again.
 const DISCONNECTED_CALL_ID: i32 = 999_999_999;
 
-impl Context {
-    pub(super) fn delete_resource(&mut self, id: &str, request: Option<Asked>) {
+impl Operations<'_> {
+    pub(super) fn delete_resource(&mut self, id: &str, request: Option<Requested>) {
         if self.must_stay_registered(id) {
             self.forget_history(id);
-            self.tell_of_deletion(id, LegacyRc::OK, request);
+            self.acknowledge_deletion(id, LegacyRc::OK, request);
         } else if self.executor.registered.contains_key(id) {
-            self.log(Level::Info, format!("Removing resource {id} from executor"));
+            self.io.log(Level::Info, format!("Removing resource {id} from executor"));
             self.unregister(id, request);
         } else {
-            // Deleting what does not exist is a success.
+            // Deleting an unknown resource succeeds.
             self.deleted(id, LegacyRc::OK, request);
         }
     }
@@ -34,43 +34,45 @@ impl Context {
         !self.executor.site.is_remote() && self.remotes.is_connection_in_use(id)
     }
 
-    fn unregister(&mut self, id: &str, request: Option<Asked>) {
+    fn unregister(&mut self, id: &str, request: Option<Requested>) {
         let unregister = Request::UnregisterResource { resource: id.to_owned() };
         let purpose = Call::Unregister(Deletion { resource: id.to_owned(), request });
-        self.executor_call(Command::new(unregister), purpose);
+        self.call(Command::new(unregister), purpose);
     }
 
     pub(super) fn forget_history(&mut self, id: &str) {
         self.set_aside(id);
-        self.erase_resource_history(id, &self.executor.site.name.clone());
-        self.recall_unseen();
+        let node = self.executor.site.name.clone();
+        self.cib().erase_resource_history(id, &node);
+        self.restore_unprobed();
     }
 
-    pub(super) fn deleted(&mut self, id: &str, rc: LegacyRc, request: Option<Asked>) {
+    pub(super) fn deleted(&mut self, id: &str, rc: LegacyRc, request: Option<Requested>) {
         if rc.is_ok() {
             self.executor.registered.remove(id);
             self.executor.ops.retain(|op| op.result.resource != id);
             self.forget_history(id);
         }
-        self.tell_of_deletion(id, rc, request);
+        self.acknowledge_deletion(id, rc, request);
     }
 
     /// Answers a client's clean-up, refresh or fail request with an error, in the form of an operation's result.
-    pub fn tell_of_refusal(&mut self, request: &Envelope, rc: OcfCode, reason: &str) {
+    pub fn refuse(&mut self, request: &Envelope, rc: OcfCode, reason: &str) {
         let action = request.payload.clone().unwrap_or_else(|| Element::new("rsc_op"));
         let resource = action.child("primitive").and_then(Element::id).unwrap_or_default();
         let operation = if request.task == "lrm_fail" { "asyncmon" } else { "delete" };
-        let mut refusal = self.construct(&action, resource, operation);
+        let mut refusal = self.new_operation(&action, resource, operation);
         (refusal.status, refusal.rc, refusal.exit_reason) = (ExecStatus::Error, rc, Some(reason.to_owned()));
-        self.tell(request.src.as_deref(), &request.sys_from, &refusal);
+        self.acknowledge(request.src.as_deref(), &request.sys_from, &refusal);
     }
 
-    pub(super) fn tell_of_deletion(&mut self, id: &str, rc: LegacyRc, request: Option<Asked>) {
-        let Some((asker, action)) = request else { return };
+    pub(super) fn acknowledge_deletion(&mut self, id: &str, rc: LegacyRc, request: Option<Requested>) {
+        let Some((requester, action)) = request else { return };
         let verb = if rc.is_ok() { "was" } else { "was not" };
-        let host = asker.host.as_deref().unwrap_or("localhost");
-        self.log(Level::Info, format!("Notifying {} on {host} that {id} {verb} deleted", asker.system));
-        let mut done = self.construct(&action, id, "delete");
+        let host = requester.host.as_deref().unwrap_or("localhost");
+        self.io
+            .log(Level::Info, format!("Notifying {} on {host} that {id} {verb} deleted", requester.system));
+        let mut done = self.new_operation(&action, id, "delete");
         (done.status, done.rc) = match rc {
             rc if rc.is_ok() => (ExecStatus::Done, OcfCode::OK),
             LegacyRc::EACCES => (ExecStatus::Error, OcfCode::INSUFFICIENT_PRIV),
@@ -78,39 +80,31 @@ impl Context {
         };
         done.exit_reason =
             (!rc.is_ok()).then(|| format!("Could not remove {id} from the executor: {}", rc.text()));
-        self.tell(asker.host.as_deref(), &asker.system, &done);
-        if asker.system != "tengine" {
+        self.acknowledge(requester.host.as_deref(), &requester.system, &done);
+        if requester.system != "tengine" {
             self.trigger_refresh();
         }
     }
 
-    /// Tells who asked that a history was removed from the CIB (and from nowhere else).
+    /// Acknowledges a deletion that affected only the CIB.
     pub fn confirm_deletion(&mut self, message: &Envelope, resource: &str) {
         let from_transition = message.sys_from == "tengine";
         let action = message.payload.clone().unwrap_or_else(|| Element::new("crm_event"));
-        let mut done = self.construct(&action, resource, "delete");
+        let mut done = self.new_operation(&action, resource, "delete");
         let key = message.extra("transition-key").filter(|_| from_transition);
         done.user_data = key.map(str::to_owned).or(done.user_data).or(Some(history::FAKE_UUID.to_owned()));
         (done.status, done.rc) = (ExecStatus::Done, OcfCode::OK);
         let host = message.src.clone();
-        self.tell(host.as_deref(), &message.sys_from, &done);
+        self.acknowledge(host.as_deref(), &message.sys_from, &done);
         if !from_transition {
             self.trigger_refresh();
         }
     }
 
-    /// Writes a meaningless property, so that the cluster looks at everything again.
+    /// Writes `last-lrm-refresh`, which triggers a transition.
     fn trigger_refresh(&mut self) {
-        let update = self.options.property_update("last-lrm-refresh", &self.now.wall.to_string());
-        self.cib_create("crm_config", update, Purpose::Unimportant);
-    }
-
-    /// Removes a resource's history on a node from the CIB.
-    pub fn erase_resource_history(&mut self, id: &str, node: &str) {
-        let (Some(resource), Some(node)) = (quotable(id), quotable(node)) else { return };
-        let xpath = format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']");
-        let what = format!("resource history for {id} on {node}");
-        self.cib_delete_xpath(&xpath, false, None, Purpose::Erase { what });
+        let now = self.io.now.wall.to_string();
+        self.cib().write_property("last-lrm-refresh", &now, Purpose::Unimportant);
     }
 
     /// Forgets a resource's last failure (of one operation, or of any).
@@ -120,7 +114,7 @@ impl Context {
             return;
         }
         let (failed, agent) = (known.failed.take(), known.agent.clone());
-        // An operation that recurs tells only what has changed: one that goes on to fail would never be heard of again.
+        // A recurring operation reports only changes, so it is restarted to report a continuing failure again.
         let goes_on = |op: &&ActiveOp| {
             let is_it = |failed: &OpResult| {
                 failed.action == op.result.action && failed.interval == op.result.interval
@@ -137,17 +131,17 @@ impl Context {
     }
 
     pub(super) fn reprobe(&mut self, request: &Envelope) {
-        self.log(Level::Notice, "Forcing the status of all resources to be redetected");
+        self.io.log(Level::Notice, "Forcing the status of all resources to be redetected");
         // A request that names no node is for all, and remote nodes have no controller to receive it.
         if request.payload.as_ref().is_none_or(|data| data.attr("on_node").is_none()) {
             for name in self.remotes.hosted() {
-                self.at_remote(&name, Context::forget_all);
+                self.at_remote(&name, |remote| remote.forget_all());
             }
         }
         self.forget_all();
         if !matches!(request.sys_from.as_str(), "tengine" | "pengine") {
             let reply = request.reply(None);
-            self.relay(reply);
+            self.io.relay(reply);
         }
     }
 
@@ -160,36 +154,42 @@ impl Context {
         for id in self.executor.history.keys().cloned().collect::<Vec<_>>() {
             self.set_aside(&id);
         }
-        self.erase_node_history(&self.executor.site.name.clone());
-        self.recall_unseen();
+        let node = self.executor.site.name.clone();
+        self.cib().erase_node_history(&node);
+        self.restore_unprobed();
     }
 
-    pub(super) fn fail_resource(&mut self, asker: &Asker, action: &Element, agent: Option<(String, Agent)>) {
+    pub(super) fn fail_resource(
+        &mut self,
+        requester: &Requester,
+        action: &Element,
+        agent: Option<(String, Agent)>,
+    ) {
         let Some((id, agent)) = agent else {
-            self.log(Level::Warning, "Cannot fail a resource without its definition");
+            self.io.log(Level::Warning, "Cannot fail a resource without its definition");
             return;
         };
-        let mut op = self.construct(action, &id, "asyncmon");
+        let mut op = self.new_operation(action, &id, "asyncmon");
         op.user_data = None;
         op.interval = Interval::ZERO;
-        self.log(Level::Info, format!("Failing resource {id}..."));
+        self.io.log(Level::Info, format!("Failing resource {id}..."));
         self.register_resource(&id, &agent);
-        self.fake(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, "Simulated failure");
-        self.record_and_tell(&agent, op.clone());
-        // That it was failed is a success.
+        self.synthesize(&mut op, ExecStatus::Done, OcfCode::UNKNOWN_ERROR, "Simulated failure");
+        self.report(&agent, op.clone());
+        // The request itself has succeeded.
         op.rc = OcfCode::OK;
-        self.tell(asker.host.as_deref(), &asker.system, &op);
+        self.acknowledge(requester.host.as_deref(), &requester.system, &op);
     }
 
-    /// Makes a result of something that did not run.
-    pub(super) fn fake(&self, op: &mut OpResult, status: ExecStatus, rc: OcfCode, reason: &str) {
+    /// Fills in the result of an operation that did not run.
+    pub(super) fn synthesize(&self, op: &mut OpResult, status: ExecStatus, rc: OcfCode, reason: &str) {
         let known = self.executor.history.get(&op.resource);
-        // Later than anything the scheduler knows of the resource, but not than what is done about it, or it would be recovered
-        // for ever. After a connection has migrated, the CIB has history that this controller does not.
+        // The call ID must be later than all the scheduler knows, but not than the recovery's, or that would repeat forever.
+        // After a connection has migrated, the CIB has history that this controller does not.
         let next = known.map(|known| known.last_call_id.saturating_add(1));
         let unknown = if self.executor.is_disconnected_remote() { DISCONNECTED_CALL_ID } else { 1 };
         op.call_id = next.unwrap_or(unknown).max(self.executor.first_call_id).max(1);
-        op.run_time = WallTime::from_secs(self.now.wall.secs);
+        op.run_time = WallTime::from_secs(self.io.now.wall.secs);
         op.rc_change_time = op.run_time;
         if op.action == "notify" {
             (op.status, op.rc) = (ExecStatus::Done, OcfCode::OK);
@@ -198,14 +198,14 @@ impl Context {
         }
     }
 
-    pub(super) fn record_and_tell(&mut self, agent: &Agent, result: OpResult) {
+    pub(super) fn report(&mut self, agent: &Agent, result: OpResult) {
         if is_recordable(&result.action) || result.action == "asyncmon" {
             self.record(agent, &result, None);
         } else {
-            self.tell(None, "tengine", &result);
+            self.acknowledge(None, "tengine", &result);
         }
         self.log_result(&result, false);
-        self.alert_operation(&self.executor.site.name.clone(), &result);
+        self.alerter().operation(&result);
         self.remember(agent, &result);
     }
 
@@ -213,7 +213,7 @@ impl Context {
         if result.action == "notify" {
             return;
         }
-        self.seen_again(result);
+        self.probed_again(result);
         let known = self.executor.history.entry(result.resource.clone());
         known.or_insert_with(|| ResourceHistory::new(agent.clone())).record(result);
     }

@@ -1,45 +1,47 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! This node's operations: what the DC (or a client) wants done here, asked of the executor, and recorded.
-//!
-//! Decides: whether an operation may run now, with which parameters, what is recorded before and after it, who is told.
-//! Given: requests, and what the executor says. Leaves to others: running anything (`execd`), what an entry looks like
-//! ([`super::history`]).
+//! Resource operations on this node and on the remote nodes that it hosts: requests to the executor, and the recording of
+//! results.
 
 mod cancel;
+mod digests;
 mod disconnect;
 mod forget;
+mod history;
+mod locks;
 mod outcome;
 mod reassert;
 mod run;
-mod unseen;
+mod unprobed;
 
-use crate::core::context::Context;
-use crate::core::history::{self, NodeHistory};
-use crate::core::node_id::NodeId;
-use crate::core::node_state::Facets;
+use crate::core::context::Operations;
+use crate::core::liveness::Fields;
+use crate::core::{Io, NodeId, View};
+use history::NodeHistory;
+pub(super) use history::{status_update, target_rc};
+pub(super) use locks::is_cleared as is_lock_cleared;
 use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Service};
 use messages::execd::{self, Agent, Command, OpResult, Request};
 use model::{ExecStatus, Flaw, OcfCode, OpKey, flaw};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use unseen::Unseen;
+use unprobed::Unprobed;
 use xml::Element;
 
-/// An operation that the executor has been asked for.
+/// An operation that was sent to the executor and has not ended.
 #[derive(Clone, Debug)]
 pub(super) struct ActiveOp {
-    /// Our number of the request; the executor's for its events comes with the response.
+    /// The number of our request. `call_id` is the executor's, from its response.
     call: i32,
     call_id: Option<i32>,
-    /// What does it. The resource may be forgotten while it is under way.
+    /// Kept here because the resource may be cleaned up meanwhile.
     agent: Agent,
-    /// As far as it is known before the end.
+    /// The result's fields that are known in advance.
     result: OpResult,
     cancelled: bool,
-    /// Its record goes when it is cancelled.
+    /// Delete the history entry once the operation is cancelled.
     remove: bool,
-    /// Since when its resource has been locked to this node, in seconds since the epoch.
+    /// The time of the resource's shutdown lock, in seconds since the epoch.
     lock: Option<i64>,
 }
 
@@ -52,30 +54,30 @@ impl ActiveOp {
         !self.result.interval.is_zero()
     }
 
-    /// As it is recorded while it is under way.
+    /// Returns the result that is recorded while the operation is pending.
     fn pending(&self) -> OpResult {
         OpResult { call_id: -1, ..self.result.clone() }
     }
 }
 
-/// Who asked for something, to be told of its end.
+/// The address for a request's acknowledgement.
 #[derive(Clone, Debug)]
-struct Asker {
+struct Requester {
     system: String,
     host: Option<String>,
 }
 
-/// A request that is answered later: who asked, and for which action.
-type Asked = (Asker, Element);
+/// A request that is acknowledged later, and its action.
+type Requested = (Requester, Element);
 
-/// A resource that is to be forgotten.
+/// A pending clean-up of a resource.
 #[derive(Clone, Debug)]
 struct Deletion {
     resource: String,
-    request: Option<Asked>,
+    request: Option<Requested>,
 }
 
-/// What a call to the executor was for.
+/// The purpose of a call to the executor.
 #[derive(Clone, Debug)]
 enum Call {
     Register,
@@ -85,9 +87,9 @@ enum Call {
     Exec,
     Cancel {
         op: i32,
-        request: Option<Asked>,
+        request: Option<Requested>,
     },
-    /// If it comes too late, the operation ends as any other.
+    /// Cancels a queued operation. If that has begun, it ends normally.
     Withdraw,
     Unregister(Deletion),
     /// Asks for the agent of a resource that another controller has registered, to record this result.
@@ -105,24 +107,24 @@ pub(super) struct Site {
 }
 
 impl Site {
-    fn is_remote(&self) -> bool {
+    pub fn is_remote(&self) -> bool {
         matches!(self.id, NodeId::Named(_)) && !self.name.is_empty()
     }
 }
 
 impl Default for Site {
-    /// Nowhere, as long as this node has no name.
+    /// A placeholder until this node has a name.
     fn default() -> Site {
         Site { id: NodeId::from(""), name: Arc::from("") }
     }
 }
 
-/// The connection to an executor, and what it is doing.
+/// The connection to an executor, and the state of its resources.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Executor {
     pub site: Site,
     pub connected: bool,
-    /// The connection to it, if it is that of a remote node.
+    /// The socket of a remote executor; `None` for the local one.
     pub remote: Option<EffectId>,
     /// The call id of this controller's registration with a remote executor: greater than that of every operation requested
     /// over an earlier connection, and less than that of every later one.
@@ -131,11 +133,11 @@ pub(super) struct Executor {
     registered: BTreeMap<String, Agent>,
     ops: Vec<ActiveOp>,
     calls: BTreeMap<i32, Call>,
-    /// Unregistered while an operation ran: told of when that has ended.
+    /// Clean-ups that wait for an operation to end.
     deletions: Vec<Deletion>,
-    /// Results since this node has sent its history to a DC, which may yet write that history over them.
+    /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
-    unseen: BTreeMap<String, Unseen>,
+    unprobed: BTreeMap<String, Unprobed>,
 }
 
 impl Executor {
@@ -148,9 +150,33 @@ impl Executor {
         self.site.is_remote() && !self.connected
     }
 
-    /// Operations with an end that is still to come (recurring ones have none).
+    /// Counts the pending one-shot operations.
     pub fn pending(&self) -> usize {
         self.ops.iter().filter(|op| !op.recurs()).count()
+    }
+
+    /// Has the local executor run an alert agent, even while this is a remote node's.
+    pub fn send_alert(&mut self, io: &mut Io, command: &Command, id: String) {
+        let call = io.call(Service::Execd, true, command.to_xml());
+        if self.remote.is_none() {
+            self.calls.insert(call, Call::Alert { id });
+        }
+    }
+
+    /// Returns the `<node_state>` with the node's whole history, including the operations in progress (rule J2).
+    pub fn node_state(&self, view: &View) -> Option<Element> {
+        let Site { id, name } = &self.site;
+        let state = view.node_state(name, Fields::PRESENCE, "controld_query_executor_state")?;
+        let pending = self.ops.iter().filter(|op| !op.recurs() && is_recordable(&op.result.action));
+        let pending = pending.filter(|_| !flaw::has(Flaw::PendingForgotten));
+        let pending: Vec<_> = pending.map(|op| (&op.agent, op.pending())).collect();
+        Some(state.with_child(history::to_lrm(
+            &self.history,
+            &pending,
+            &id.to_string(),
+            name,
+            view.feature_set(),
+        )))
     }
 
     pub fn active_resources(&self) -> usize {
@@ -158,78 +184,66 @@ impl Executor {
     }
 }
 
-impl Context {
-    /// Introduces itself to an executor that has just come up.
-    pub fn executor_connect(&mut self) {
-        let Executor { site, history, unseen, .. } = std::mem::take(&mut self.executor);
-        self.executor = Executor { site, history, unseen, ..Executor::default() };
+impl Operations<'_> {
+    /// Registers with a local executor that has come up.
+    pub fn connect(&mut self) {
+        let Executor { site, history, unprobed, .. } = std::mem::take(self.executor);
+        *self.executor = Executor { site, history, unprobed, ..Executor::default() };
         let register = Request::Register {
             client_name: "crmd".into(),
             protocol_version: execd::PROTOCOL_VERSION.into(),
             is_ipc_provider: false,
         };
-        self.executor_call(Command::new(register), Call::Register);
+        self.call(Command::new(register), Call::Register);
     }
 
-    fn executor_call(&mut self, command: Command, purpose: Call) -> i32 {
+    fn call(&mut self, command: Command, purpose: Call) -> i32 {
         let call = match self.executor.remote {
             Some(connection) => {
-                let call = self.next_call();
-                self.remote_say(connection, call, command.to_xml());
+                let call = self.io.next_call();
+                self.remotes.send_request(self.io, connection, call, command.to_xml());
                 call
             }
             // The local executor must never get a request that is meant for a remote node.
-            None if self.executor.site.is_remote() => return self.next_call(),
-            None => match self.ask_connection(&command) {
+            None if self.executor.site.is_remote() => return self.io.next_call(),
+            None => match self.connections().execute(&command) {
                 Some(call) => call,
-                None => self.call(Service::Execd, true, command.to_xml()),
+                None => self.io.call(Service::Execd, true, command.to_xml()),
             },
         };
         self.executor.calls.insert(call, purpose);
         call
     }
 
-    /// Has an alert sent.
-    pub fn executor_send_alert(&mut self, command: Command, id: String) {
-        // Always by this node's own.
-        let call = self.call(Service::Execd, true, command.to_xml());
-        if self.executor.remote.is_none() {
-            self.executor.calls.insert(call, Call::Alert { id });
+    /// Runs an action with a remote node's executor in the place of the local one. Without a connection, that is a disconnected
+    /// executor, which is discarded afterwards.
+    pub fn at_remote<T>(&mut self, name: &str, act: impl FnOnce(&mut Self) -> T) -> T {
+        let mut remote = self.remotes.executor_mut(name).map(std::mem::take).unwrap_or_default();
+        remote.site = Site { id: NodeId::Named(Arc::from(name)), name: Arc::from(name) };
+        let local = std::mem::replace(self.executor, remote);
+        let result = act(self);
+        let remote = std::mem::replace(self.executor, local);
+        if let Some(executor) = self.remotes.executor_mut(name) {
+            *executor = remote;
         }
+        result
     }
 
-    /// The `<node_state>` with all this node knows of its resources.
-    pub fn executor_state(&self, origin: &str) -> Option<Element> {
-        let Site { id, name } = self.executor.site.clone();
-        let state = self.node_state(&name, Facets::LIVENESS, origin)?;
-        let executor = &self.executor;
-        let is_told = !flaw::has(Flaw::PendingForgotten);
-        let under_way = executor.ops.iter();
-        let under_way = under_way.filter(|op| is_told && !op.recurs() && is_recordable(&op.result.action));
-        let under_way: Vec<_> = under_way.map(|op| (&op.agent, op.pending())).collect();
-        Some(state.with_child(history::to_lrm(
-            &executor.history,
-            &under_way,
-            &id.to_string(),
-            &name,
-            self.feature_set(),
-        )))
-    }
-
-    /// Does what a request to `lrmd` says, on this node.
-    pub fn invoke_executor(&mut self, request: &Envelope) {
+    /// Handles a request that is addressed to `lrmd`.
+    pub fn invoke(&mut self, request: &Envelope) {
         if request.sys_from == "tengine" {
-            // A DC gives orders when it has everybody's history.
+            // The DC initiates actions only after it has written all histories.
             self.reassert_results();
         }
         let Some(action) = request.payload.clone() else {
-            self.log(Level::Warning, format!("Ignoring executor request {} without data", request.reference));
+            self.io
+                .log(Level::Warning, format!("Ignoring executor request {} without data", request.reference));
             return;
         };
         let here = Arc::clone(&self.executor.site.name);
         if let Some(node) = action.attr("on_node").filter(|node| !node.eq_ignore_ascii_case(&here)) {
-            // For a remote node that is reached through this one.
-            return self.at_remote(node, |cx| cx.invoke_executor(request));
+            // The target is a remote node.
+            return self.at_remote(node, |remote| remote.invoke(request));
         }
         if request.sys_from != "tengine"
             && request.task != "lrm_invoke"
@@ -237,10 +251,10 @@ impl Context {
         {
             // Its history is the only record of what may still run there.
             let reason = format!("No cluster connection to Pacemaker Remote node {here}");
-            self.log(Level::Warning, format!("Rejecting request '{}': {reason}", request.task));
-            return self.tell_of_refusal(request, OcfCode::UNKNOWN_ERROR, &reason);
+            self.io.log(Level::Warning, format!("Rejecting request '{}': {reason}", request.task));
+            return self.refuse(request, OcfCode::UNKNOWN_ERROR, &reason);
         }
-        let asker = Asker {
+        let requester = Requester {
             system: request.sys_from.clone(),
             host: if request.sys_from == "tengine" { None } else { request.src.clone() },
         };
@@ -257,7 +271,7 @@ impl Context {
         });
         match request.task.as_str() {
             "probe_again" => return self.reprobe(request),
-            "lrm_fail" => return self.fail_resource(&asker, &action, agent),
+            "lrm_fail" => return self.fail_resource(&requester, &action, agent),
             _ if operation == "probe_again" => return self.reprobe(request),
             _ => {}
         }
@@ -265,35 +279,35 @@ impl Context {
         match (operation.as_str(), id, agent) {
             ("", _, _) => {
                 let text = format!("Invalid execution request: unknown command '{}'", request.task);
-                self.log(Level::Error, text);
+                self.io.log(Level::Error, text);
             }
             (_, None, _) => {
                 let text =
                     format!("Ignoring {operation} request {} that names no resource", request.reference);
-                self.log(Level::Error, text);
+                self.io.log(Level::Error, text);
             }
-            ("delete", Some(id), _) => self.delete_resource(&id, Some((asker, action))),
-            ("cancel", Some(id), _) => self.cancel_request(&id, asker, &action),
+            ("delete", Some(id), _) => self.delete_resource(&id, Some((requester, action))),
+            ("cancel", Some(id), _) => self.cancel_request(&id, requester, &action),
             (_, Some(id), None) => {
-                self.log(Level::Error, format!("Invalid resource definition for {id}"));
+                self.io.log(Level::Error, format!("Invalid resource definition for {id}"));
                 let agent = Agent { class: String::new(), provider: None, kind: String::new() };
-                let mut failed = self.construct(&action, &id, &operation);
-                self.fake(
+                let mut failed = self.new_operation(&action, &id, &operation);
+                self.synthesize(
                     &mut failed,
                     ExecStatus::Error,
                     OcfCode::NOT_CONFIGURED,
                     "Invalid resource definition",
                 );
-                self.record_and_tell(&agent, failed);
+                self.report(&agent, failed);
             }
             (operation, Some(id), Some((_, agent))) if self.executor.is_disconnected_remote() => {
                 let node = Arc::clone(&self.executor.site.name);
                 let text = format!("Failing {operation} of {id} because there is no connection to {node}");
-                self.log(Level::Warning, text);
-                let mut failed = self.construct(&action, &id, operation);
+                self.io.log(Level::Warning, text);
+                let mut failed = self.new_operation(&action, &id, operation);
                 let reason = "Local node has no connection to remote";
-                self.fake(&mut failed, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, reason);
-                self.record_and_tell(&agent, failed);
+                self.synthesize(&mut failed, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, reason);
+                self.report(&agent, failed);
             }
             (operation, Some(id), Some((_, agent))) => self.run_operation(&id, agent, operation, &action),
         }
@@ -305,12 +319,12 @@ pub(super) fn is_recordable(action: &str) -> bool {
     !matches!(action, "cancel" | "delete" | "notify" | "meta-data" | "clear_failcount" | "lrm_delete")
 }
 
-/// `probe` for monitors that run once.
+/// Returns the action's name for the log.
 fn readable_action(result: &OpResult) -> &str {
     if result.action == "monitor" && result.interval.is_zero() { "probe" } else { &result.action }
 }
 
-/// A text that can stand in an XPath's quotes.
+/// Returns the text if it can be quoted in an XPath.
 pub(super) fn quotable(text: &str) -> Option<&str> {
     (!text.contains(['\'', '"'])).then_some(text)
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the executor says: operations accepted, refused and ended, and who is told of it.
+//! The executor's responses and results, and their way to the CIB or the requester.
 
-use super::{ActiveOp, Asked, Call, Deletion, Site, is_recordable, readable_action};
-use crate::core::cib_calls::Purpose;
-use crate::core::context::Context;
-use crate::core::history;
-use crate::core::node_state::Facets;
+use super::{ActiveOp, Call, Deletion, Requested, Site, history, is_recordable, readable_action};
+use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
+use crate::core::liveness::Fields;
 use crate::core::state::Signal;
 use messages::controller::{Direction, Envelope};
 use messages::core::Level;
@@ -16,25 +15,27 @@ use xml::Element;
 /// A `start-delay` beyond which the first result of a recurring operation is not waited for.
 const LONG_DELAY_MS: u64 = 5 * 60 * 1000;
 
-impl Context {
-    /// Tells of a result that is not recorded (or not only).
-    pub(super) fn tell(&mut self, host: Option<&str>, system: &str, result: &OpResult) {
-        let (Site { id, name }, version) = (self.executor.site.clone(), self.feature_set());
+impl Operations<'_> {
+    /// Sends a result directly, bypassing the CIB.
+    pub(super) fn acknowledge(&mut self, host: Option<&str>, system: &str, result: &OpResult) {
+        let (Site { id, name }, version) = (self.executor.site.clone(), self.view.feature_set());
         let mut resource = Element::new("lrm_resource").with_attr("id", &result.resource);
         history::add_operation(&mut resource, result, &name, "controld_ack_event_directly", version);
         let lrm = Element::new("lrm")
             .with_attr("id", &id)
             .with_child(Element::new("lrm_resources").with_child(resource));
-        let Some(state) = self.node_state(&name, Facets::NONE, "controld_ack_event_directly") else { return };
+        let Some(state) = self.view.node_state(&name, Fields::NONE, "controld_ack_event_directly") else {
+            return;
+        };
         let mut message = Envelope::request("lrm_invoke", "direct-ack".into(), system, "lrmd");
         message.direction = Direction::Response;
         message.host_to = host.map(str::to_owned);
         message.payload = Some(state.with_child(lrm));
-        self.relay(message);
+        self.io.relay(message);
     }
 
-    /// The response to a call.
-    pub fn executor_response(&mut self, call: i32, message: &Element) {
+    /// Handles the response to a call.
+    pub fn response(&mut self, call: i32, message: &Element) {
         let Some(purpose) = self.executor.calls.remove(&call) else { return };
         let rc = match execd::Reply::from_xml(message) {
             Ok(reply) => LegacyRc::new(reply.rc),
@@ -43,18 +44,18 @@ impl Context {
         match purpose {
             Call::Register if rc.is_ok() => {
                 self.executor.connected = true;
-                self.log(Level::Info, "Connection to the local executor established");
+                self.io.log(Level::Info, "Connection to the local executor established");
             }
             Call::Register => {
-                self.raise(Signal::Error(format!("The executor refuses this controller: {}", rc.text())));
+                self.io.raise(Signal::Error(format!("The executor refuses this controller: {}", rc.text())));
             }
             Call::Resource { resource } if !rc.is_ok() && rc != LegacyRc::EEXIST => {
                 self.executor.registered.remove(&resource);
                 let text = format!("Could not register resource {resource} with the executor: {}", rc.text());
-                self.log(Level::Error, text);
+                self.io.log(Level::Error, text);
             }
             Call::Alert { id } if !rc.is_ok() => {
-                self.log(Level::Error, format!("Could not execute alert {id}: {}", rc.text()));
+                self.io.log(Level::Error, format!("Could not execute alert {id}: {}", rc.text()));
             }
             Call::Resource { .. } | Call::Alert { .. } | Call::Withdraw => {}
             Call::Adopt(result) => self.adopt(*result, message),
@@ -80,7 +81,7 @@ impl Context {
         if is_back && rc.is_ok() {
             self.executor.ops.retain(|op| op.result.resource != *id || op.call > call);
             self.forget_history(id);
-            self.tell_of_deletion(id, rc, deletion.request);
+            self.acknowledge_deletion(id, rc, deletion.request);
         } else {
             self.deleted(id, rc, deletion.request);
         }
@@ -103,15 +104,15 @@ impl Context {
             op.resource,
             rc.text()
         );
-        self.log(Level::Error, text);
-        self.fake(&mut op, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, &rc.text());
+        self.io.log(Level::Error, text);
+        self.synthesize(&mut op, ExecStatus::NotConnected, OcfCode::UNKNOWN_ERROR, &rc.text());
         match self.executor.registered.get(&op.resource).cloned() {
-            Some(agent) => self.record_and_tell(&agent, op),
+            Some(agent) => self.report(&agent, op),
             None => {
                 op.exit_reason = Some("Could not register resource with executor".into());
                 op.rc = OcfCode::INVALID_PARAM;
                 op.status = ExecStatus::Error;
-                self.tell(None, "tengine", &op);
+                self.acknowledge(None, "tengine", &op);
             }
         }
     }
@@ -124,7 +125,7 @@ impl Context {
             && !self.executor.registered.contains_key(&result.resource);
         if is_inherited {
             let request = Request::ResourceInfo { resource: result.resource.clone() };
-            self.executor_call(Command::new(request), Call::Adopt(Box::new(result)));
+            self.call(Command::new(request), Call::Adopt(Box::new(result)));
         } else {
             self.operation_ended(result);
         }
@@ -140,27 +141,27 @@ impl Context {
         self.operation_ended(result);
     }
 
-    /// A monitor that is to begin much later would hold up every other plan until then: the DC is told that all is well.
+    /// Confirms a monitor with a long `start-delay` at once, since it would block the transition until then.
     fn confirm_postponed(&mut self, op: &ActiveOp) {
         let text = format!("Faking confirmation of {}: execution postponed for over 5 minutes", op.key());
-        self.log(Level::Info, text);
+        self.io.log(Level::Info, text);
         let rc = history::target_rc(&op.result);
-        self.tell(None, "tengine", &OpResult { rc, status: ExecStatus::Done, ..op.result.clone() });
+        self.acknowledge(None, "tengine", &OpResult { rc, status: ExecStatus::Done, ..op.result.clone() });
     }
 
-    pub(super) fn cancel_answered(&mut self, call: i32, rc: LegacyRc, request: Option<Asked>) {
+    pub(super) fn cancel_answered(&mut self, call: i32, rc: LegacyRc, request: Option<Requested>) {
         if rc.is_ok() {
             return;
         }
         let Some(place) = self.executor.ops.iter().position(|op| op.call == call) else { return };
         let op = self.executor.ops.remove(place);
-        if let Some((asker, action)) = request {
+        if let Some((requester, action)) = request {
             let (key, result) = (op.key(), op.result);
-            self.nothing_to_cancel(&result.resource, &result.action, &key, op.call_id, asker, &action);
+            self.nothing_to_cancel(&result.resource, &result.action, &key, op.call_id, requester, &action);
         }
     }
 
-    /// An operation has ended (or a recurring one has another result).
+    /// Handles a result: the end of an operation, or a change in a recurring one.
     pub fn operation_ended(&mut self, mut result: OpResult) {
         let place = self.executor.ops.iter().position(|op| match op.call_id {
             Some(call_id) => call_id == result.call_id && op.result.resource == result.resource,
@@ -183,7 +184,7 @@ impl Context {
                     | OcfCode::DEGRADED_PROMOTED
             )
         {
-            // Whether that is an error is the DC's to say.
+            // The DC decides whether that is a failure.
             result.status = ExecStatus::Done;
         }
         if result.parameters.is_empty()
@@ -197,11 +198,11 @@ impl Context {
             result.lists = op.result.lists.clone();
         }
         let agent = self.executor.registered.get(&result.resource).cloned();
-        // What was deleted may be in use again: then it matters what has ended.
+        // A deleted resource may be registered again, and then its result counts.
         let ends_deletion = result.resource_deleted;
         result.resource_deleted &= agent.is_none();
         if self.wants_direct_ack(&result, known.as_ref(), agent.as_ref()) {
-            self.tell(None, "tengine", &result);
+            self.acknowledge(None, "tengine", &result);
         }
         let cancelled = result.status == ExecStatus::Cancelled;
         let over = result.interval.is_zero() || cancelled;
@@ -209,14 +210,14 @@ impl Context {
             self.executor.ops.remove(place);
         }
         self.log_result(&result, over && known.is_some());
-        self.alert_operation(&self.executor.site.name.clone(), &result);
+        self.alerter().operation(&result);
         if ends_deletion {
             self.deletion_complete(&result.resource);
         }
         if let Some(agent) = agent {
             self.remember(&agent, &result);
         } else if let Some(op) = known {
-            self.ended_unseen(&op.agent, &result);
+            self.ended_unprobed(&op.agent, &result);
         }
     }
 
@@ -225,21 +226,21 @@ impl Context {
             .into_iter()
             .partition(|deletion| deletion.resource == id);
         self.executor.deletions = rest;
-        // Several operations may have to end, and meanwhile it may be in use again: what is known of it now is not to be deleted.
+        // The resource may have been registered again meanwhile, and its new history must stay.
         let is_back = self.executor.registered.contains_key(id);
         if !is_back {
             self.deleted(id, LegacyRc::OK, None);
         }
         for Deletion { resource, request } in done {
             if is_back {
-                self.tell_of_deletion(&resource, LegacyRc::OK, request);
+                self.acknowledge_deletion(&resource, LegacyRc::OK, request);
             } else {
                 self.deleted(&resource, LegacyRc::OK, request);
             }
         }
     }
 
-    /// Records a result; says whether the DC has to be told of it in another way.
+    /// Records a result where that applies. Returns whether the DC needs a direct acknowledgement.
     fn wants_direct_ack(&mut self, result: &OpResult, op: Option<&ActiveOp>, agent: Option<&Agent>) -> bool {
         if result.status != ExecStatus::Cancelled {
             return match agent {
@@ -263,12 +264,12 @@ impl Context {
         }
     }
 
-    /// A result takes the place of what is recorded as under way. Where a start or a promotion waits behind it, as the next DC may have
-    /// asked for, that keeps the place: else it would be done elsewhere as well. Says whether the result is on record.
+    /// Records a result, unless that would hide a queued start or promotion, which another DC may have requested (rule J2).
+    /// Returns whether it was recorded.
     fn record_result(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) -> bool {
         let mut waiting = self.executor.ops.iter().map(|op| &op.result);
         let hidden = waiting.rfind(|next| history::would_hide(result, next)).cloned();
-        // A failure has a place of its own besides.
+        // A failure has an entry of its own.
         let is_recorded = hidden.is_none() || history::is_failure(result);
         if is_recorded {
             self.record(agent, result, lock);
@@ -287,12 +288,12 @@ impl Context {
         if !result.interval.is_zero() {
             entry.set_attr("id", &key);
         }
-        self.cib_delete("status", entry, Purpose::Erase { what: key });
+        self.cib().delete("status", entry, Purpose::Erase { what: key });
     }
 
     pub(super) fn log_result(&mut self, result: &OpResult, confirmed: bool) {
         let mut level = Level::Error;
-        let said = match result.status {
+        let outcome = match result.status {
             ExecStatus::Done => {
                 level = Level::Notice;
                 result.rc.to_string()
@@ -308,7 +309,7 @@ impl Context {
         let reason = result.exit_reason.as_deref().filter(|reason| !fine && !reason.is_empty());
         let key = OpKey::new(&result.resource, &result.action, result.interval);
         let mut text = format!(
-            "Result of {} operation for {} on {}: {said}",
+            "Result of {} operation for {} on {}: {outcome}",
             readable_action(result),
             result.resource,
             self.executor.site.name
@@ -324,11 +325,11 @@ impl Context {
         if result.status == ExecStatus::Done {
             text += &format!(" rc={}", result.rc.value());
         }
-        self.log(level, text);
+        self.io.log(level, text);
         if let Some(output) = result.output.as_deref().filter(|_| result.rc != OcfCode::OK) {
             let prefix = format!("{key}@{} output", self.executor.site.name);
             for line in output.lines().filter(|line| !line.trim().is_empty()).take(50) {
-                self.log(Level::Notice, format!("{prefix} [ {line} ]"));
+                self.io.log(Level::Notice, format!("{prefix} [ {line} ]"));
             }
         }
     }

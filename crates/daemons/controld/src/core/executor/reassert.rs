@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Results that come while this node's history is on its way to a new DC.
+//! Results that arrive while this node's history is on its way to the DC (rule J2).
 //!
-//! The DC writes the history it was sent over what the CIB has of the node. What was recorded in between is older news to
-//! the CIB than that history, and would be gone: a monitor that has failed, say, is never told again. So the node keeps what
-//! it has recorded since, and records it again once its history has been written.
+//! The DC overwrites the CIB's history with the one it was sent. Results recorded in between would be lost, and a failed monitor
+//! does not report again. So the node records them a second time once its history is written.
 
-use crate::core::context::Context;
+use super::Executor;
+use crate::core::context::Operations;
 use messages::execd::OpResult;
 use model::ExecStatus;
 use xml::Element;
 
-impl Context {
-    /// The history goes out: to another node's controller, or straight into the CIB, where nothing can come between.
+impl Executor {
+    /// Notes that the history was sent. If this node is the DC, no result can come in between.
     pub fn history_sent(&mut self, to_another: bool) {
-        self.executor.since_history = to_another.then(Vec::new);
+        self.since_history = to_another.then(Vec::new);
     }
+}
 
-    /// A result is recorded, or a record erased.
+impl Operations<'_> {
+    /// Keeps a result that is being recorded or erased.
     pub(super) fn note_since_history(&mut self, result: &OpResult) {
         let Some(since) = &mut self.executor.since_history else { return };
-        // There is one entry for all that does not recur, and one for each operation that does.
+        // One-shot operations share one entry, and each recurring operation has its own.
         since.retain(|known| {
             known.resource != result.resource
                 || known.interval != result.interval
@@ -28,10 +30,10 @@ impl Context {
         since.push(result.clone());
     }
 
-    /// The CIB has changed: if somebody else has written this node's history, it is said again what was lost by that.
+    /// Records the kept results again if this diff is another node's write of this node's history.
     pub fn watch_own_history(&mut self, notification: &Element, diff: &Element) {
-        let elsewhere = notification.attr("src").is_none_or(|node| !self.is_local(node));
-        // Where there are no transactions, the old history is deleted first, and the new one written after that.
+        let elsewhere = notification.attr("src").is_none_or(|node| !self.view.is_local(node));
+        // Without transactions, the deletion comes first and the new history follows.
         let half_done = notification.attr("cib_op") == Some("cib_delete");
         if self.executor.since_history.is_none() || !elsewhere || half_done {
             return;
@@ -43,13 +45,13 @@ impl Context {
         }
     }
 
-    /// The history that was sent is in the CIB by now, or will never be.
+    /// Records the kept results again. By now the history is in the CIB, or never will be.
     pub(super) fn reassert_results(&mut self) {
         for result in self.executor.since_history.take().into_iter().flatten() {
             if result.status == ExecStatus::Cancelled {
                 self.erase_operation(&result);
             } else if let Some(agent) = self.executor.registered.get(&result.resource).cloned() {
-                // A lock that it had is in the CIB still: histories are written around locks.
+                // A join keeps shutdown locks, so there is none to restore.
                 self.record(&agent, &result, None);
             }
         }

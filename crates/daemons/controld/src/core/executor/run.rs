@@ -1,37 +1,36 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Beginning an operation: whether it may run, with which parameters, and what is recorded before.
+//! The start of an operation: whether it may run, its parameters, and its pending entry.
 
-use super::{ActiveOp, Call, Site, is_recordable, readable_action};
-use crate::core::cib_calls::Purpose;
-use crate::core::context::Context;
+use super::{ActiveOp, Call, Site, history, is_recordable, locks, readable_action};
+use crate::core::context::Operations;
+use crate::core::daemons::Purpose;
 use crate::core::remote::is_connection;
-use crate::core::{history, locks};
 use messages::core::Level;
 use messages::execd::{self, Agent, Command, Exec, OpResult, ParameterLists, Parameters, Request};
 use model::{ExecStatus, Interval, OcfCode, OpKey, WallTime};
 use xml::Element;
 
-impl Context {
+impl Operations<'_> {
     pub(super) fn run_operation(&mut self, id: &str, agent: Agent, operation: &str, action: &Element) {
         let operation = if operation == "reload" { "reload-agent" } else { operation };
-        let mut op = self.construct(action, id, operation);
+        let mut op = self.new_operation(action, id, operation);
         // A connection's monitor must still notice a loss during the migration.
         let keeps_monitors =
             matches!(operation, "monitor" | "notify") || (operation == "migrate_to" && is_connection(&agent));
         if op.interval.is_zero() && !keeps_monitors {
-            // Its state will change: what watches the old state must not report that as a failure.
+            // The resource's state will change, and its monitors must not report that as a failure.
             self.cancel_recurring(|known| known.result.resource == id);
         }
         let readable = readable_action(&op);
         if let Some(reason) = self.reason_to_refuse(operation) {
             let text = format!(
                 "Not requesting local execution of {readable} operation for {id} on {} in state {}: {reason}",
-                self.executor.site.name, self.state
+                self.executor.site.name, self.view.state
             );
-            self.log(Level::Notice, text);
+            self.io.log(Level::Notice, text);
             (op.status, op.rc, op.exit_reason) =
                 (ExecStatus::Invalid, OcfCode::UNKNOWN_ERROR, Some(reason.to_owned()));
-            self.tell(None, "tengine", &op);
+            self.acknowledge(None, "tengine", &op);
             return;
         }
         let transition = op.user_data.as_deref().unwrap_or_default();
@@ -39,13 +38,13 @@ impl Context {
             "Requesting local execution of {readable} operation for {id} on {} | transition {transition}",
             self.executor.site.name
         );
-        self.log(Level::Notice, text);
+        self.io.log(Level::Notice, text);
         self.begin(&agent, op, locks::of_action(action));
     }
 
-    /// Has the executor run an operation, in the place of what it may have of it.
+    /// Sends an operation to the executor. A recurring one replaces any with the same key.
     pub(super) fn begin(&mut self, agent: &Agent, mut op: OpResult, lock: Option<i64>) {
-        op.run_time = WallTime::from_secs(self.now.wall.secs);
+        op.run_time = WallTime::from_secs(self.io.now.wall.secs);
         op.rc_change_time = op.run_time;
         self.record_pending(agent, &op);
         if !op.interval.is_zero() {
@@ -64,7 +63,7 @@ impl Context {
         };
         let command =
             Command { options: execd::OPT_NOTIFY_CHANGES_ONLY, ..Command::new(Request::Exec(exec)) };
-        let call = self.executor_call(command, Call::Exec);
+        let call = self.call(command, Call::Exec);
         let agent = agent.clone();
         let op = ActiveOp { call, call_id: None, agent, result: op, cancelled: false, remove: false, lock };
         self.executor.ops.push(op);
@@ -78,27 +77,29 @@ impl Context {
         self.executor.registered.insert(id.to_owned(), agent.clone());
         let request = Request::RegisterResource { resource: id.to_owned(), agent: agent.clone() };
         let command = Command { options: execd::OPT_DROP_RECURRING, ..Command::new(request) };
-        self.executor_call(command, Call::Resource { resource: id.to_owned() });
+        self.call(command, Call::Resource { resource: id.to_owned() });
     }
 
-    /// Why this operation must not run now.
+    /// Returns why the operation must not run now.
     fn reason_to_refuse(&self, operation: &str) -> Option<&'static str> {
-        if self.shutting_down && operation == "start" {
+        if self.view.shutting_down && operation == "start" {
             return Some("Not attempting start due to shutdown in progress");
         }
-        // A machine that was fenced may come back among those who are cut off. The others think that it is down, and do not have it
-        // fenced again before they start what runs on those.
-        if operation == "start" && !self.ever_quorate && self.options.freezes_without_quorum {
+        // A fenced node may reboot into a frozen minority. The majority treats it as down, and would not fence it again (rule
+        // T4).
+        if operation == "start"
+            && !self.view.peers.was_ever_quorate()
+            && self.view.options.freezes_without_quorum
+        {
             return Some("Not attempting start on a node that has not had quorum since it was started");
         }
-        let fit = matches!(self.state, "S_NOT_DC" | "S_POLICY_ENGINE" | "S_TRANSITION_ENGINE");
-        // Who has no executor yet has not joined: the order was meant for the controller before it.
-        let is_able = self.executor.connected && (fit || operation == "stop");
+        // A controller without an executor has not joined, so the request was meant for its predecessor.
+        let is_able = self.executor.connected && (self.view.state.allows_operations() || operation == "stop");
         (!is_able).then_some("Controller cannot attempt actions at this time")
     }
 
-    /// An operation from the action that wants it, not run yet.
-    pub(super) fn construct(&self, action: &Element, id: &str, operation: &str) -> OpResult {
+    /// Returns a pending result for a graph action.
+    pub(super) fn new_operation(&self, action: &Element, id: &str, operation: &str) -> OpResult {
         let mut parameters = Parameters::new();
         if let Some(attributes) = action.child("attributes") {
             for attribute in attributes.attributes() {
@@ -118,7 +119,7 @@ impl Context {
             parameters.retain(|name, _| model::is_meta(name));
             parameters.extend(old.iter().map(|(name, value)| (name.clone(), value.clone())));
         }
-        // As long as the agent has not said anything else.
+        // The last known lists apply until the agent reports new ones.
         let known_lists = self.executor.history.get(id).map(|known| known.lists.clone()).unwrap_or_default();
         OpResult {
             call_id: 0,
@@ -150,15 +151,15 @@ impl Context {
         self.record(agent, &OpResult { call_id: -1, ..op.clone() }, None);
     }
 
-    /// `lock`: since when the resource had been locked to this node before that. Gives the number of the call.
+    /// Writes a result to the CIB, and returns the call's number. `lock` is the time of the resource's shutdown lock so far.
     pub(super) fn record(&mut self, agent: &Agent, result: &OpResult, lock: Option<i64>) -> i32 {
         self.note_since_history(result);
-        let (Site { id, name }, version) = (self.executor.site.clone(), self.feature_set());
+        let (Site { id, name }, version) = (self.executor.site.clone(), self.view.feature_set());
         let origin = "controld_update_resource_history";
-        let lock =
-            lock.map(|since| if locks::outlives(result) && self.options.shutdown_lock { since } else { 0 });
+        let lock = lock
+            .map(|since| if locks::outlives(result) && self.view.options.shutdown_lock { since } else { 0 });
         let update = history::status_update(&id.to_string(), &name, agent, result, lock, version, origin);
         let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
-        self.cib_modify("status", update, Purpose::History { operation })
+        self.cib().modify("status", update, Purpose::History { operation })
     }
 }

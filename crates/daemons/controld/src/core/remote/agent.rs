@@ -8,9 +8,9 @@
 use super::monitor::Monitor;
 use super::nodes::Registration;
 use super::watchdog::Watchdog;
-use super::{Line, Remote};
-use crate::core::cib_calls::{CibReply, Purpose};
-use crate::core::context::Context;
+use super::{Link, Remote};
+use crate::core::context::Connections;
+use crate::core::daemons::{CibReply, Purpose};
 use crate::core::executor::{Executor, quotable};
 use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
@@ -32,7 +32,7 @@ const ACTIONS: [&str; 7] =
 
 /// Replies and results of the agent, not yet processed.
 #[derive(Clone, Debug)]
-pub(super) enum Said {
+pub(super) enum AgentOutput {
     Reply { call: i32, reply: Reply },
     Result(Box<OpResult>),
 }
@@ -128,39 +128,39 @@ pub(in crate::core) fn is_connection(agent: &execd::Agent) -> bool {
     agent.class == "ocf" && agent.provider.as_deref() == Some("pacemaker") && agent.kind == "remote"
 }
 
-impl Context {
+impl Connections<'_> {
     /// Carries out an executor request if it concerns a connection, and returns the number of the call.
-    pub fn ask_connection(&mut self, command: &Command) -> Option<i32> {
+    pub fn execute(&mut self, command: &Command) -> Option<i32> {
         if let Request::RegisterResource { resource, agent } = &command.request
             && is_connection(agent)
         {
             let name: Arc<str> = Arc::from(resource.as_str());
-            let (line, agent, executor) = (Line::Down, Agent::default(), Executor::default());
-            let fresh = Remote { name: Arc::clone(&name), line, agent, watchdog: None, executor };
+            let (link, agent, executor) = (Link::Down, Agent::default(), Executor::default());
+            let fresh = Remote { name: Arc::clone(&name), link, agent, watchdog: None, executor };
             self.remotes.known.entry(resource.to_ascii_lowercase()).or_insert(fresh).name = name;
         }
         let name = Arc::clone(&self.remotes.of_resource(command.request.resource()?)?.name);
-        let call = self.next_call();
+        let call = self.io.next_call();
         let rc = match &command.request {
             Request::Exec(exec) => self.connection_exec(&name, exec),
             Request::Cancel { action, interval, .. } => self.connection_cancel(&name, action, *interval),
             // Never requested for a connection in use: see `is_connection_in_use`.
             Request::UnregisterResource { .. } => {
-                self.hang_up(&name);
+                self.close(&name);
                 self.remotes.known.remove(&name.to_ascii_lowercase());
                 0
             }
             _ => 0,
         };
         let reply = Reply { rc, call_id: rc.max(0), body: ReplyBody::None };
-        self.remotes.said.push_back(Said::Reply { call, reply });
+        self.remotes.outputs.push_back(AgentOutput::Reply { call, reply });
         Some(call)
     }
 
     fn new_op(&mut self, exec: Exec) -> Op {
         self.remotes.last_call_id = self.remotes.last_call_id.checked_add(1).unwrap_or(1);
-        let not_before = self.now.instant + Duration::from_millis(exec.start_delay_ms);
-        let started = WallTime::from_secs(self.now.wall.secs);
+        let not_before = self.io.now.instant + Duration::from_millis(exec.start_delay_ms);
+        let started = WallTime::from_secs(self.io.now.wall.secs);
         Op { exec, call_id: self.remotes.last_call_id, started, not_before }
     }
 
@@ -180,7 +180,7 @@ impl Context {
     }
 
     fn begin_connection_op(&mut self, name: &str, op: Op) {
-        let (now, timeout) = (self.now.instant, Duration::from_millis(op.exec.timeout_ms));
+        let (now, timeout) = (self.io.now.instant, Duration::from_millis(op.exec.timeout_ms));
         let Some(remote) = self.remotes.get_mut(name) else { return };
         match op.exec.action.as_str() {
             "start" | "migrate_from" => {
@@ -194,7 +194,7 @@ impl Context {
                     Some(Start { op, end, deadline: now + timeout, stage: Stage::Connecting });
                 remote.agent.takeover = Takeover::No;
                 self.disconnect(name);
-                self.dial(name);
+                self.connect(name);
             }
             "monitor" => remote.agent.monitors.push(Monitor::new(op)),
             // Without a takeover in that time the node counts as down, and is probed when it is connected again.
@@ -219,10 +219,10 @@ impl Context {
         reason: Option<String>,
     ) {
         let Op { exec, call_id, started, .. } = op.clone();
-        let is_well = rc == OcfCode::OK && status == ExecStatus::Done;
+        let is_success = rc == OcfCode::OK && status == ExecStatus::Done;
         // A monitor's failure has the call id of its earlier success, so the scheduler orders the two by time.
-        let now = WallTime::from_secs(self.now.wall.secs.max(started.secs + 1));
-        self.remotes.said.push_back(Said::Result(Box::new(OpResult {
+        let now = WallTime::from_secs(self.io.now.wall.secs.max(started.secs + 1));
+        self.remotes.outputs.push_back(AgentOutput::Result(Box::new(OpResult {
             call_id,
             resource: exec.resource,
             action: exec.action,
@@ -236,7 +236,7 @@ impl Context {
             output: None,
             resource_deleted: false,
             run_time: started,
-            rc_change_time: if is_well { started } else { now },
+            rc_change_time: if is_success { started } else { now },
             exec_time_ms: 0,
             queue_time_ms: 0,
             parameters: exec.parameters,
@@ -259,46 +259,47 @@ impl Context {
 
     // --- connecting ---------------------------------------------------------------------------------------------
 
-    fn dial(&mut self, name: &str) {
+    fn connect(&mut self, name: &str) {
         let Some(start) = self.remotes.get_mut(name).and_then(|remote| remote.agent.start.as_mut()) else {
             return;
         };
         start.stage = Stage::Connecting;
         let end = start.end.clone();
-        let effect = self.open(end);
+        let effect = self.remotes.emit(self.io, Effect::Open(end));
         if let Some(remote) = self.remotes.get_mut(name) {
-            remote.line = Line::Dialing(effect);
+            remote.link = Link::Connecting(effect);
         }
     }
 
     /// Registers with a remote executor once the TLS session is established.
-    pub(super) fn introduce(&mut self, name: &str, effect: EffectId) {
+    pub(super) fn register(&mut self, name: &str, effect: EffectId) {
         let register = Request::Register {
             client_name: "crmd".to_owned(),
             protocol_version: execd::PROTOCOL_VERSION.to_owned(),
             is_ipc_provider: true,
         };
-        let call = self.next_call();
-        self.remote_say(
+        let call = self.io.next_call();
+        self.remotes.send_request(
+            self.io,
             effect,
             call,
             Command::new(register).to_xml().with_attr(SbdState::ATTRIBUTE, "wanted"),
         );
         if let Some(remote) = self.remotes.get_mut(name) {
-            remote.line = Line::Introducing(effect, call);
+            remote.link = Link::Registering(effect, call);
         }
     }
 
     /// Processes a reply if it answers the agent's own request, and returns whether it did.
     pub(super) fn connection_answered(&mut self, name: &Arc<str>, call: i32, message: &Element) -> bool {
         let Some(remote) = self.remotes.get_mut(name) else { return false };
-        let effect = match remote.line {
-            Line::Introducing(effect, introduced) if introduced == call => effect,
+        let effect = match remote.link {
+            Link::Registering(effect, registration) if registration == call => effect,
             _ => return self.poke_answered(name, call),
         };
         match Reply::from_xml(message) {
             Ok(reply) if reply.rc >= 0 => {
-                remote.line = Line::Up(effect);
+                remote.link = Link::Up(effect);
                 remote.executor = Executor::connected_by(effect, reply.call_id);
                 let parameters = remote.agent.start.as_ref().map(|start| &start.op.exec.parameters);
                 let is_guest =
@@ -308,7 +309,7 @@ impl Context {
             }
             refusal => {
                 let rc = refusal.map_or(LegacyRc::EPROTO, |reply| LegacyRc::new(reply.rc));
-                self.hang_up(name);
+                self.close(name);
                 self.start_failed(name, &format!("it refuses this cluster: {}", rc.text()), false);
             }
         }
@@ -318,14 +319,14 @@ impl Context {
     /// Another controller may have hosted the connection until now, so only the CIB has the node's last state.
     fn read_node_state(&mut self, name: &str, registration: Registration) {
         let xpath = format!("/cib/status/node_state[@uname='{}']", quotable(name).unwrap_or_default());
-        let call = self.cib_query_xpath(&xpath, Purpose::RemoteState { node: name.to_owned() });
+        let call = self.cib().query_xpath(&xpath, Purpose::RemoteState { node: name.to_owned() });
         if let Some(start) = self.remotes.get_mut(name).and_then(|remote| remote.agent.start.as_mut()) {
             start.stage = Stage::ReadingState { call, registration };
         }
     }
 
     /// Completes a start or `migrate_from`. A node that was never connected has no state, which is not an error.
-    pub fn remote_state_read(&mut self, name: &str, reply: &CibReply) {
+    pub fn node_state_read(&mut self, name: &str, reply: &CibReply) {
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         let awaits =
             |start: &mut Start| matches!(start.stage, Stage::ReadingState { call, .. } if call == reply.call);
@@ -339,17 +340,17 @@ impl Context {
         agent.is_in_maintenance = state.is_some_and(super::nodes::is_in_maintenance);
         self.log_remote(Level::Info, name, "connected");
         if op.exec.action == "start" {
-            self.remote_node_up(name, &registration, state);
+            self.remote_nodes().node_up(name, &registration, state);
         } else {
-            self.remote_node_moved_here(name, state);
+            self.remote_nodes().moved_here(name, state);
         }
-        self.publish_watchdog(name);
+        self.remote_watchdogs().publish(name);
         self.connection_result(&op, OcfCode::OK, ExecStatus::Done, None);
     }
 
     /// Retries after a failed attempt to connect, or fails the start.
     fn start_failed(&mut self, name: &str, reason: &str, is_hopeless: bool) {
-        let now = self.now.instant;
+        let now = self.io.now.instant;
         let Some(remote) = self.remotes.get_mut(name) else { return };
         let Some(start) = &mut remote.agent.start else { return };
         if !is_hopeless && start.deadline.since(now) > RETRY_TIME_MIN {
@@ -369,51 +370,52 @@ impl Context {
     // --- disconnecting ------------------------------------------------------------------------------------------
 
     /// Closes the socket; anything still in transit is ignored. The caller settles the operations in flight.
-    pub(super) fn hang_up(&mut self, name: &str) {
-        self.watchdog_disconnected(name, RemoteReport::Lost);
+    pub(super) fn close(&mut self, name: &str) {
+        self.remote_watchdogs().disconnected(name, RemoteReport::Lost);
         let Some(remote) = self.remotes.get_mut(name) else { return };
-        let effect = std::mem::take(&mut remote.line).effect();
+        let effect = std::mem::take(&mut remote.link).effect();
         remote.agent.is_active = false;
         (remote.executor.connected, remote.executor.remote) = (false, None);
         if let Some(on) = effect {
-            self.end_conversations_by(on);
-            self.on_line(Effect::Close { on });
+            self.proxy().end_sessions_via(on);
+            self.remotes.emit(self.io, Effect::Close { on });
         }
     }
 
     /// Ends a connection without a failure: its monitors, and the operations in flight on the node, count as cancelled.
     fn disconnect(&mut self, name: &str) {
-        self.hang_up(name);
+        self.close(name);
         self.end_monitors(name, OcfCode::OK, ExecStatus::Cancelled, None);
-        self.at_remote(name, |cx| {
-            cx.cancel_pending_operations();
-            cx.executor = Executor::default();
+        self.operations().at_remote(name, |remote| {
+            remote.cancel_pending_operations();
+            *remote.executor = Executor::default();
         });
     }
 
     fn connection_stop(&mut self, name: &str, op: &Op) {
-        self.watchdog_disconnected(name, RemoteReport::Stopped);
+        self.remote_watchdogs().disconnected(name, RemoteReport::Stopped);
         self.disconnect(name);
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if agent.is_taken_over() {
-            self.remote_node_moved_away(name);
+            self.remote_nodes().moved_away(name);
         } else {
             agent.takeover = Takeover::No;
-            self.remote_node_down(name, false);
+            self.remote_nodes().node_down(name, false);
         }
         self.connection_result(op, OcfCode::OK, ExecStatus::Done, None);
     }
 
     /// Handles a connection that has ended unexpectedly, or could not be established.
-    pub(super) fn line_lost(&mut self, name: &Arc<str>, reason: &str, is_hopeless: bool) {
+    pub(super) fn link_lost(&mut self, name: &Arc<str>, reason: &str, is_hopeless: bool) {
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if agent.start.is_some() {
-            self.hang_up(name);
+            self.close(name);
             self.start_failed(name, reason, is_hopeless);
         } else if agent.is_taken_over() {
             self.disconnect(name);
         } else if agent.is_in_maintenance {
-            self.log(Level::Notice, format!("Unmanaged Pacemaker Remote node {name} disconnected: {reason}"));
+            self.io
+                .log(Level::Notice, format!("Unmanaged Pacemaker Remote node {name} disconnected: {reason}"));
             // Recorded as a stop. Otherwise the scheduler would assume a live connection when maintenance ends, find it failed,
             // and fence the node instead of connecting again.
             let stop = self.new_op(Exec {
@@ -427,16 +429,16 @@ impl Context {
             });
             self.connection_stop(name, &stop);
         } else {
-            self.log(Level::Error, format!("Lost connection to Pacemaker Remote node {name}: {reason}"));
+            self.io.log(Level::Error, format!("Lost connection to Pacemaker Remote node {name}: {reason}"));
             self.connection_failed(name, ExecStatus::Error, "Lost connection to remote executor");
         }
     }
 
     /// Ends a connection, and fails its monitors and the operations in flight on the node.
     pub(super) fn connection_failed(&mut self, name: &str, status: ExecStatus, reason: &str) {
-        self.hang_up(name);
+        self.close(name);
         self.end_monitors(name, OcfCode::UNKNOWN_ERROR, status, Some(reason));
-        self.at_remote(name, Context::fail_pending_operations);
+        self.operations().at_remote(name, |remote| remote.fail_pending_operations());
     }
 
     /// Handles the notification that another client has connected to the remote executor.
@@ -449,12 +451,12 @@ impl Context {
                     self.connection_stop(name, &op);
                 }
             }
-            Takeover::No if matches!(remote.line, Line::Up(_)) => {
+            Takeover::No if matches!(remote.link, Link::Up(_)) => {
                 let text = format!(
                     "Disconnecting from Pacemaker Remote node {name} due to unexpected client takeover"
                 );
-                self.log(Level::Error, text);
-                self.line_lost(name, "another controller has connected to it", false);
+                self.io.log(Level::Error, text);
+                self.link_lost(name, "another controller has connected to it", false);
             }
             Takeover::No | Takeover::Done => {}
         }
@@ -463,17 +465,17 @@ impl Context {
     // --- time ---------------------------------------------------------------------------------------------------
 
     pub(super) fn connection_tick(&mut self, name: &Arc<str>) {
-        let now = self.now.instant;
+        let now = self.io.now.instant;
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if let Some((op, _)) = agent.stop.take_if(|(_, until)| *until <= now) {
             self.log_remote(Level::Info, name, "no controller has taken the connection over in time");
             self.connection_stop(name, &op);
         } else if let Some(start) = &agent.start {
             if start.deadline <= now {
-                self.hang_up(name);
+                self.close(name);
                 self.start_failed(name, "no answer", false);
             } else if matches!(start.stage, Stage::RetryAt(at) if at <= now) {
-                self.dial(name);
+                self.connect(name);
             }
         }
         while let Some(op) = self.remotes.get_mut(name).and_then(|remote| remote.agent.next_op(now)) {

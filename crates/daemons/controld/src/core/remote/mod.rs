@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Remote nodes: machines and containers that run resources without being in the cluster layer. A cluster node's controller is
-//! connected to the executor of each, and does there what controllers of other nodes do on their own.
+//! Remote and guest nodes, which run resources without being in the cluster layer. A cluster node's controller connects to the
+//! executor of each, and does for it what it does for its own node.
 //!
-//! Decides: which connection an order for a remote node goes by, what news by a connection mean. Leaves to others: beginning and
-//! ending connections, which are resources themselves (`agent`), what the CIB says of remote nodes (`nodes`), programs there
-//! that want to talk to the cluster (`proxy`), what an operation is and how it is recorded (`executor`).
+//! `agent` and `monitor` implement the connection resource, `nodes` records membership, `proxy` relays the IPC of programs there,
+//! and `watchdog` passes on their SBD state.
 
 mod agent;
 mod monitor;
@@ -12,69 +11,68 @@ mod nodes;
 mod proxy;
 mod watchdog;
 
-use super::context::Context;
-use super::executor::{Executor, Site};
-use super::node_id::NodeId;
-use super::{Effect, Event, RemoteEnd};
+use super::context::Connections;
+use super::daemons::Purpose;
+use super::executor::Executor;
+use super::liveness::Fields;
+use super::{Effect, Event, Io};
 pub(super) use agent::is_connection;
-use agent::{Agent, Said};
+use agent::{Agent, AgentOutput};
+use graph::Action;
+use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Output};
 use messages::execd::{Notify, Proxied};
 use messages::fencer::SbdState;
-use model::Instant;
-use nodes::Nodes;
-use proxy::Conversations;
+use model::{ExecStatus, Instant, OcfCode};
+pub(super) use nodes::RemoteTable;
+use proxy::Sessions;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use watchdog::Watchdog;
 use xml::Element;
 
-/// Effects of this part have numbers from here; the others' are small.
-const OURS: u64 = 1 << 62;
+/// The first ID of this module's effects, and of its proxied clients. All others are small.
+const EFFECT_BASE: u64 = 1 << 62;
 
-/// How far a connection is.
+/// The state of a connection.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Line {
-    /// There is none.
+enum Link {
     #[default]
     Down,
-    /// It is being made.
-    Dialing(EffectId),
-    /// The executor has been told who we are, by that call.
-    Introducing(EffectId, i32),
-    /// Operations can go there.
+    Connecting(EffectId),
+    /// The registration was sent with this call number.
+    Registering(EffectId, i32),
     Up(EffectId),
 }
 
-impl Line {
+impl Link {
     fn effect(self) -> Option<EffectId> {
         match self {
-            Line::Down => None,
-            Line::Dialing(effect) | Line::Introducing(effect, _) | Line::Up(effect) => Some(effect),
+            Link::Down => None,
+            Link::Connecting(effect) | Link::Registering(effect, _) | Link::Up(effect) => Some(effect),
         }
     }
 }
 
-/// A remote node that this controller is, was, or will be connected to.
+/// A remote node whose connection resource is registered here.
 #[derive(Clone, Debug)]
 struct Remote {
     name: Arc<str>,
-    line: Line,
+    link: Link,
     agent: Agent,
     watchdog: Option<Watchdog>,
-    /// What it does. While something is done about it, this changes places with the local node's.
+    /// Swapped with the local executor during `Operations::at_remote`.
     executor: Executor,
 }
 
-/// All of them.
+/// The connections of this controller.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Remotes {
-    /// By their names in lower case, which are the ids of their connections' resources.
+    /// By lowercase node name, which is the ID of the connection resource.
     known: BTreeMap<String, Remote>,
-    pub nodes: Nodes,
-    conversations: Conversations,
-    /// What the agents of connections answer, as if they were an executor.
-    said: VecDeque<Said>,
+    sessions: Sessions,
+    /// The agents' replies and results, queued as if they came from an executor.
+    outputs: VecDeque<AgentOutput>,
     last_call_id: i32,
     last_effect: u64,
 }
@@ -104,88 +102,75 @@ impl Remotes {
     pub fn next_timeout(&self) -> Option<Instant> {
         self.known.values().filter_map(|remote| remote.agent.next_timeout()).min()
     }
-}
 
-impl Context {
-    fn open(&mut self, end: RemoteEnd) -> EffectId {
-        self.remotes.last_effect += 1;
-        let id = EffectId(OURS | self.remotes.last_effect);
-        self.outputs.push_back(Output::Effect { id, effect: Effect::Open(end) });
-        id
+    pub fn executor_mut(&mut self, name: &str) -> Option<&mut Executor> {
+        self.get_mut(name).map(|remote| &mut remote.executor)
     }
 
-    fn on_line(&mut self, effect: Effect) {
-        self.remotes.last_effect += 1;
-        let id = EffectId(OURS | self.remotes.last_effect);
-        self.outputs.push_back(Output::Effect { id, effect });
+    /// Takes the next request that a remote program has sent to this controller.
+    pub fn next_request(&mut self) -> Option<Envelope> {
+        self.sessions.next_request()
     }
 
-    fn say(&mut self, on: EffectId, number: i32, wants_response: bool, message: Element) {
-        self.on_line(Effect::Say { on, number, wants_response, message });
-    }
-
-    /// Says something to a remote executor; the answer will have that number.
-    pub fn remote_say(&mut self, on: EffectId, call: i32, message: Element) {
-        self.on_line(request(on, call, message));
-    }
-
-    /// Does something about a remote node in the way it is done about this one. Without a connection to it, the executor is one
-    /// that is not connected, and forgotten afterwards.
-    pub fn at_remote<T>(&mut self, name: &str, act: impl FnOnce(&mut Context) -> T) -> T {
-        let known = self.remotes.get_mut(name).map(|remote| std::mem::take(&mut remote.executor));
-        let site = Site { id: NodeId::Named(Arc::from(name)), name: Arc::from(name) };
-        let mut theirs = known.unwrap_or_default();
-        theirs.site = site;
-        let ours = std::mem::replace(&mut self.executor, theirs);
-        let result = act(self);
-        let theirs = std::mem::replace(&mut self.executor, ours);
-        if let Some(remote) = self.remotes.get_mut(name) {
-            remote.executor = theirs;
-        }
-        result
-    }
-
-    /// The connection to a remote node, if it can take orders.
-    fn line_to(&self, name: &str) -> Option<EffectId> {
-        match self.remotes.known.get(&name.to_ascii_lowercase())?.line {
-            Line::Up(effect) => Some(effect),
+    /// Returns the connection to a remote node, if it is ready for operations.
+    fn link_to(&self, name: &str) -> Option<EffectId> {
+        match self.known.get(&name.to_ascii_lowercase())?.link {
+            Link::Up(effect) => Some(effect),
             _ => None,
         }
     }
 
-    /// Something has happened on a line that this part has opened.
-    pub fn line_event(&mut self, effect: EffectId, event: Event) {
-        if self.remotes.conversations.has(effect) {
-            return self.daemon_event(effect, event);
+    fn next_effect(&mut self) -> EffectId {
+        self.last_effect += 1;
+        EffectId(EFFECT_BASE | self.last_effect)
+    }
+
+    fn emit(&mut self, io: &mut Io, effect: Effect) -> EffectId {
+        let id = self.next_effect();
+        io.push(Output::Effect { id, effect });
+        id
+    }
+
+    /// Sends a request to a remote executor. The reply will have the number `call`.
+    pub fn send_request(&mut self, io: &mut Io, on: EffectId, call: i32, message: Element) {
+        self.emit(io, request(on, call, message));
+    }
+}
+
+impl Connections<'_> {
+    /// Handles an event on a socket that this module has opened.
+    pub fn socket_event(&mut self, effect: EffectId, event: Event) {
+        if self.remotes.sessions.has(effect) {
+            return self.proxy().daemon_event(effect, event);
         }
-        let found = self.remotes.known.values().find(|remote| remote.line.effect() == Some(effect));
+        let found = self.remotes.known.values().find(|remote| remote.link.effect() == Some(effect));
         let Some(name) = found.map(|remote| Arc::clone(&remote.name)) else { return };
         match event {
-            Event::Opened => self.introduce(&name, effect),
-            Event::Heard { message, .. } => self.heard_from(&name, effect, &message),
-            Event::Closed { reason, is_hopeless } => self.line_lost(&name, &reason, is_hopeless),
+            Event::Opened => self.register(&name, effect),
+            Event::Heard { message, .. } => self.received(&name, effect, &message),
+            Event::Closed { reason, is_hopeless } => self.link_lost(&name, &reason, is_hopeless),
             Event::Load(_) => {}
         }
     }
 
-    fn heard_from(&mut self, name: &Arc<str>, effect: EffectId, message: &Element) {
+    fn received(&mut self, name: &Arc<str>, effect: EffectId, message: &Element) {
         if message.attr("lrmd_remote_msg_type") == Some("reply") {
             let call = message.attr("lrmd_remote_msg_id").and_then(|id| id.parse().ok()).unwrap_or(0);
             if !self.connection_answered(name, call, message) {
-                self.at_remote(name, |cx| cx.executor_response(call, message));
+                self.operations().at_remote(name, |remote| remote.response(call, message));
             }
             return;
         }
         if let Some(proxied) = Proxied::from_xml(message) {
-            return self.program_said(name, effect, proxied);
+            return self.proxy().receive(name, effect, proxied);
         }
         if message.attr("lrmd_op") == Some(SbdState::ATTRIBUTE) {
-            return self.watchdog_announced(name, message);
+            return self.remote_watchdogs().announced(name, message);
         }
         match Notify::from_xml(message) {
             Some(Notify::Executed(result)) => {
                 if !self.remotes.get_mut(name).is_some_and(|remote| remote.agent.is_taken_over()) {
-                    self.at_remote(name, |cx| cx.remote_operation_ended(*result));
+                    self.operations().at_remote(name, |remote| remote.remote_operation_ended(*result));
                 }
             }
             Some(Notify::NewClient) => self.another_controller(name),
@@ -193,35 +178,75 @@ impl Context {
         }
     }
 
-    /// The other executors' part of the tick.
-    pub fn remotes_tick(&mut self) {
+    /// Handles the connections' timers.
+    pub fn tick(&mut self) {
         let due = self
             .remotes
             .known
             .values()
-            .filter(|remote| remote.agent.next_timeout().is_some_and(|at| at <= self.now.instant));
+            .filter(|remote| remote.agent.next_timeout().is_some_and(|at| at <= self.io.now.instant));
         let due: Vec<Arc<str>> = due.map(|remote| Arc::clone(&remote.name)).collect();
         for name in due {
             self.connection_tick(&name);
         }
     }
 
-    /// Takes in the next thing that the agents of connections have said; false if there is none.
-    pub fn hear_connections(&mut self) -> bool {
-        let Some(said) = self.remotes.said.pop_front() else { return false };
-        match said {
-            Said::Reply { call, reply } => self.executor_response(call, &reply.to_xml()),
-            Said::Result(result) => self.operation_ended(*result),
+    /// Processes the agents' next reply or result. Returns false if there is none.
+    pub fn deliver_output(&mut self) -> bool {
+        let Some(outputs) = self.remotes.outputs.pop_front() else { return false };
+        match outputs {
+            AgentOutput::Reply { call, reply } => self.operations().response(call, &reply.to_xml()),
+            AgentOutput::Result(result) => self.operations().operation_ended(*result),
         }
         true
     }
 
+    /// Fails the monitors of a fenced node's connection, whose socket may stay open for a while.
+    pub fn node_fenced(&mut self, name: &str) {
+        if self.remotes.link_to(name).is_some() {
+            self.io.log(Level::Info, format!("Failing monitors on Pacemaker Remote node {name}"));
+            let reason = Some("Lost connection to remote executor");
+            self.end_monitors(name, OcfCode::UNKNOWN_ERROR, ExecStatus::Error, reason);
+        }
+    }
+
+    /// Handles the pseudo actions that report guests stopped with their container, and changes of maintenance mode.
+    pub fn pseudo_action(&mut self, action: &Action) {
+        if action.identity.operation == "stonith" {
+            for node in action.downed.iter().flatten().cloned().collect::<Vec<_>>() {
+                self.remote_nodes().node_down(&node, true);
+            }
+        }
+        if let Some(nodes) = action.to_xml().child("maintenance").cloned() {
+            let order = self.io.request("maintenance_nodes", "crmd", "tengine").with_payload(action.to_xml());
+            self.io.send(&order, "te_pseudo_action");
+            self.set_maintenance(&nodes);
+        }
+    }
+
+    /// Applies the maintenance mode of the listed remote nodes.
+    pub fn set_maintenance(&mut self, maintenance: &Element) {
+        for node in maintenance.elements_named("node") {
+            let is_in_maintenance = nodes::is_in_maintenance(node);
+            let Some(id) = node.id() else { continue };
+            // The scheduler repeats the action until the CIB agrees, so a connection that starts later still gets it.
+            let Some(remote) = self.remotes.get_mut(id).filter(|remote| remote.agent.is_active) else {
+                continue;
+            };
+            remote.agent.is_in_maintenance = is_in_maintenance;
+            if let Some(state) = self.view.node_state(id, Fields::NONE, "remote_ra_maintenance") {
+                let state = state.with_attr("node_in_maintenance", u8::from(is_in_maintenance));
+                self.cib().create("status", state, Purpose::NodeUpdate);
+            }
+        }
+    }
+
     fn log_remote(&mut self, level: Level, name: &str, text: &str) {
-        self.log(level, format!("Pacemaker Remote node {name}: {text}"));
+        self.io.log(level, format!("Pacemaker Remote node {name}: {text}"));
     }
 }
 
-/// What says something to a remote executor that has to answer.
+/// Returns the effect that sends a request to a remote executor.
 fn request(on: EffectId, call: i32, message: Element) -> Effect {
     let message = message.with_attr("lrmd_remote_msg_id", call).with_attr("lrmd_remote_msg_type", "request");
     Effect::Say { on, number: call, wants_response: true, message }

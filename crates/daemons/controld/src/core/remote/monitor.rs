@@ -2,7 +2,7 @@
 //! Monitors and probes of a remote connection: each run pokes the remote executor and waits for its reply.
 
 use super::agent::Op;
-use crate::core::context::Context;
+use crate::core::context::Connections;
 use messages::core::Level;
 use messages::execd::{Command, Request};
 use model::{ExecStatus, Instant, OcfCode};
@@ -37,16 +37,16 @@ impl Monitor {
     }
 }
 
-impl Context {
+impl Connections<'_> {
     /// Fails the connection if a poke has timed out; otherwise runs the monitors that are due.
     pub(super) fn run_monitors(&mut self, name: &str) {
-        let now = self.now.instant;
-        let line = self.line_to(name);
+        let now = self.io.now.instant;
+        let link = self.remotes.link_to(name);
         let Some(remote) = self.remotes.get_mut(name) else { return };
         let is_late =
             |monitor: &Monitor| matches!(monitor.phase, Phase::Poked { deadline, .. } if deadline <= now);
         if remote.agent.monitors.iter().any(is_late) {
-            self.log(Level::Info, format!("Timed out waiting for remote poke response from {name}"));
+            self.io.log(Level::Info, format!("Timed out waiting for remote poke response from {name}"));
             return self.connection_failed(name, ExecStatus::Timeout, "Remote executor did not respond");
         }
         let mut monitors = std::mem::take(&mut remote.agent.monitors);
@@ -54,15 +54,15 @@ impl Context {
             if monitor.next_timeout() > now {
                 return true;
             }
-            let Some(effect) = line else {
+            let Some(effect) = link else {
                 let text = Some("Remote connection inactive".to_owned());
                 self.connection_result(&monitor.op, OcfCode::NOT_RUNNING, ExecStatus::Done, text);
                 return false;
             };
-            let call = self.next_call();
+            let call = self.io.next_call();
             let timeout = Duration::from_millis(monitor.op.exec.timeout_ms).max(POKE_TIMEOUT_MIN);
             monitor.phase = Phase::Poked { call, deadline: now + timeout };
-            self.remote_say(effect, call, Command::new(Request::Poke).to_xml());
+            self.remotes.send_request(self.io, effect, call, Command::new(Request::Poke).to_xml());
             true
         });
         if let Some(remote) = self.remotes.get_mut(name) {
@@ -72,7 +72,7 @@ impl Context {
 
     /// Processes a reply if it answers a poke, and returns whether it did.
     pub(super) fn poke_answered(&mut self, name: &str, answered: i32) -> bool {
-        let now = self.now.instant;
+        let now = self.io.now.instant;
         let Some(remote) = self.remotes.get_mut(name) else { return false };
         let monitors = &mut remote.agent.monitors;
         let awaits =

@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is known of remote nodes, and what is written of them. They are not in the cluster layer: whoever is connected to one
-//! tells the others, and the CIB.
+//! The membership of remote nodes. They are not in the cluster layer, so the controller that hosts a connection broadcasts and
+//! records its changes.
 
-use crate::core::Controld;
-use crate::core::attributes::Attribute;
-use crate::core::cib_calls::Purpose;
-use crate::core::context::Context;
+use crate::core::NodeId;
+use crate::core::context::RemoteNodes;
+use crate::core::daemons::{Attribute, Purpose};
 use crate::core::executor::quotable;
-use crate::core::node_id::NodeId;
-use graph::Action;
-use messages::controller::Envelope;
+use crate::core::liveness::Fields;
 use messages::core::Level;
-use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -78,17 +74,17 @@ pub(super) fn is_in_maintenance(node: &Element) -> bool {
     node.attr("node_in_maintenance").and_then(model::parse_bool) == Some(true)
 }
 
-/// All remote nodes that this controller has heard of, by their names in lower case.
+/// All known remote nodes, by lowercase name.
 #[derive(Clone, Debug, Default)]
-pub(in crate::core) struct Nodes(BTreeMap<String, Node>);
+pub(in crate::core) struct RemoteTable(BTreeMap<String, Node>);
 
-impl Nodes {
-    /// A remote node's name as it is written, if it is one.
+impl RemoteTable {
+    /// Returns a remote node's name as configured; `None` for any other node.
     pub fn name_of(&self, name: &str) -> Option<Arc<str>> {
         self.0.get(&name.to_ascii_lowercase()).map(|node| Arc::clone(&node.name))
     }
 
-    /// The same, with whether anybody is connected to it.
+    /// Returns the name, and whether the node is a member.
     pub fn find(&self, name: &str) -> Option<(Arc<str>, bool)> {
         self.0
             .get(&name.to_ascii_lowercase())
@@ -99,8 +95,8 @@ impl Nodes {
         self.0.contains_key(&name.to_ascii_lowercase())
     }
 
-    /// Takes in those that the CIB's `<status>` has and nobody has told of.
-    pub fn learn(&mut self, status: &Element) {
+    /// Adds the remote nodes in `<status>` that are not known yet.
+    pub fn read_status(&mut self, status: &Element) {
         let is_remote =
             |state: &&Element| state.attr("remote_node").and_then(model::parse_bool) == Some(true);
         for state in status.elements_named("node_state").filter(is_remote) {
@@ -113,6 +109,31 @@ impl Nodes {
     /// Forgets a removed node, so that its name can be given to a cluster node.
     pub fn forget(&mut self, name: &str) {
         self.0.remove(&name.to_ascii_lowercase());
+    }
+
+    /// Returns a remote node's `<node_state>`; `None` for any other node.
+    pub fn node_state(
+        &self,
+        name: &str,
+        with_membership: bool,
+        as_timestamps: bool,
+        origin: &str,
+    ) -> Option<Element> {
+        let node = self.0.get(&name.to_ascii_lowercase())?;
+        let mut state = Element::new("node_state")
+            .with_attr("remote_node", true)
+            .with_attr("id", &*node.name)
+            .with_attr("uname", &*node.name);
+        if with_membership {
+            if as_timestamps {
+                let unknown = i64::from(node.membership.is_member());
+                state.set_attr("in_ccm", node.membership.since().unwrap_or(unknown));
+            } else {
+                state.set_attr("in_ccm", node.membership.is_member());
+            }
+        }
+        state.set_attr("crm-debug-origin", origin);
+        Some(state)
     }
 
     /// Sets a node's membership, and returns whether it has joined or left by that.
@@ -129,124 +150,100 @@ impl Nodes {
     }
 }
 
-impl Context {
-    /// A remote node's entry for `<status>`; `None` if it is none.
-    pub fn remote_node_state(&self, name: &str, with_membership: bool, origin: &str) -> Option<Element> {
-        let node = self.remotes.nodes.0.get(&name.to_ascii_lowercase())?;
-        let mut state = Element::new("node_state")
-            .with_attr("remote_node", true)
-            .with_attr("id", &*node.name)
-            .with_attr("uname", &*node.name);
-        if with_membership {
-            if self.states_are_times() {
-                let unknown = i64::from(node.membership.is_member());
-                state.set_attr("in_ccm", node.membership.since().unwrap_or(unknown));
-            } else {
-                state.set_attr("in_ccm", node.membership.is_member());
-            }
-        }
-        state.set_attr("crm-debug-origin", origin);
-        Some(state)
-    }
-
-    fn note_remote(&mut self, name: &str, is_member: bool) -> bool {
-        let since = Some(self.now.wall.secs);
+impl RemoteNodes<'_> {
+    /// Sets a node's membership, and logs and alerts a change.
+    pub fn set_membership(&mut self, name: &str, is_member: bool) {
+        let since = Some(self.io.now.wall.secs);
         let membership = if is_member { Membership::Member { since } } else { Membership::Lost };
-        let is_news = self.remotes.nodes.update(name, membership);
-        if is_news {
+        let has_changed = self.view.remote_nodes.update(name, membership);
+        if has_changed {
             let state = if is_member { "member" } else { "lost" };
-            self.log(Level::Notice, format!("Remote node {name} is now {state}"));
-            self.alert_node(name, &NodeId::Named(Arc::from(name)), is_member);
+            self.io.log(Level::Notice, format!("Remote node {name} is now {state}"));
+            self.alerter().node(name, &NodeId::Named(Arc::from(name)), is_member);
         }
-        is_news
     }
 
     /// Announces a node that this controller has connected to; `state` is its previous `<node_state>`.
-    pub(super) fn remote_node_up(
-        &mut self,
-        name: &str,
-        registration: &Registration,
-        state: Option<&Element>,
-    ) {
-        self.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
+    pub(super) fn node_up(&mut self, name: &str, registration: &Registration, state: Option<&Element>) {
+        self.io.log(Level::Info, format!("Announcing Pacemaker Remote node {name}"));
         // If only the hosting controller was lost, the node and its services have run on, and its attributes still hold.
         let elapsed_s = self
-            .remotes
-            .nodes
+            .view
+            .remote_nodes
             .member_since(name, state)
-            .map(|since| self.now.wall.secs.saturating_sub(since));
+            .map(|since| self.io.now.wall.secs.saturating_sub(since));
         let is_same_daemon = registration
             .uptime_s
             .zip(elapsed_s)
             .is_some_and(|(uptime_s, elapsed_s)| uptime_s.saturating_add(UPTIME_TOLERANCE_S) >= elapsed_s);
         if !is_same_daemon {
-            self.purge_attributes(name);
+            self.attrd().purge(name);
         }
-        self.note_remote(name, true);
-        // By this attribute managers learn that it is a remote node.
-        self.set_attributes(&[Attribute::unset_remote(name, "probe_complete")]);
-        self.erase_outdated_history(name);
+        self.set_membership(name, true);
+        // The attribute managers learn from this update that the node is remote.
+        self.attrd().set(&[Attribute::unset(name, "probe_complete")]);
+        self.cib().erase_unlocked_history(name);
         self.put_into_start_state(name, registration.start_state.as_deref());
-        self.tell_of_remote(name, true);
-        if let Some(state) = self.remote_node_state(name, true, "remote_node_up") {
-            // Whoever has it fenced will see by this whether that has happened yet.
-            self.cib_create("status", state.with_attr("node_fenced", 0), Purpose::NodeUpdate);
+        self.broadcast(name, true);
+        if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_up") {
+            // The scheduler reads from `node_fenced` whether a later fencing has happened.
+            self.cib().create("status", state.with_attr("node_fenced", 0), Purpose::NodeUpdate);
         }
     }
 
-    /// Nobody is connected to a remote node any more.
-    pub(super) fn remote_node_down(&mut self, name: &str, erase: bool) {
-        self.purge_attributes(name);
-        // Otherwise what it has done is of interest until it is back.
+    /// Records that no controller is connected to a node any more.
+    pub(super) fn node_down(&mut self, name: &str, erase: bool) {
+        self.attrd().purge(name);
+        // Otherwise the history stays until the node is back.
         if erase {
-            self.erase_node_history(name);
+            self.cib().erase_node_history(name);
         }
-        self.note_remote(name, false);
-        self.tell_of_remote(name, false);
-        if let Some(state) = self.remote_node_state(name, true, "remote_node_down") {
-            self.cib_create("status", state, Purpose::NodeUpdate);
+        self.set_membership(name, false);
+        self.broadcast(name, false);
+        if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_down") {
+            self.cib().create("status", state, Purpose::NodeUpdate);
         }
     }
 
-    /// Another controller was connected to it before, and all that is known of it still holds.
-    pub(super) fn remote_node_moved_here(&mut self, name: &str, state: Option<&Element>) {
-        let since = self.remotes.nodes.member_since(name, state);
-        self.remotes.nodes.update(name, Membership::Member { since });
+    /// Takes over a migrated connection. The node's state stays valid.
+    pub(super) fn moved_here(&mut self, name: &str, state: Option<&Element>) {
+        let since = self.view.remote_nodes.member_since(name, state);
+        self.view.remote_nodes.update(name, Membership::Member { since });
     }
 
-    pub(super) fn remote_node_moved_away(&mut self, name: &str) {
-        self.log(
+    pub(super) fn moved_away(&mut self, name: &str) {
+        self.io.log(
             Level::Info,
             format!("Connection to Pacemaker Remote node {name} has moved to another node"),
         );
-        self.erase_watches(name);
+        self.erase_monitors(name);
     }
 
-    /// What was watched there by this connection is watched no longer, and whoever is connected now does not know of it. Without
-    /// the records, the DC has it watched anew. Failures stay.
-    fn erase_watches(&mut self, name: &str) {
+    /// Erases the entries of the recurring operations that ended with the connection, so that the DC starts them through the new
+    /// one. Failures stay.
+    fn erase_monitors(&mut self, name: &str) {
         let Some(node) = quotable(name) else { return };
         let xpath = format!(
             "//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource\
              /lrm_rsc_op[@interval!='0' and not(contains(@id,'_last_failure_'))]"
         );
         let what = format!("recurring operations on {name}");
-        self.cib_delete_xpath(&xpath, true, None, Purpose::Erase { what });
+        self.cib().delete_all(&xpath, what);
     }
 
-    /// Remote nodes are not in the membership that all see.
-    fn tell_of_remote(&mut self, name: &str, is_member: bool) {
+    fn broadcast(&mut self, name: &str, is_member: bool) {
         let mut message = self
+            .io
             .request("remote_state", "crmd", "crmd")
             .with_extra("id", name)
             .with_extra("in_ccm", is_member);
         if is_member {
-            message = message.with_extra("connection_host", self.local_name());
+            message = message.with_extra("connection_host", self.view.local_name());
         }
-        self.send(&message, "broadcast_remote_state_message");
+        self.io.send(&message, "broadcast_remote_state_message");
     }
 
-    /// On its first connection a node is put into (or out of) standby, if its environment says so.
+    /// Applies the remote node's `PCMK_node_start_state`.
     fn put_into_start_state(&mut self, name: &str, start_state: Option<&str>) {
         let standby = match start_state {
             Some("standby") => true,
@@ -263,96 +260,22 @@ impl Context {
         let node =
             Element::new("node").with_attr("id", name).with_attr("uname", name).with_attr("type", "remote");
         let nodes = Element::new("nodes").with_child(node.with_child(set));
-        self.cib_create("nodes", nodes, Purpose::NodeUpdate);
+        self.cib().create("nodes", nodes, Purpose::NodeUpdate);
     }
 
-    /// Writes down what a fenced remote node is now: nothing, and nothing runs on it.
-    pub fn write_remote_fenced(&mut self, name: &str) {
-        self.note_remote(name, false);
-        let Some(state) = self.remote_node_state(name, true, "update_node_state_after_fencing") else {
+    /// Records a fenced remote node as down, and erases its history and transient attributes.
+    pub fn record_fenced(&mut self, name: &str) {
+        self.set_membership(name, false);
+        let Some(state) = self.view.node_state(name, Fields::PRESENCE, "update_node_state_after_fencing")
+        else {
             return;
         };
         let state = state
             .with_attr("join", "down")
             .with_attr("expected", "down")
-            .with_attr("node_fenced", self.now.wall.secs);
-        self.cib_create("status", state, Purpose::Fenced { target: name.to_owned() });
-        self.erase_node_history(name);
-        self.purge_attributes(name);
-    }
-
-    /// A remote node was fenced: the connection to it may seem to be there for a while yet.
-    pub fn remote_was_fenced(&mut self, name: &str) {
-        if self.line_to(name).is_some() {
-            self.log(Level::Info, format!("Failing monitors on Pacemaker Remote node {name}"));
-            let reason = Some("Lost connection to remote executor");
-            self.end_monitors(name, OcfCode::UNKNOWN_ERROR, ExecStatus::Error, reason);
-        }
-    }
-
-    /// What the scheduler tells by pseudo actions: guests that have ended with their container, remote nodes that are (no longer)
-    /// managed.
-    pub fn remote_pseudo_action(&mut self, action: &Action) {
-        if action.identity.operation == "stonith" {
-            for node in action.downed.iter().flatten().cloned().collect::<Vec<_>>() {
-                self.remote_node_down(&node, true);
-            }
-        }
-        if let Some(nodes) = action.to_xml().child("maintenance").cloned() {
-            let order = self.request("maintenance_nodes", "crmd", "tengine").with_payload(action.to_xml());
-            self.send(&order, "te_pseudo_action");
-            self.maintain_remotes(&nodes);
-        }
-    }
-
-    /// Takes in which remote nodes are in maintenance.
-    fn maintain_remotes(&mut self, maintenance: &Element) {
-        for node in maintenance.elements_named("node") {
-            let is_in_maintenance = is_in_maintenance(node);
-            let Some(id) = node.id() else { continue };
-            // The scheduler repeats the action until the CIB agrees, so a connection that starts later still gets it.
-            let Some(remote) = self.remotes.get_mut(id).filter(|remote| remote.agent.is_active) else {
-                continue;
-            };
-            remote.agent.is_in_maintenance = is_in_maintenance;
-            if let Some(state) = self.remote_node_state(id, false, "remote_ra_maintenance") {
-                let state = state.with_attr("node_in_maintenance", u8::from(is_in_maintenance));
-                self.cib_create("status", state, Purpose::NodeUpdate);
-            }
-        }
-    }
-}
-
-impl Controld {
-    /// Another controller (or this one) tells of a remote node.
-    pub(in crate::core) fn remote_state(&mut self, message: &Envelope) {
-        let is_member = message.extra("in_ccm").and_then(model::parse_bool);
-        let (Some(name), Some(is_member)) = (message.extra("id").map(str::to_owned), is_member) else {
-            return;
-        };
-        self.cx.note_remote(&name, is_member);
-        match self.state.dc() {
-            // What could run there was not planned as long as it was not there, or not all of it.
-            Some(dc) if is_member => {
-                dc.restart(&mut self.cx, "Pacemaker Remote node integrated", Some(&name))
-            }
-            Some(dc) => {
-                dc.pace.lose_node(self.cx.now.instant);
-                if dc.down_event(&name).is_none() {
-                    dc.restart(&mut self.cx, "Node failure", Some(&name));
-                    dc.lose_node(&mut self.cx, &name, &name);
-                }
-            }
-            None => {}
-        }
-    }
-
-    pub(in crate::core) fn maintenance_nodes(&mut self, message: &Envelope) {
-        let is_own = message.src.as_deref().is_some_and(|src| self.cx.is_local(src));
-        if let Some(nodes) = message.payload.as_ref().and_then(|action| action.child("maintenance"))
-            && !is_own
-        {
-            self.cx.maintain_remotes(&nodes.clone());
-        }
+            .with_attr("node_fenced", self.io.now.wall.secs);
+        self.cib().create("status", state, Purpose::Fenced { target: name.to_owned() });
+        self.cib().erase_node_history(name);
+        self.attrd().purge(name);
     }
 }

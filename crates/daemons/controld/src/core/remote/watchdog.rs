@@ -4,8 +4,8 @@
 //! A node that announces nothing is treated as Pacemaker treats it (`crmd_remote_proxy_cb` in `controld_execd_state.c`): when a
 //! program there connects to the cluster, its executor gets `fencing-watchdog-timeout` to validate, and exits if it cannot.
 
-use crate::core::attributes::Attribute;
-use crate::core::context::Context;
+use crate::core::context::RemoteWatchdogs;
+use crate::core::daemons::Attribute;
 use messages::core::Service;
 use messages::fencer::{Command, RemoteReport, Reply, Request, SbdState, WATCHDOG_ID, options};
 use model::CompatLevel;
@@ -65,24 +65,24 @@ impl Watchdog {
     }
 }
 
-impl Context {
-    pub(super) fn watchdog_announced(&mut self, name: &str, notification: &Element) {
+impl RemoteWatchdogs<'_> {
+    pub(super) fn announced(&mut self, name: &str, notification: &Element) {
         let Some(remote) = self.remotes.get_mut(name).filter(|remote| remote.watchdog.is_some()) else {
             return;
         };
         let limit = remote.watchdog.and_then(|watchdog| watchdog.limit);
         remote.watchdog = Some(Watchdog { limit, ..Watchdog::of(notification) });
         if remote.agent.is_active && !remote.agent.is_taken_over() {
-            self.publish_watchdog(name);
+            self.publish(name);
         }
     }
 
-    pub(super) fn publish_watchdog(&mut self, name: &str) {
+    pub(super) fn publish(&mut self, name: &str) {
         let Some(watchdog) = self.remotes.get_mut(name).and_then(|remote| remote.watchdog) else { return };
-        let watchdog = watchdog.at(self.compat());
-        self.report_watchdog(name, RemoteReport::State(watchdog.state));
+        let watchdog = watchdog.at(self.view.compat());
+        self.report(name, RemoteReport::State(watchdog.state));
         if watchdog.state != SbdState::Unannounced {
-            self.set_attributes(&[match watchdog.problem() {
+            self.attrd().set(&[match watchdog.problem() {
                 Some(problem) => Attribute::set(name, WATCHDOG_PROBLEM, problem),
                 None => Attribute::unset(name, WATCHDOG_PROBLEM),
             }]);
@@ -90,33 +90,37 @@ impl Context {
     }
 
     /// Repeats what a restarted fencer may have missed.
-    pub fn publish_watchdogs(&mut self) {
+    pub fn publish_all(&mut self) {
         for name in self.remotes.hosted() {
-            self.publish_watchdog(&name);
+            self.publish(&name);
         }
     }
 
     /// Reports the end of a connection, unless another controller hosts it now.
-    pub(super) fn watchdog_disconnected(&mut self, name: &str, report: RemoteReport) {
+    pub(super) fn disconnected(&mut self, name: &str, report: RemoteReport) {
         let Some(remote) = self.remotes.get_mut(name) else { return };
         if remote.watchdog.take().is_some() && !remote.agent.is_taken_over() {
-            self.report_watchdog(name, report);
+            self.report(name, report);
         }
     }
 
-    fn report_watchdog(&mut self, name: &str, report: RemoteReport) {
-        if self.fencer.connected {
+    fn report(&mut self, name: &str, report: RemoteReport) {
+        if self.fencer.is_connected() {
             let request = Request::RemoteWatchdog { node: name.to_owned(), report };
-            self.call(Service::Fenced, false, Command::new(request, 0, options::DISCARD_REPLY, 0).to_xml());
+            self.io.call(
+                Service::Fenced,
+                false,
+                Command::new(request, 0, options::DISCARD_REPLY, 0).to_xml(),
+            );
         }
     }
 
     /// Begins the validation on a node that announces nothing.
-    pub(super) fn check_unannounced_watchdog(&mut self, name: &str) {
-        if self.options.watchdog_timeout.is_none() || !self.fencer.connected {
+    pub(super) fn check_unannounced(&mut self, name: &str) {
+        if self.view.options.watchdog_timeout.is_none() || !self.fencer.is_connected() {
             return;
         }
-        let call = self.next_call();
+        let call = self.io.next_call();
         let watchdog = self.remotes.get_mut(name).and_then(|remote| remote.watchdog.as_mut());
         let Some(watchdog) = watchdog.filter(|watchdog| watchdog.state == SbdState::Unannounced) else {
             return;
@@ -124,11 +128,16 @@ impl Context {
         watchdog.list_call = Some(call);
         let list =
             Request::Execute { device: WATCHDOG_ID.to_owned(), action: "list".to_owned(), target: None };
-        self.call_numbered(Service::Fenced, call, true, Command::new(list, call, options::SYNC, 0).to_xml());
+        self.io.call_numbered(
+            Service::Fenced,
+            call,
+            true,
+            Command::new(list, call, options::SYNC, 0).to_xml(),
+        );
     }
 
     /// Continues the validation, if this is the fencer's list of the nodes that use watchdog fencing. An empty list means all.
-    pub fn watchdog_targets_listed(&mut self, call: i32, message: &Element) -> Option<()> {
+    pub fn targets_listed(&mut self, call: i32, message: &Element) -> Option<()> {
         let mut remotes = self.remotes.known.values();
         let remote = remotes
             .find(|remote| remote.watchdog.is_some_and(|watchdog| watchdog.list_call == Some(call)))?;
@@ -137,13 +146,18 @@ impl Context {
         if result.is_ok()
             && (targets.is_empty() || targets.iter().any(|name| name.eq_ignore_ascii_case(&remote.name)))
         {
-            let line = self.line_to(&remote.name)?;
-            let data =
-                Element::new("lrmd_op").with_attr("lrmd_watchdog", self.options.watchdog_timeout.as_ref()?);
+            let link = self.remotes.link_to(&remote.name)?;
+            let data = Element::new("lrmd_op")
+                .with_attr("lrmd_watchdog", self.view.options.watchdog_timeout.as_ref()?);
             let check =
                 Element::new("lrmd_command").with_attr("t", "lrmd").with_attr("lrmd_op", "lrmd_check");
-            let call = self.next_call();
-            self.remote_say(line, call, check.with_child(Element::new("lrmd_calldata").with_child(data)));
+            let call = self.io.next_call();
+            self.remotes.send_request(
+                self.io,
+                link,
+                call,
+                check.with_child(Element::new("lrmd_calldata").with_child(data)),
+            );
         }
         Some(())
     }

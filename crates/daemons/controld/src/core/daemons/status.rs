@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The controller's writes to the CIB about nodes, their histories, and the cluster's properties.
+
+use super::Purpose;
+use crate::core::context::CibClient;
+use crate::core::executor::quotable;
+use crate::core::liveness::{Expected, Fields, JoinPhase, NodeId, Peer, cluster_node};
+use messages::core::{ClusterNode, Level};
+use xml::Element;
+
+impl CibClient<'_> {
+    /// Writes all listed nodes to the configuration, and the selected attributes of all nodes to the status section.
+    pub fn write_nodes(&mut self, fields: Fields, origin: &str) {
+        let (view, peers) = (self.view, &self.view.peers);
+        let node =
+            |peer: &Peer| Element::new("node").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
+        let nodes = peers.iter().filter(|peer| peers.is_listed(peer)).map(node);
+        self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
+        let state = |peer: &Peer| {
+            let mut state = view.node_state(peer.name(), fields, origin)?;
+            // A node that has requested shutdown still has its resources. With `expected=down` the scheduler would treat it as
+            // booting, and promote a second instance.
+            if peer.join() > JoinPhase::None {
+                state.set_attr("expected", Expected::Member.as_str());
+            }
+            Some(state)
+        };
+        self.modify(
+            "status",
+            Element::new("status").with_children(peers.iter().filter_map(state)),
+            Purpose::NodeUpdate,
+        );
+    }
+
+    /// Deletes the entries of nodes whose name has moved to another ID, from the CIB and from this copy of it. The scheduler would
+    /// treat them as second nodes, and have them fenced by name.
+    pub fn delete_superseded_nodes(&mut self, cib: &mut Element) {
+        let peers = &self.view.peers;
+        let entries = cib.descend(&["configuration", "nodes"]).into_iter().flat_map(Element::elements);
+        let is_superseded = |node: &ClusterNode| {
+            let mut listed = peers.iter().filter(|peer| peers.is_listed(peer));
+            listed
+                .any(|peer| peer.name().eq_ignore_ascii_case(&node.name) && *peer.id() != NodeId::from(node))
+        };
+        let superseded: Vec<ClusterNode> = entries.filter_map(cluster_node).filter(is_superseded).collect();
+        for ClusterNode { id, name } in superseded {
+            self.io.log(
+                Level::Notice,
+                format!("Deleting node {name} with ID {id}: the name has another ID now"),
+            );
+            let id = id.to_string();
+            for (section, entry) in [("nodes", "node"), ("status", "node_state")] {
+                let purpose = Purpose::Erase { what: format!("{entry} {id}") };
+                self.delete(section, Element::new(entry).with_attr("id", &id), purpose);
+            }
+            let has_id = |entry: &Element| entry.id() == Some(&id);
+            cib.child_or_insert("configuration").child_or_insert("nodes").remove_elements(has_id);
+            cib.child_or_insert("status").remove_elements(has_id);
+        }
+    }
+
+    // --- history ------------------------------------------------------------------------------------------------
+
+    pub fn erase_node_history(&mut self, node: &str) {
+        let Some(name) = quotable(node) else { return };
+        let what = format!("resource history for node {node}");
+        self.io.log(Level::Info, format!("Deleting {what}"));
+        self.delete_all(&format!("//node_state[@uname='{name}']/lrm"), what);
+    }
+
+    pub fn erase_resource_history(&mut self, id: &str, node: &str) {
+        let (Some(resource), Some(node)) = (quotable(id), quotable(node)) else { return };
+        let xpath = format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']");
+        self.delete_first(&xpath, format!("resource history for {id} on {node}"));
+    }
+
+    /// Erases a node's history, except for shutdown locks that still hold.
+    pub fn erase_unlocked_history(&mut self, node: &str) {
+        let Some(xpath) = self.unlocked_history(node) else { return };
+        let what = format!("outdated resource history for node {node}");
+        self.io.log(Level::Info, format!("Deleting {what}"));
+        self.delete_all(&xpath, what);
+    }
+
+    /// Replaces a node's history, except for shutdown locks that still hold. `None` if the name cannot be quoted.
+    pub fn replace_history(&mut self, node: &str, state: Element) -> Option<()> {
+        let xpath = self.unlocked_history(node)?;
+        self.replace_matches(&xpath, "status", state, Purpose::JoinHistory { node: node.to_owned() });
+        Some(())
+    }
+
+    fn unlocked_history(&self, node: &str) -> Option<String> {
+        let (state, options) = (format!("//node_state[@uname='{}']", quotable(node)?), &self.view.options);
+        if !options.shutdown_lock {
+            return Some(format!("{state}/lrm"));
+        }
+        let limit_s =
+            options.shutdown_lock_limit.map(|limit| i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
+        // A cleared lock has the time 0.
+        let oldest = limit_s.map_or(1, |limit_s| self.io.now.wall.secs.saturating_sub(limit_s).max(1));
+        let entry = format!("{state}/lrm/lrm_resources/lrm_resource");
+        Some(format!("{entry}/lrm_rsc_op|{entry}[not(@shutdown-lock) or @shutdown-lock<{oldest}]"))
+    }
+
+    // --- properties ---------------------------------------------------------------------------------------------
+
+    pub fn write_property(&mut self, name: &str, value: &str, purpose: Purpose) {
+        self.create("crm_config", self.view.options.property_update(name, value), purpose);
+    }
+
+    /// Writes to the CIB's root, from which the CIB managers learn that a join begins.
+    ///
+    /// Other nodes may have a CIB of a higher level than this one, so only a pinned node writes its level here.
+    pub fn announce_takeover(&mut self) {
+        if self.view.config.compat.is_pinned() {
+            self.write_level();
+        } else {
+            self.modify("cib", Element::new("cib"), Purpose::Takeover);
+        }
+    }
+
+    /// Writes this node's compatibility level.
+    pub fn write_level(&mut self) {
+        let root = Element::new("cib").with_attr("crm_feature_set", self.view.feature_set());
+        self.modify("cib", root, Purpose::Takeover);
+    }
+
+    /// Writes `dc-version`. Tools that wait for the cluster compare it with their own release and build, to see whether
+    /// the DC makes the same plans as they do.
+    pub fn write_dc_version(&mut self) {
+        let level = self.view.compat();
+        self.write_property(
+            "dc-version",
+            &format!("{}-{}", level.release(), level.build()),
+            Purpose::Takeover,
+        );
+    }
+
+    /// Sets `cluster-name` from the cluster layer unless it is configured. Called after the join: before it, the DC's CIB may lack a
+    /// name that the others' has, and the update would overwrite that.
+    pub fn write_cluster_name(&mut self) {
+        const NAME: &str = "cluster-name";
+        let sets_name = |config: &Element| config.descendants().any(|pair| pair.attr("name") == Some(NAME));
+        let is_configured = self.view.options.crm_config.as_ref().is_some_and(sets_name);
+        if let Some(name) = self.view.cluster_name.as_deref().filter(|_| !is_configured) {
+            self.write_property(NAME, name, Purpose::Takeover);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The DC's fencing actions: the request to the fencer, and its result.
+
+use super::Dc;
+use crate::core::Context;
+use crate::core::daemons::{Attribute, FenceCall, describe};
+use crate::core::liveness::JoinPhase;
+use crate::core::timer::FENCER_TIMEOUT_MARGIN;
+use graph::Action;
+use graph::walk::{ActionId, Next};
+use messages::core::Level;
+use messages::fencer::{ActionResult, Command, Fence, Request, options};
+use model::{ExecStatus, Interval, OcfCode, Score};
+use std::time::Duration;
+
+impl Dc {
+    /// Requests a fencing action. Returns false if it names no target or no operation.
+    pub(super) fn run_fencing(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+        let (Some(node), Some(operation)) = (&action.identity.node, action.meta("stonith_action")) else {
+            return false;
+        };
+        let timeout =
+            self.walk.as_ref().and_then(|walk| walk.graph().options.fencing_timeout.parse::<Interval>().ok());
+        let timeout_s = timeout.map_or(60, |span| span.as_ms().div_ceil(1000));
+        let delay_s = action.meta("priority-fencing-delay").and_then(|text| text.parse().ok()).unwrap_or(0);
+        let text = format!(
+            "Requesting fencing ({operation}) targeting node {} | action={id} timeout={timeout_s}",
+            node.name
+        );
+        cx.io.log(Level::Notice, text);
+        let is_alone = cx.view.peers.count(JoinPhase::Confirmed) == 1;
+        let flags = options::TIMEOUT_UPDATES | if is_alone { options::ALLOW_SELF_FENCING } else { 0 };
+        let fence =
+            Fence { target: node.name.clone(), action: operation.to_owned(), delay_s, ..Fence::default() };
+        let command = Command::new(
+            Request::Fence(fence),
+            cx.io.next_call(),
+            flags,
+            u32::try_from(timeout_s).unwrap_or(u32::MAX),
+        );
+        // Only a backstop. The fencer's real timeout depends on its devices and levels, and it may report a longer one.
+        let limit_s = timeout_s.saturating_mul(3).saturating_add(u64::try_from(delay_s).unwrap_or(0));
+        let now = cx.io.now.instant;
+        let call = FenceCall {
+            key: self.key_of(cx, id, OcfCode::OK),
+            target: node.name.clone(),
+            requested_at: now,
+            deadline: now + Duration::from_secs(limit_s) + FENCER_TIMEOUT_MARGIN,
+            is_notified: false,
+        };
+        cx.fencer.request(&mut cx.io, command, call);
+        true
+    }
+
+    /// Handles the fencer's reply to the call with this ID.
+    pub fn fencing_answered(&mut self, cx: &mut Context, id: i32, call: &FenceCall, result: &ActionResult) {
+        let (key, target) = (&call.key, call.target.as_str());
+        if key.uuid != cx.transition_uuid.get()
+            || key.transition != self.transition_id()
+            || self.is_complete()
+        {
+            let text = format!("Ignoring fence operation {id} result: Not from current transition");
+            return cx.io.log(Level::Info, text);
+        }
+        cx.fencer.count_result(target, result.is_ok());
+        if result.is_ok() {
+            cx.io.log(Level::Info, format!("Fence operation {id} for {target} succeeded"));
+            return self.fencing_succeeded(cx, call);
+        }
+        let failure = format!("Fence operation {id} for {target} failed: {}", describe(result));
+        // Without a device an immediate retry is pointless.
+        let next = if result.status == ExecStatus::NoFenceDevice {
+            cx.io.log(Level::Warning, format!("{failure} (aborting transition and giving up for now)"));
+            Next::Wait
+        } else {
+            cx.io.log(Level::Notice, format!("{failure} (aborting transition)"));
+            Next::Restart
+        };
+        self.abort_for_fencing_failure(cx, next, Some(target));
+        self.confirm(key.action, false);
+    }
+
+    /// Fails the calls that were open when the fencer exited.
+    pub fn fencer_lost(&mut self, cx: &mut Context, mut calls: Vec<FenceCall>) {
+        calls.retain(|call| call.key.transition == self.transition_id());
+        for FenceCall { key, target, .. } in &calls {
+            let text = format!("Failing action {} (fencing of {target}): fencer terminated", key.action);
+            cx.io.log(Level::Notice, text);
+            self.confirm(key.action, false);
+        }
+        if !calls.is_empty() {
+            self.abort_for_fencing_failure(cx, Next::Restart, None);
+        }
+    }
+
+    fn fencing_succeeded(&mut self, cx: &mut Context, call: &FenceCall) {
+        let id = call.key.action;
+        let Some(action) = self.walk.as_ref().and_then(|walk| walk.action(id)).cloned() else { return };
+        if !self.confirm(id, true) {
+            return;
+        }
+        if action.meta("stonith_action").is_some_and(|operation| operation.eq_ignore_ascii_case("on")) {
+            let mut updates =
+                vec![Attribute::set(&call.target, "#node-unfenced", &cx.io.now.wall.to_string())];
+            for (name, meta) in [("#digests-all", "digests-all"), ("#digests-secure", "digests-secure")] {
+                updates.extend(action.meta(meta).map(|value| Attribute::set(&call.target, name, value)));
+            }
+            cx.attrd().set(&updates);
+        } else if !call.is_notified && !cx.is_back(&call.target, call.requested_at) {
+            cx.fencer.mark_recorded(&call.target);
+            cx.record_fenced(&call.target, action.identity.node.as_ref().map_or("", |node| &node.id));
+        }
+    }
+
+    /// Aborts the transition. After `fencing-max-attempts` failures the next one waits for another cause.
+    fn abort_for_fencing_failure(&mut self, cx: &mut Context, mut next: Next, target: Option<&str>) {
+        let limit = cx.view.options.fencing_max_attempts;
+        if let Some((name, count)) = cx.fencer.exhausted(target, limit).filter(|_| next != Next::Wait) {
+            cx.io.log(Level::Warning, format!("Too many failures ({count}) to fence {name}, giving up"));
+            next = Next::Wait;
+        }
+        self.abort(&mut cx.io, Score::INFINITY.value(), next, "Stonith failed", None);
+    }
+}

@@ -1,0 +1,439 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The DC's side of the join: offers, requests, the sync of the best CIB, and every node's history (rules J1 and J2).
+
+use super::{Dc, Phase};
+use crate::core::daemons::{CibReply, Purpose};
+use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
+use crate::core::state::Signal;
+use crate::core::{Context, Io, View};
+use messages::cib::{CibMetadata, CibRank};
+use messages::controller::Envelope;
+use messages::core::Level;
+use model::{FeatureSet, Flaw, LegacyRc, flaw};
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use xml::Element;
+
+/// The state of the current join. Each node's phase is in its [`Peer`].
+#[derive(Clone, Debug, Default)]
+pub(in crate::core) struct Join {
+    /// The generation of the membership for which offers were made.
+    membership: u64,
+    /// The newest generation for which new offers were triggered.
+    reacted_to: u64,
+    /// The node with the best CIB so far, and its `<generation_tuple>`.
+    best: Option<(String, Element)>,
+    /// Each node's CIB metadata.
+    metadata: BTreeMap<String, CibMetadata>,
+    /// The DC has the best CIB.
+    pub have_cib: bool,
+    /// Nodes whose CIB could not be synced, by lowercase name, and the join in which that happened.
+    failed_syncs: BTreeMap<String, i32>,
+    /// The takeover has read the status section.
+    pub has_expectations: bool,
+}
+
+impl Join {
+    pub fn reports(&self) -> JoinReports<'_> {
+        JoinReports { by_node: &self.metadata, source: self.best.as_ref().map(|(name, _)| name.as_str()) }
+    }
+
+    pub fn forget_failed_sync(&mut self, node: &str) {
+        self.failed_syncs.remove(&node.to_ascii_lowercase());
+    }
+
+    fn is_best(&self, node: &str) -> bool {
+        self.best.as_ref().is_some_and(|(best, _)| best.eq_ignore_ascii_case(node))
+    }
+
+    /// Whether a node has to report its CIB again when another one joins late: the DC, and the best so far. Their CIBs have
+    /// changed since, and only versions from the same moment can be compared.
+    fn must_report_again(&self, view: &View, node: &str) -> bool {
+        view.is_local(node) || (self.is_best(node) && view.peers.join_phase(node) == JoinPhase::Integrated)
+    }
+
+    /// Ranks a node's CIB. Among equals the DC's own wins.
+    fn consider(&mut self, from: &str, version: &Element, is_local: bool) {
+        let rank = |version: &Element| CibRank::new(version, &CibMetadata::of(version));
+        self.metadata.insert(from.to_owned(), CibMetadata::of(version));
+        let is_better = match &self.best {
+            None => true,
+            Some(_) if flaw::has(Flaw::FirstCibWins) => false,
+            Some((_, best)) => match rank(best).cmp(&rank(version)) {
+                Ordering::Less => true,
+                Ordering::Equal => is_local,
+                Ordering::Greater => false,
+            },
+        };
+        if is_better {
+            self.best = Some((from.to_owned(), version.clone()));
+        }
+    }
+
+    fn reason_to_reject(&self, view: &View, from: &str, request: &Envelope) -> Option<String> {
+        if let Some(join) = self.failed_syncs.get(&from.to_ascii_lowercase()) {
+            return Some(format!("because we failed to sync its CIB in join-{join}"));
+        }
+        if !view.peers.is_active(from) {
+            return Some("because it is inactive".to_owned());
+        }
+        let Some(version) = request.payload.as_ref().filter(|data| data.name() == "generation_tuple") else {
+            return Some("missing CIB generation".to_owned());
+        };
+        let (ours, theirs) = (view.feature_set(), request.extra("crm_feature_set").unwrap_or("pre-3.1.0"));
+        if !theirs.parse::<FeatureSet>().is_ok_and(|theirs| theirs.may_join(ours)) {
+            return Some(format!("because feature set {theirs} is incompatible with ours ({ours})"));
+        }
+        let schema = version.attr("validate-with").unwrap_or_default();
+        let is_known = schema == "none" || schema.starts_with("pacemaker-");
+        (!is_known).then(|| format!("due to missing or unknown schema version '{schema}'"))
+    }
+}
+
+impl Dc {
+    /// Begins a new join, in which every node has to take part.
+    pub fn offer_all(&mut self, cx: &mut Context) {
+        cx.join_id = cx.join_id.wrapping_add(1).max(1);
+        cx.io.log(Level::Debug, format!("Starting new join round join-{}", cx.join_id));
+        cx.view.peers.apply_where(|_| true, Event::JoinReset);
+        self.join.best = None;
+        self.join.metadata.clear();
+        self.join.have_cib = false;
+        cx.cib.forget_syncs();
+        cx.view.dc = None;
+        for name in names(cx) {
+            self.offer(cx, &name, false);
+        }
+        log_outstanding(cx);
+    }
+
+    /// Makes an offer to the node that has announced itself, or else to all nodes that have none.
+    pub fn offer_one(&mut self, cx: &mut Context, announced: Option<&str>) {
+        let Some(announced) = announced else {
+            let text = format!(
+                "Making join-{} offers to any unconfirmed nodes because an unknown node joined",
+                cx.join_id
+            );
+            cx.io.log(Level::Info, text);
+            let is_new = |peer: &Peer| peer.is_active() && peer.join() == JoinPhase::None;
+            let has_new = cx.view.peers.iter().any(|peer| !cx.view.is_local(peer.name()) && is_new(peer));
+            for name in names(cx) {
+                let again = has_new && self.join.must_report_again(&cx.view, &name);
+                self.offer(cx, &name, !again);
+            }
+            self.check_join(&mut cx.io, &cx.view.peers);
+            return;
+        };
+        self.offer(cx, announced, false);
+        for name in names(cx).iter().filter(|name| !name.eq_ignore_ascii_case(announced)) {
+            if self.join.must_report_again(&cx.view, name) {
+                self.offer(cx, name, false);
+            }
+        }
+        self.restart(&mut cx.io, "Node join", None);
+        log_outstanding(cx);
+    }
+
+    fn offer(&mut self, cx: &mut Context, name: &str, only_new: bool) {
+        let (id, generation) = (cx.join_id, cx.view.peers.generation());
+        let Some(peer) = cx.view.peers.by_name(name) else { return };
+        if !peer.is_active() {
+            return cx.io.log(Level::Info, format!("Not making join-{id} offer to inactive node {name}"));
+        }
+        if std::mem::replace(&mut self.join.membership, generation) != generation {
+            cx.io.log(Level::Info, format!("Making join-{id} offers based on membership event {generation}"));
+        }
+        if only_new && peer.join() > JoinPhase::None {
+            let text =
+                format!("Not making join-{id} offer to already known node {name} ({})", peer.join().as_str());
+            return cx.io.log(Level::Info, text);
+        }
+        cx.io.log(Level::Info, format!("Sending join-{id} offer to {name}"));
+        let offer = join_message(cx, "join_offer", name).with_extra("crm_feature_set", cx.view.feature_set());
+        cx.io.send(&offer, "join_make_offer");
+        cx.view.peers.apply(name, Event::JoinOffered);
+    }
+
+    /// Whether a request repeats one that was accepted. A node answers each of several offers, and one acknowledgement serves all.
+    pub fn is_repeated_request(cx: &mut Context, request: &Envelope) -> bool {
+        let (from, id) = (request.src.as_deref().unwrap_or_default(), cx.join_id);
+        let is_repeated = request.extra("join_id") == Some(id.to_string().as_str())
+            && cx.view.peers.join_phase(from) >= JoinPhase::Integrated;
+        if is_repeated {
+            cx.io.log(Level::Debug, format!("Ignoring repeated join-{id} request from {from}"));
+        }
+        is_repeated
+    }
+
+    /// Handles `join_request`.
+    pub fn process_request(&mut self, cx: &mut Context, request: &Envelope) {
+        let (id, Some(from)) = (cx.join_id, request.src.as_deref()) else { return };
+        let requested = request.extra("join_id").unwrap_or("?");
+        if requested != id.to_string() {
+            let text = format!("Ignoring join-{requested} request from {from} because we are on join-{id}");
+            cx.io.log(Level::Debug, text);
+            self.check_join(&mut cx.io, &cx.view.peers);
+            return;
+        }
+        if let Some(reason) = self.join.reason_to_reject(&cx.view, from, request) {
+            let text =
+                format!("Rejecting join-{id} request from node {from} {reason} | ref={}", request.reference);
+            cx.io.log(Level::Error, text);
+            cx.view.observe(&mut cx.io, from, Event::JoinRejected);
+        } else {
+            cx.io.log(Level::Debug, format!("Accepting join-{id} request from {from}"));
+            if let Some(version) = &request.payload {
+                let text =
+                    format!("CIB of {from} in join-{id}: {}{}", numbers(version), CibMetadata::of(version));
+                cx.io.log(Level::Debug, text);
+                self.join.consider(from, version, cx.view.is_local(from));
+            }
+            cx.view.observe(&mut cx.io, from, Event::JoinAccepted);
+        }
+        if !self.check_join(&mut cx.io, &cx.view.peers) {
+            log_outstanding(cx);
+        }
+    }
+
+    /// Advances the join if no node has to be waited for. Returns false if one has.
+    pub fn check_join(&mut self, io: &mut Io, peers: &Peers) -> bool {
+        let generation = peers.generation();
+        if self.join.membership != generation {
+            if self.join.reacted_to < generation {
+                self.join.reacted_to = generation;
+                io.raise_first(Signal::NodeJoin(None));
+            }
+            return false;
+        }
+        match self.phase {
+            Phase::Integration { .. } if peers.count(JoinPhase::Welcomed) == 0 => {
+                io.raise_first(Signal::Integrated);
+                true
+            }
+            Phase::FinalizeJoin { .. } if !self.join.have_cib => true,
+            Phase::FinalizeJoin { .. } => {
+                let open = [JoinPhase::Welcomed, JoinPhase::Integrated, JoinPhase::Finalized];
+                let is_complete = open.iter().all(|&phase| peers.count(phase) == 0);
+                if is_complete {
+                    io.raise(Signal::Finalized);
+                }
+                is_complete
+            }
+            _ => false,
+        }
+    }
+
+    /// Restarts the join if a lost node had the best CIB, and the DC has not received it.
+    pub fn restart_join_without(&mut self, cx: &mut Context, name: &str) {
+        if self.phase.is_joining() && !self.join.have_cib && self.join.is_best(name) {
+            self.join.best = None;
+            cx.cib.forget_syncs();
+            cx.io.raise_first(Signal::ElectionWon);
+        }
+    }
+
+    /// Syncs the best CIB to all nodes, once all requests are in.
+    pub fn finalize(&mut self, cx: &mut Context) {
+        let (id, peers) = (cx.join_id, &cx.view.peers);
+        if peers.count(JoinPhase::Welcomed) > 0 {
+            return;
+        }
+        let count = peers.count(JoinPhase::Integrated) + peers.count(JoinPhase::Nack);
+        if count == 0 {
+            cx.io.log(Level::Debug, format!("Finalization not needed for join-{id} at the current time"));
+            self.shorten_finalization(cx);
+            self.check_join(&mut cx.io, &cx.view.peers);
+            return;
+        }
+        // Without a best CIB the join is about to restart.
+        let Some((best, version)) = self.join.best.clone() else { return };
+        let is_own = cx.view.is_local(&best);
+        let from = if is_own { cx.view.local_name() } else { Arc::from(best) };
+        if !is_own && peers.count(JoinPhase::Confirmed) > 0 {
+            // That CIB may lack the history of nodes that joined earlier, and only a join collects it.
+            let text = format!("The CIB of {from} ranks above the DC's: all nodes have to join again");
+            cx.io.log(Level::Notice, text);
+            return cx.io.raise_first(Signal::ElectionWon);
+        }
+        self.join.have_cib = is_own;
+        if !self.is_complete() {
+            cx.io
+                .log(Level::Warning, format!("Delaying join-{id} finalization while transition in progress"));
+            if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase
+                && !std::mem::replace(stalled, true)
+            {
+                // The wait can take minutes, and configuration changes are only safe in a CIB that all nodes share.
+                cx.cib().sync_from(&from);
+            }
+            return;
+        }
+        let attr = |name: &str| version.attr(name).unwrap_or("(none)");
+        let text = format!(
+            "Finalizing join-{id} for {count} node{} (sync'ing CIB {} with schema {} and feature set {} from {from})",
+            if count == 1 { "" } else { "s" },
+            numbers(&version),
+            attr("validate-with"),
+            attr("crm_feature_set")
+        );
+        cx.io.log(Level::Notice, text);
+        cx.cib().sync_from(&from);
+    }
+
+    /// Handles the result of that sync.
+    pub fn synced(&mut self, cx: &mut Context, from: &str, rc: LegacyRc) {
+        let id = cx.join_id;
+        if !rc.is_ok() {
+            let level = if rc == LegacyRc::OLD_DATA { Level::Warning } else { Level::Error };
+            cx.io.log(level, format!("Could not sync CIB from {from} in join-{id}: {}", rc.text()));
+            if rc != LegacyRc::OLD_DATA && !cx.view.is_local(from) {
+                self.join.failed_syncs.insert(from.to_ascii_lowercase(), id);
+            }
+            return cx.io.raise(Signal::ElectionWon);
+        }
+        match self.phase {
+            Phase::FinalizeJoin { stalled: false, .. } => {}
+            Phase::FinalizeJoin { stalled: true, .. } => return,
+            _ => {
+                return cx
+                    .io
+                    .log(Level::Debug, format!("Sync'ed CIB for join-{id} but no longer in S_FINALIZE_JOIN"));
+            }
+        }
+        self.join.have_cib = true;
+        cx.cib().query_status(Purpose::Expectations);
+        self.shorten_finalization(cx);
+        if !self.check_join(&mut cx.io, &cx.view.peers) {
+            for name in names(cx) {
+                acknowledge(cx, &name);
+            }
+        }
+    }
+
+    /// After the sync only the nodes' confirmations are missing, and they have nothing to wait for.
+    fn shorten_finalization(&mut self, cx: &Context) {
+        if let Phase::FinalizeJoin { deadline, .. } = &mut self.phase {
+            *deadline = (cx.io.now.instant + cx.view.options.join_integration_timeout).min(*deadline);
+        }
+    }
+
+    /// Handles `join_confirm`: the node's history replaces the CIB's, except for shutdown locks.
+    pub fn process_confirmation(cx: &mut Context, confirmation: &Envelope) {
+        let Some(from) = confirmation.src.as_deref() else { return };
+        let (phase, id) = (cx.view.peers.join_phase(from), confirmation.extra("join_id").unwrap_or("?"));
+        if phase != JoinPhase::Finalized {
+            let text = format!(
+                "Ignoring out-of-sequence join-{id} confirmation from {from} (currently {} not finalized)",
+                phase.as_str()
+            );
+            return cx.io.log(Level::Info, text);
+        }
+        if id != cx.join_id.to_string() {
+            let text = format!(
+                "Rejecting join-{id} confirmation from {from} because currently on join-{}",
+                cx.join_id
+            );
+            cx.io.log(Level::Error, text);
+            return cx.view.peers.apply(from, Event::JoinMismatched);
+        }
+        cx.view.peers.apply(from, Event::JoinConfirmed);
+        cx.fencer.target_joined(from);
+        let own = if cx.view.is_local(from) { cx.executor.node_state(&cx.view) } else { None };
+        let state = own.or_else(|| confirmation.payload.clone()).filter(|state| state.name() == "node_state");
+        if state.and_then(|state| cx.cib().replace_history(from, state)).is_none() {
+            cx.io.log(Level::Critical, format!("join-{id} confirmation from {from} has no usable history"));
+            cx.io.raise(Signal::Error("a node's history could not be read".into()));
+        }
+    }
+
+    /// Handles the result of writing a node's history.
+    pub fn history_written(&mut self, cx: &mut Context, node: &str, reply: &CibReply) {
+        let update = format!("join-{} node history update for node {node}", cx.join_id);
+        if reply.rc.is_ok() {
+            cx.io.log(Level::Debug, format!("{update} complete"));
+            self.check_join(&mut cx.io, &cx.view.peers);
+        } else {
+            let text = format!("{update} failed: {}", reply.rc.text());
+            cx.io.log(Level::Critical, text.clone());
+            cx.io.raise(Signal::Error(text));
+        }
+    }
+
+    /// Records the outcome of the join, and triggers the first transition.
+    pub fn complete_join(&mut self, cx: &mut Context) {
+        cx.io.log(Level::Debug, format!("join-{}: Complete", cx.join_id));
+        cx.cib().write_nodes(Fields::ALL, "do_state_transition");
+        cx.cib().write_cluster_name();
+        let peers = &cx.view.peers;
+        let (active, confirmed) = (peers.active().count(), peers.count(JoinPhase::Confirmed));
+        if confirmed > active {
+            let text = format!(
+                "New election needed because more nodes confirmed join than are in membership ({confirmed} > {active})"
+            );
+            cx.io.log(Level::Error, text);
+            cx.io.raise(Signal::Election);
+        } else if self.join.membership != peers.generation() {
+            cx.io.raise_first(Signal::NodeJoin(None));
+        } else if confirmed < active {
+            cx.io.log(
+                Level::Warning,
+                format!("Only {confirmed} of {active} active cluster nodes fully joined"),
+            );
+            // A node that rebooted before its fencing was confirmed still waits for an offer.
+            if peers.has_unjoined() {
+                cx.io.raise(Signal::NodeJoin(None));
+            }
+        }
+        self.write_quorum(cx, cx.view.peers.is_quorate());
+        self.restart(&mut cx.io, "Peer cancelled", None);
+    }
+}
+
+/// Sends `join_ack_nack` to a node whose request was accepted or rejected.
+fn acknowledge(cx: &mut Context, name: &str) {
+    let Some(peer) = cx.view.peers.by_name(name) else { return };
+    let (phase, is_active) = (peer.join(), peer.is_active());
+    let is_accepted = phase == JoinPhase::Integrated;
+    if !is_accepted && phase != JoinPhase::Nack {
+        return;
+    }
+    let entry = Element::new("node").with_attr("id", peer.id()).with_attr("uname", name);
+    cx.cib().create("nodes", entry, Purpose::NodeUpdate);
+    if !is_active {
+        // It will send another request when it is back; a rejection would only keep it down.
+        return cx.view.observe(&mut cx.io, name, Event::JoinAbandoned);
+    }
+    let ids = |selects: fn(&Peer) -> bool| {
+        let ids = cx.view.peers.iter().filter(|peer| selects(peer)).map(|peer| peer.id().to_string());
+        ids.collect::<Vec<_>>().join(" ")
+    };
+    let (unresponsive, unobserved) = (ids(Peer::is_unresponsive), ids(Peer::is_unobserved));
+    let answer = join_message(cx, "join_ack_nack", name)
+        .with_extra("join_ack_nack", is_accepted)
+        .with_extra("dc-silent", unresponsive)
+        .with_extra("dc-unwatched", unobserved);
+    if is_accepted {
+        cx.view.observe(&mut cx.io, name, Event::JoinAcknowledged);
+    }
+    cx.io.send(&answer, "finalize_join_for");
+}
+
+fn names(cx: &Context) -> Vec<Arc<str>> {
+    cx.view.peers.iter().map(|peer| Arc::clone(peer.name())).collect()
+}
+
+fn join_message(cx: &mut Context, task: &str, to: &str) -> Envelope {
+    let message = cx.io.request(task, "crmd", "dc").to_host(to);
+    message.with_extra("join_id", cx.join_id).with_extra("dc-leaving", cx.view.shutting_down)
+}
+
+fn log_outstanding(cx: &mut Context) {
+    let (id, count) = (cx.join_id, cx.view.peers.count(JoinPhase::Welcomed));
+    let plural = if count == 1 { "" } else { "s" };
+    cx.io.log(Level::Info, format!("Waiting on join-{id} requests from {count} outstanding node{plural}"));
+}
+
+/// Formats a CIB version for the log.
+fn numbers(version: &Element) -> String {
+    ["admin_epoch", "epoch", "num_updates"].map(|name| version.attr(name).unwrap_or("0")).join(".")
+}

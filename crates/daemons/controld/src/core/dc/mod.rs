@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The DC's state, and its takeover.
+
+mod backoff;
+mod fencing;
+mod handover;
+mod join;
+mod nodes;
+mod record;
+mod results;
+mod scheduler_input;
+mod scheduling;
+mod transition;
+mod transition_uuid;
+
+use super::Context;
+use super::daemons::Purpose;
+use super::liveness::{Event, NodeId};
+use super::state::StateName;
+use super::timer::STARTUP_GRACE;
+use backoff::Backoff;
+use graph::walk::Walk;
+pub(super) use handover::{Absence, Candidacy};
+use join::Join;
+use messages::core::Level;
+use model::Instant;
+pub(super) use scheduling::Scheduling;
+use std::collections::BTreeSet;
+pub(super) use transition_uuid::TransitionUuid;
+use xml::Element;
+
+/// The DC's states.
+#[derive(Clone, Debug)]
+pub(super) enum Phase {
+    /// Waiting for join requests.
+    Integration {
+        deadline: Instant,
+    },
+    /// Syncing the best CIB, and collecting the nodes' histories.
+    FinalizeJoin {
+        deadline: Instant,
+        /// A transition has to end first.
+        stalled: bool,
+    },
+    PolicyEngine(Scheduling),
+    TransitionEngine,
+    /// `recheck_at`: the next scheduler run without a cause; `None` for never.
+    Idle {
+        recheck_at: Option<Instant>,
+    },
+}
+
+impl Phase {
+    pub fn name(&self) -> StateName {
+        match self {
+            Phase::Integration { .. } => StateName::Integration,
+            Phase::FinalizeJoin { .. } => StateName::FinalizeJoin,
+            Phase::PolicyEngine(_) => StateName::PolicyEngine,
+            Phase::TransitionEngine => StateName::TransitionEngine,
+            Phase::Idle { .. } => StateName::Idle,
+        }
+    }
+
+    pub fn is_joining(&self) -> bool {
+        matches!(self, Phase::Integration { .. } | Phase::FinalizeJoin { .. })
+    }
+
+    pub fn deadline(&self) -> Option<Instant> {
+        match *self {
+            Phase::Integration { deadline } | Phase::FinalizeJoin { deadline, .. } => Some(deadline),
+            Phase::PolicyEngine(Scheduling::Asked { deadline, .. }) => Some(deadline),
+            Phase::Idle { recheck_at } => recheck_at,
+            Phase::PolicyEngine(_) | Phase::TransitionEngine => None,
+        }
+    }
+}
+
+/// The state that only the DC has.
+pub(super) struct Dc {
+    pub phase: Phase,
+    pub join: Join,
+    /// The last transition, in progress or ended.
+    pub walk: Option<Walk>,
+    /// The file in which the scheduler has saved that transition's input.
+    walk_source: String,
+    /// The scheduler's `recheck-by`, in seconds since the epoch.
+    recheck_by: Option<i64>,
+    pub backoff: Backoff,
+    /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
+    pub quorum_recheck: Option<Instant>,
+    /// Action IDs of the external failures in the current CIB diff, which reports each twice.
+    external_events: BTreeSet<i32>,
+}
+
+impl Dc {
+    pub fn new(cx: &mut Context) -> Dc {
+        cx.view.peers.cancel_grace();
+        Dc {
+            phase: Phase::Integration { deadline: cx.io.now.instant },
+            join: Join::default(),
+            walk: None,
+            walk_source: String::new(),
+            recheck_by: None,
+            backoff: Backoff::default(),
+            quorum_recheck: None,
+            external_events: BTreeSet::new(),
+        }
+    }
+
+    /// Whether no transition is in progress.
+    pub fn is_complete(&self) -> bool {
+        self.walk.as_ref().is_none_or(|walk| walk.ending().is_some())
+    }
+
+    /// Prepares for the join after a won election.
+    pub fn take_over(&mut self, cx: &mut Context) {
+        cx.io.log(Level::Info, "Taking over DC status for this partition");
+        let peers = &mut cx.view.peers;
+        self.join.has_expectations = false;
+        peers.apply_where(|_| true, Event::TakeoverBegan);
+        // The old DC is one of these if only its controller died.
+        let restarting = peers.iter().filter(|peer| peer.is_controller_down() && !peer.is_leaving());
+        for id in restarting.map(|peer| peer.id().clone()).collect::<Vec<NodeId>>() {
+            peers.allow_restart(&id, cx.io.now.instant);
+        }
+        for target in cx.fencer.take_fenced_without_dc() {
+            cx.io.log(
+                Level::Notice,
+                format!("Marking {target}, target of a previous fencing action, as clean"),
+            );
+            let id = cx.view.peers.id_of(&target).map(|id| id.to_string()).unwrap_or_default();
+            cx.record_fenced(&target, &id);
+        }
+        let mut cib = cx.cib();
+        let config = &cib.view.config;
+        cib.set_primary(true);
+        cib.announce_takeover();
+        cib.write_dc_version();
+        cib.write_property("cluster-infrastructure", &config.infrastructure, Purpose::Takeover);
+        cib.write_property("have-watchdog", &config.have_watchdog.to_string(), Purpose::Takeover);
+        cib.read_options();
+    }
+
+    /// Writes `have-quorum` and `dc-uuid`, and reacts to the quorum state.
+    pub fn write_quorum(&mut self, cx: &mut Context, had_quorum: bool) {
+        let quorate = cx.view.peers.is_quorate();
+        let update = Element::new("cib")
+            .with_attr("have-quorum", u8::from(quorate))
+            .with_attr("dc-uuid", cx.view.local_id());
+        cx.io.log(Level::Debug, format!("Updating quorum status to {quorate}"));
+        cx.cib().modify("cib", update, Purpose::Quorum);
+        if !quorate {
+            return self.restart(&mut cx.io, "Quorum lost", None);
+        }
+        let until = cx.io.now.instant + STARTUP_GRACE;
+        self.quorum_recheck = Some(until);
+        if !had_quorum {
+            cx.view.peers.allow_startup(until);
+        }
+    }
+}

@@ -1,0 +1,374 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The DC's reaction to CIB diffs: results that confirm actions, and changes that abort the transition.
+//!
+//! A recordable result counts only when it appears in the DC's own CIB, because the next scheduler run reads it there (rule T2).
+
+use super::Dc;
+use super::record::{Record, effective};
+use crate::core::Context;
+use crate::core::daemons::{Attribute, failcount_name, lastfailure_name};
+use crate::core::executor::is_lock_cleared;
+use graph::walk::Next;
+use messages::controller::Envelope;
+use messages::core::Level;
+use model::{ExecStatus, Flaw, OcfCode, TransitionKey, flaw};
+use xml::Element;
+
+impl Dc {
+    /// Handles a diff notification.
+    pub fn cib_changed(&mut self, cx: &mut Context, notification: &Element, diff: &Element) {
+        let rc = notification.attr("cib_rc").and_then(|text| text.parse::<i32>().ok()).unwrap_or(0);
+        // The end of a join triggers a transition in any case.
+        if rc < 0 || (self.is_complete() && self.phase.is_joining()) {
+            return;
+        }
+        if diff.attr("format") != Some("2") {
+            return cx.io.log(Level::Warning, "Ignoring malformed CIB update (unknown patch format)");
+        }
+        for change in diff.elements_named("change") {
+            // No result follows a configuration change in the same diff.
+            if self.change(cx, change) == Seen::Enough {
+                break;
+            }
+        }
+        self.external_events.clear();
+    }
+
+    fn change(&mut self, cx: &mut Context, change: &Element) -> Seen {
+        let (Some(operation), Some(path)) = (change.attr("operation"), change.attr("path")) else {
+            return Seen::More;
+        };
+        let result = match operation {
+            "create" => change.first_element(),
+            "modify" => change.child("change-result").and_then(Element::first_element),
+            "delete" => None,
+            "move" if path.contains("/cib/configuration/resources") => None,
+            _ => return Seen::More,
+        };
+        let name = result.map(Element::name).unwrap_or_default();
+        let by = describe(operation, path, result);
+        if path.contains("/cib/configuration") {
+            self.restart(&mut cx.io, "Configuration change", Some(&by));
+            return Seen::Enough;
+        }
+        if path.contains("/tickets") || name == "tickets" {
+            self.restart(&mut cx.io, "Ticket attribute change", Some(&by));
+            return Seen::Enough;
+        }
+        if path.contains("/transient_attributes[") || name == "transient_attributes" {
+            self.abort_unless_down(cx, operation, path, "Transient attribute change", &by);
+            return Seen::Enough;
+        }
+        if operation == "delete" {
+            self.deletion(cx, path, &by);
+            return Seen::More;
+        }
+        let Some(result) = result else { return Seen::More };
+        let node = || in_path(path, "lrm").or_else(|| in_path(path, "node_state")).unwrap_or_default();
+        match name {
+            "cib" => {
+                if let Some(status) = result.child("status") {
+                    self.status_change(cx, status);
+                }
+                if result.child("configuration").is_some() {
+                    self.restart(&mut cx.io, "Non-status-only change", Some(&by));
+                }
+            }
+            "status" => self.status_change(cx, result),
+            "node_state" => self.node_state_change(cx, result),
+            "lrm" => {
+                self.resources_change(cx, result.id().unwrap_or_default(), result.child("lrm_resources"))
+            }
+            "lrm_resources" => self.resources_change(cx, &node(), Some(result)),
+            "lrm_resource" => self.resource_change(cx, &node(), result),
+            "lrm_rsc_op" => self.event(cx, result, &node(), false),
+            _ => {}
+        }
+        Seen::More
+    }
+
+    fn status_change(&mut self, cx: &mut Context, status: &Element) {
+        for state in status.elements_named("node_state") {
+            self.node_state_change(cx, state);
+        }
+    }
+
+    fn node_state_change(&mut self, cx: &mut Context, state: &Element) {
+        let resources = state.descend(&["lrm", "lrm_resources"]);
+        self.resources_change(cx, state.id().unwrap_or_default(), resources);
+    }
+
+    fn resources_change(&mut self, cx: &mut Context, node: &str, resources: Option<&Element>) {
+        let Some(resources) = resources else { return };
+        // An action changes one resource. Several are a node's whole history.
+        if self.is_complete() && resources.elements().nth(1).is_some() {
+            self.restart(&mut cx.io, "History refresh", None);
+            return;
+        }
+        for resource in resources.elements_named("lrm_resource") {
+            self.resource_change(cx, node, resource);
+        }
+    }
+
+    fn resource_change(&mut self, cx: &mut Context, node: &str, resource: &Element) {
+        for operation in resource.elements_named("lrm_rsc_op") {
+            self.event(cx, operation, node, false);
+        }
+        if is_lock_cleared(resource) {
+            // Resources that are colocated with it may now move as well.
+            let by = format!("{} on {node}", resource.id().unwrap_or_default());
+            self.restart(&mut cx.io, "Shutdown lock cleared", Some(&by));
+        }
+    }
+
+    fn deletion(&mut self, cx: &mut Context, path: &str, by: &str) {
+        if path.contains("/lrm_rsc_op[") {
+            let key = path.rsplit('\'').nth(1).unwrap_or_default();
+            let node = in_path(path, "node_state").unwrap_or_default();
+            if !self.confirm_cancellation(cx, key, &node) {
+                self.restart(&mut cx.io, "Resource operation removal", Some(by));
+            }
+        } else if path.contains("/lrm[") {
+            self.abort_unless_down(cx, "delete", path, "Resource state removal", by);
+        } else if path.contains("/node_state[") {
+            self.abort_unless_down(cx, "delete", path, "Node state removal", by);
+        }
+    }
+
+    /// Aborts, unless the deletion belongs to a node that this transition takes down.
+    fn abort_unless_down(&mut self, cx: &mut Context, operation: &str, path: &str, reason: &str, by: &str) {
+        let node = in_path(path, "node_state")
+            .filter(|node| operation == "delete" && self.down_action(node).is_some());
+        match node {
+            None => self.restart(&mut cx.io, reason, Some(by)),
+            // A remote node never rejoins by itself: without its `shutdown` attribute the connection is due to start again. Priority 0
+            // lets the transition finish first.
+            Some(node) if cx.view.remote_nodes.is_known(&node) && path.contains("/transient_attributes[") => {
+                self.abort(&mut cx.io, 0, Next::Restart, reason, Some(by));
+            }
+            Some(_) => {}
+        }
+    }
+
+    /// Confirms the `cancel` action of a recurring operation whose history entry is gone. Returns false if there is none.
+    fn confirm_cancellation(&mut self, cx: &mut Context, key: &str, node: &str) -> bool {
+        let found = self.walk.iter().flat_map(|walk| walk.actions()).find_map(|(action, _)| {
+            let identity = &action.identity;
+            let on = identity.node.as_ref()?;
+            let hit = identity.operation == "cancel"
+                && identity.operation_key == key
+                && (node.is_empty() || on.id == node);
+            hit.then(|| (identity.id, on.name.clone()))
+        });
+        let Some((id, on)) = found else { return false };
+        cx.io.log(Level::Info, format!("Cancellation of {key} on {on} confirmed (action {id})"));
+        self.confirm(id, true);
+        true
+    }
+
+    /// Handles results that an executor acknowledges directly, without recording them.
+    pub fn direct_result(&mut self, cx: &mut Context, message: &Envelope) {
+        if message.task != "lrm_invoke" || message.sys_from != "lrmd" {
+            let text = format!(
+                "Received invalid transition request: '{}' from '{}'",
+                message.task, message.sys_from
+            );
+            cx.io.log(Level::Info, text);
+            return;
+        }
+        let Some(state) = &message.payload else { return };
+        let node = state.id().unwrap_or_default().to_owned();
+        let events: Vec<_> =
+            state.descendants().filter(|element| element.name() == "lrm_rsc_op").cloned().collect();
+        for event in events {
+            self.event(cx, &event, &node, true);
+        }
+    }
+
+    /// Handles a new or changed `lrm_rsc_op`.
+    fn event(&mut self, cx: &mut Context, event: &Element, node: &str, is_direct: bool) {
+        let number = |name| event.attr(name).and_then(|text| text.parse::<i32>().ok());
+        let Some(key) = event.attr("transition-key") else { return };
+        let status = ExecStatus::from_value(number("op-status").unwrap_or(-1));
+        if status == ExecStatus::Pending {
+            return;
+        }
+        let operation = event.attr("operation_key").unwrap_or("unknown action").to_owned();
+        let by = format!("operation {operation} on {}", event.attr("on_node").unwrap_or("unknown node"));
+        let Ok(key) = key.parse::<TransitionKey>() else {
+            let text = format!("Can't process action {operation} result: '{key}' is no transition key");
+            cx.io.log(Level::Error, text);
+            self.restart(&mut cx.io, "Bad event", Some(&by));
+            return;
+        };
+        let rc = effective(OcfCode::new(number("rc-code").unwrap_or(-1)));
+        let seen = Record { element: event, node, operation: &operation, key: &key, rc, status, is_direct };
+        if key.transition == -1 {
+            if self.external_events.insert(key.action) {
+                self.restart(&mut cx.io, "Unexpected event", Some(&by));
+                self.unplanned(cx, &seen, "initiated outside of the cluster");
+            }
+        } else if key.action < 0 || key.uuid != cx.transition_uuid.get() {
+            self.restart(&mut cx.io, "Foreign event", Some(&by));
+            self.unplanned(cx, &seen, "initiated by a different DC");
+        } else if key.transition != self.transition_id() || self.is_complete() {
+            self.late(cx, &seen, &by);
+        } else {
+            self.planned(cx, &seen, &by);
+        }
+    }
+
+    fn late(&mut self, cx: &mut Context, seen: &Record<'_>, by: &str) {
+        let recurs = seen.recurs();
+        if recurs && seen.status == ExecStatus::Cancelled {
+            self.confirm_cancellation(cx, seen.operation, seen.node);
+            return;
+        }
+        let (reason, text) = if recurs {
+            // A recurring operation keeps the key of the transition that started it.
+            ("Change in recurring result", "arrived after initial scheduling")
+        } else if seen.key.transition != self.transition_id() {
+            ("Old event", "arrived really late")
+        } else {
+            ("Inactive graph", "arrived late")
+        };
+        self.restart(&mut cx.io, reason, Some(by));
+        self.unplanned(cx, seen, text);
+    }
+
+    fn planned(&mut self, cx: &mut Context, seen: &Record<'_>, by: &str) {
+        let id = seen.key.action;
+        let Some(walk) = &self.walk else { return };
+        let Some(action) =
+            walk.action(id).filter(|action| seen.is_result_of(action) || flaw::has(Flaw::OldResultsConfirm))
+        else {
+            self.restart(&mut cx.io, "Unknown event", Some(by));
+            self.unplanned(cx, seen, "unknown");
+            return;
+        };
+        if walk.is_confirmed(id) {
+            // A one-shot result may be recorded twice. A second result of a monitor is a new failure, and is reported only once.
+            if seen.recurs() {
+                self.late(cx, seen, by);
+            }
+            return;
+        }
+        let priority = walk.priority(id).unwrap_or(0);
+        if seen.status == ExecStatus::Cancelled && !seen.recurs() {
+            // A clean-up cancelled it while it was queued, so it never ran, whatever its exit code.
+            self.confirm(id, false);
+            self.abort(
+                &mut cx.io,
+                priority.saturating_add(1),
+                Next::Restart,
+                "Operation cancelled",
+                Some(by),
+            );
+            return;
+        }
+        let ignored = action.meta("on_fail").is_some_and(|value| value.eq_ignore_ascii_case("ignore"));
+        let is_expected = seen.rc == seen.key.target_rc;
+        let failed = !is_expected && !ignored;
+        self.confirm(id, !failed);
+        if failed {
+            self.abort(&mut cx.io, priority.saturating_add(1), Next::Restart, "Event failed", Some(by));
+        }
+        if seen.status == ExecStatus::Invalid {
+            seen.log_not_attempted(&mut cx.io);
+        } else if is_expected {
+            let text = format!("{} confirmed: {} | {}", seen.title(), seen.rc, seen.codes());
+            cx.io.log(Level::Info, text);
+        } else {
+            self.count_failure(cx, seen, ignored);
+            seen.log_unexpected(&mut cx.io, None);
+        }
+    }
+
+    /// Handles a result that belongs to no pending action.
+    fn unplanned(&mut self, cx: &mut Context, seen: &Record<'_>, why: &str) {
+        if seen.status == ExecStatus::Invalid {
+            seen.log_not_attempted(&mut cx.io);
+        } else if self.count_failure(cx, seen, false) {
+            seen.log_unexpected(&mut cx.io, Some(why));
+        } else {
+            let text = format!("{}: {why} | {}", seen.title(), seen.codes());
+            cx.io.log(Level::Info, text);
+        }
+    }
+
+    /// Updates the fail count where the operation has one. Returns whether the result is a failure.
+    fn count_failure(&mut self, cx: &mut Context, seen: &Record<'_>, only_time: bool) -> bool {
+        let (rc, target) = (seen.rc, seen.key.target_rc);
+        if rc == target || seen.element.attr("crm-debug-origin") == Some("build_active_RAs") {
+            return false;
+        }
+        self.backoff.count_failure();
+        let Some(key) = seen.op_key() else {
+            cx.io.log(Level::Error, format!("'{}' is no operation key", seen.operation));
+            return true;
+        };
+        let Some(node) = cx.view.name_of(seen.node) else { return true };
+        let options = self.walk.as_ref().map(|walk| walk.graph().options.clone()).unwrap_or_default();
+        let outside = seen.key.transition == -1;
+        let offset = match key.operation.as_str() {
+            _ if !key.interval.is_zero() => Some(String::new()),
+            "promote" | "demote" => Some(String::new()),
+            "start" => Some(options.failed_start_offset),
+            "stop" => Some(options.failed_stop_offset),
+            _ if outside => Some(String::new()),
+            _ => None,
+        };
+        let Some(offset) = offset else { return true };
+        let value = if matches!(offset.as_str(), "INFINITY" | "+INFINITY") { "INFINITY" } else { "value++" };
+        let now = cx.io.now.wall.to_string();
+        let what = if only_time { "last failure" } else { "failcount" };
+        let text = format!(
+            "Updating {what} for {} on {node} after failed {}: rc={} (update={value}, time={now})",
+            key.resource,
+            key.operation,
+            rc.value()
+        );
+        cx.io.log(Level::Info, text);
+        let last = lastfailure_name(&key.resource, &key.operation, key.interval);
+        let mut updates = vec![Attribute::set(&node, &last, &now)];
+        if !only_time {
+            let count = failcount_name(&key.resource, &key.operation, key.interval);
+            updates.push(Attribute::set(&node, &count, value));
+        }
+        cx.attrd().set(&updates);
+        true
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Seen {
+    Enough,
+    More,
+}
+
+/// Returns the ID that an XPath gives for an element.
+fn in_path(path: &str, element: &str) -> Option<String> {
+    let start = path.find(&format!("/{element}[@id='"))?;
+    let rest = path.get(start + element.len() + "/[@id='".len()..)?;
+    rest.split('\'').next().map(str::to_owned)
+}
+
+/// Describes a change for the log.
+fn describe(operation: &str, path: &str, result: Option<&Element>) -> String {
+    let Some(result) = result else {
+        let last = path.rsplit('/').next().unwrap_or(path);
+        return if operation == "delete" {
+            format!("deletion of {last}")
+        } else {
+            format!("{operation} of {last}")
+        };
+    };
+    let id = result.id().unwrap_or_default();
+    match result.name() {
+        "nvpair" => {
+            let attr = |name| result.attr(name).unwrap_or_default();
+            format!("{id} doing {operation} {}={}", attr("name"), attr("value"))
+        }
+        name => format!("{name}.{id} '{operation}'"),
+    }
+}

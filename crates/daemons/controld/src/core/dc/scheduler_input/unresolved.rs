@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Operations on unreachable nodes that leave a resource's state unknown: failed starts, stops and probes, and unfinished stops
+//! and demotions (rule T3).
+//!
+//! When `failure-timeout` expires, the scheduler forgets a failure and probes the node before it starts the resource anywhere. An
+//! unreachable node cannot be probed, so its failures must not expire. They are redated only if the option is set somewhere,
+//! because the scheduler logs that time.
+
+use super::{has_failure_timeout, history_mut, is_reachable, number, state_mut};
+use model::status::online_since;
+use model::{OcfCode, WallTime};
+use xml::Element;
+
+/// Whether the resource may be partly active after this operation.
+fn leaves_unknown_state(operation: &Element) -> bool {
+    const CLEAR: [OcfCode; 4] =
+        [OcfCode::OK, OcfCode::NOT_INSTALLED, OcfCode::NOT_CONFIGURED, OcfCode::UNIMPLEMENT_FEATURE];
+    let is_pending = number(operation, "op-status") == -1;
+    let rc = rc_of(operation);
+    !is_pending
+        && (changes(operation) && !CLEAR.contains(&rc) || is_probe(operation) && !CONCLUSIVE.contains(&rc))
+}
+
+/// The exit codes with which a probe determines the resource's state.
+const CONCLUSIVE: [OcfCode; 7] = [
+    OcfCode::OK,
+    OcfCode::NOT_RUNNING,
+    OcfCode::RUNNING_PROMOTED,
+    OcfCode::FAILED_PROMOTED,
+    OcfCode::NOT_INSTALLED,
+    OcfCode::NOT_CONFIGURED,
+    OcfCode::UNIMPLEMENT_FEATURE,
+];
+
+fn rc_of(operation: &Element) -> OcfCode {
+    OcfCode::new(i32::try_from(number(operation, "rc-code")).unwrap_or(-1))
+}
+
+fn changes(operation: &Element) -> bool {
+    matches!(operation.attr("operation"), Some("start" | "stop"))
+}
+
+fn is_probe(operation: &Element) -> bool {
+    operation.attr("operation") == Some("monitor") && number(operation, "interval") == 0
+}
+
+fn is_unresolved(resource: &Element) -> bool {
+    let call = |operation: &Element| number(operation, "call-id");
+    let operations = || resource.elements_named("lrm_rsc_op");
+    let failed = operations().filter(|operation| leaves_unknown_state(operation)).map(call).max();
+    // These leave the resource in a known state.
+    let is_settled = |operation: &&Element| {
+        changes(operation) && rc_of(operation) == OcfCode::OK
+            || is_probe(operation) && CONCLUSIVE.contains(&rc_of(operation))
+    };
+    let settled = operations().filter(is_settled).map(call).max();
+    failed > settled
+}
+
+/// Sets the time of unresolved failures to now.
+pub(super) fn keep_failures_current(cib: &mut Element, now: WallTime) {
+    let states = cib.child("status").map(|status| status.elements_named("node_state")).into_iter().flatten();
+    let resources = |state: &Element| state.descend(&["lrm", "lrm_resources"]).cloned();
+    let mut found = Vec::new();
+    for state in states.filter(|state| !is_reachable(state)) {
+        let resources = resources(state);
+        let resources = resources.iter().flat_map(|resources| resources.elements_named("lrm_resource"));
+        let unresolved = resources.filter(|resource| is_unresolved(resource));
+        found.extend(
+            unresolved.filter_map(|resource| Some((state.id()?.to_owned(), resource.id()?.to_owned()))),
+        );
+    }
+    if found.is_empty() || !has_failure_timeout(cib) {
+        return;
+    }
+    for (node, resource) in found {
+        let Some(state) = state_mut(cib, &node) else { continue };
+        renew_last_failures(state, &resource, now);
+        let Some(resource) = history_mut(state, &resource) else { continue };
+        for operation in resource.elements_mut().filter(|operation| leaves_unknown_state(operation)) {
+            operation.set_attr("last-rc-change", now.secs);
+        }
+    }
+}
+
+/// Shows a pending stop or demotion on a node without a controller as a pending start or promotion. The pending entry has
+/// replaced the one that showed the resource as active, so a node that requested shutdown would be treated as clean.
+pub(super) fn show_unfinished_as_active(cib: &mut Element) {
+    let undoes = |operation: &Element| match (operation.attr("op-status")?, operation.attr("operation")?) {
+        ("-1", "stop") => Some("start"),
+        ("-1", "demote") => Some("promote"),
+        _ => None,
+    };
+    for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {
+        let is_gone = state.attr("crmd").is_some_and(|crmd| online_since(crmd) == 0);
+        if !is_gone || state.descendants().all(|element| undoes(element).is_none()) {
+            continue;
+        }
+        let resources = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
+        for operation in resources.into_iter().flat_map(Element::elements_mut).flat_map(Element::elements_mut)
+        {
+            operation.set_attr_opt("operation", undoes(operation));
+        }
+    }
+}
+
+/// An expired fail count would be cleared, and the failure's entry with it.
+fn renew_last_failures(state: &mut Element, resource: &str, now: WallTime) {
+    let prefix = format!("last-failure-{resource}");
+    let sets = state.child_mut("transient_attributes").into_iter().flat_map(Element::elements_mut);
+    for pair in sets.flat_map(Element::elements_mut) {
+        if pair.attr("name").and_then(|name| name.split('#').next()) == Some(&*prefix) {
+            pair.set_attr("value", now.secs);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn dates(operations: &str) -> Vec<String> {
+        let text = format!(
+            "<cib><configuration><nvpair name='failure-timeout'/></configuration><status><node_state id='1'><lrm id='1'>\
+             <lrm_resources><lrm_resource id='db'>{operations}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+        );
+        let mut cib = xml::parse(&text).unwrap();
+        // Without `failure-timeout` nothing changes.
+        let mut other = cib.clone();
+        other.child_mut("configuration").unwrap().pop();
+        let unchanged = other.clone();
+        keep_failures_current(&mut other, WallTime::from_secs(900));
+        assert_eq!(other, unchanged);
+        // Nor does it on a reachable node.
+        let mut there = cib.clone();
+        let state = there.child_mut("status").and_then(|status| status.child_with_id_mut("node_state", "1"));
+        let state = state.unwrap();
+        state.set_attr("join", "member");
+        state.set_attr("crmd", "online");
+        let unchanged = there.clone();
+        keep_failures_current(&mut there, WallTime::from_secs(900));
+        assert_eq!(there, unchanged);
+        keep_failures_current(&mut cib, WallTime::from_secs(900));
+        let operations = cib.descendants().filter(|element| element.name() == "lrm_rsc_op");
+        operations.map(|operation| operation.attr("last-rc-change").unwrap().to_owned()).collect()
+    }
+
+    fn operation(action: &str, call: i32, rc: i32) -> String {
+        format!(
+            "<lrm_rsc_op id='{action}{call}' operation='{action}' call-id='{call}' rc-code='{rc}' op-status='0' \
+             last-rc-change='100'/>"
+        )
+    }
+
+    #[test]
+    fn its_fail_count_is_not_over_either() {
+        let text = format!(
+            "<cib><configuration><nvpair name='failure-timeout'/></configuration><status><node_state id='1'><transient_attributes id='1'><instance_attributes id='s'>\
+             <nvpair id='a' name='last-failure-db#start_0' value='100'/><nvpair id='b' name='last-failure-web#start_0' value='100'/>\
+             </instance_attributes></transient_attributes><lrm id='1'><lrm_resources><lrm_resource id='db'>{}</lrm_resource>\
+             </lrm_resources></lrm></node_state></status></cib>",
+            operation("start", 5, 1)
+        );
+        let mut cib = xml::parse(&text).unwrap();
+        keep_failures_current(&mut cib, WallTime::from_secs(900));
+        let pairs = cib.descendants().filter(|element| element.name() == "nvpair");
+        assert_eq!(pairs.filter_map(|pair| pair.attr("value")).collect::<Vec<_>>(), ["900", "100"]);
+    }
+
+    #[test]
+    fn a_failure_is_fresh_until_the_resource_was_started_or_stopped() {
+        let (probe, failed) = (operation("monitor", 3, 7), operation("start", 5, 1));
+        assert_eq!(dates(&format!("{failed}{probe}")), ["900", "100"]);
+        assert_eq!(dates(&format!("{failed}{}", operation("stop", 6, 0))), ["100", "100"]);
+        assert_eq!(dates(&format!("{}{failed}", operation("stop", 4, 0))), ["100", "900"]);
+        assert_eq!(dates(&format!("{failed}{}", operation("stop", 6, 1))), ["900", "900"]);
+        assert_eq!(dates(&format!("{failed}{}", operation("start", 6, 0))), ["100", "100"]);
+        // A failed probe resolves nothing; a conclusive one does.
+        let probe = |call, rc| operation("monitor", call, rc).replace("op-status", "interval='0' op-status");
+        assert_eq!(dates(&format!("{}{}", probe(3, 7), probe(6, 1))), ["100", "900"]);
+        assert_eq!(dates(&format!("{}{failed}", probe(6, 7))), ["100", "100"]);
+        // The resource is running, or is not installed.
+        assert_eq!(dates(&operation("start", 5, 0)), ["100"]);
+        assert_eq!(dates(&operation("start", 5, 5)), ["100"]);
+    }
+
+    #[test]
+    fn what_a_node_was_ending_when_its_controller_went_is_still_there() {
+        for (crmd, action, status, shown) in [
+            ("0", "stop", -1, "start"),
+            ("offline", "demote", -1, "promote"),
+            ("0", "stop", 0, "stop"),
+            ("online", "stop", -1, "stop"),
+        ] {
+            let cib = |action: &str| {
+                let text = format!(
+                    "<cib><status><node_state crmd='{crmd}'><lrm><lrm_resources><lrm_resource id='db'><lrm_rsc_op \
+                     operation='{action}' op-status='{status}'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+                );
+                xml::parse(&text).unwrap()
+            };
+            let mut given = cib(action);
+            show_unfinished_as_active(&mut given);
+            assert_eq!(given, cib(shown));
+        }
+    }
+}

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The DC's call to the scheduler: when it is made, and which answer counts.
+
+use super::{Dc, Phase, scheduler_input};
+use crate::core::daemons::{CibReply, Purpose};
+use crate::core::liveness::JoinPhase;
+use crate::core::options::Options;
+use crate::core::state::{Signal, State};
+use crate::core::timer::SCHEDULER_TIMEOUT;
+use crate::core::{Context, Controld, Io};
+use messages::controller::{Direction, Envelope};
+use messages::core::{Level, Service};
+use model::{CompatLevel, Instant};
+use std::time::Duration;
+use xml::Element;
+
+/// The progress of a scheduler run.
+#[derive(Clone, Debug)]
+pub(in crate::core) enum Scheduling {
+    /// CIB updates, a transition, a grace period or the backoff have to end first.
+    WaitingForUpdates,
+    /// This call queries the CIB.
+    Querying { call: i32 },
+    /// The request with this reference is at the scheduler.
+    Asked { reference: String, deadline: Instant },
+}
+
+impl Dc {
+    /// Begins a scheduler run, and abandons any that is in progress.
+    pub fn schedule(&mut self, cx: &mut Context) {
+        self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
+        self.query_when_settled(cx);
+    }
+
+    /// Queries the CIB once it shows everything that this DC knows.
+    pub fn query_when_settled(&mut self, cx: &mut Context) {
+        if !matches!(self.phase, Phase::PolicyEngine(Scheduling::WaitingForUpdates)) {
+            return;
+        }
+        if !self.join.have_cib {
+            cx.io.log(Level::Error, "Attempted to invoke scheduler without consistent CIB");
+            return cx.io.raise_first(Signal::Election);
+        }
+        self.backoff.expire(cx.io.now.instant);
+        let in_grace = cx.view.peers.settle_grace(cx.io.now.instant);
+        // A join can end before the transition that it aborted, whose operations are not all in the CIB yet (rule T1).
+        let must_wait = in_grace || self.backoff.deadline().is_some() || !self.is_complete();
+        if cx.cib.open_updates() == 0 && cx.candidacy.has_scheduler() && !must_wait {
+            let call = cx.cib().query(Purpose::Schedule);
+            self.phase = Phase::PolicyEngine(Scheduling::Querying { call });
+        }
+    }
+
+    /// Handles the reply to that query: sends the CIB to the scheduler.
+    pub fn invoke_scheduler(&mut self, cx: &mut Context, reply: CibReply) {
+        if !matches!(self.phase, Phase::PolicyEngine(Scheduling::Querying { call }) if call == reply.call) {
+            return;
+        }
+        let Some(mut cib) = reply.data.filter(|_| reply.rc.is_ok()) else {
+            return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
+        };
+        reconcile(cx, &mut cib);
+        if scheduler_input::prepare(&mut cx.io, &cx.view, &mut cib).is_none() {
+            self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
+            return;
+        }
+        let request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
+        cx.io.call(Service::Schedulerd, true, request.to_xml("pe_calc", cx.view.feature_set()));
+        let text = format!(
+            "Invoking the scheduler: query={}, ref={}, seq={}, quorate={}",
+            reply.call,
+            request.reference,
+            cx.view.peers.generation(),
+            cx.view.peers.is_quorate()
+        );
+        cx.io.log(Level::Debug, text);
+        let deadline = cx.io.now.instant + SCHEDULER_TIMEOUT;
+        self.phase = Phase::PolicyEngine(Scheduling::Asked { reference: request.reference, deadline });
+    }
+
+    /// Handles the loss of the scheduler. An open request is repeated when it is back.
+    pub fn scheduler_lost(&mut self, io: &mut Io) {
+        io.log(Level::Critical, "Lost connection to the scheduler");
+        if matches!(self.phase, Phase::PolicyEngine(Scheduling::Asked { .. })) {
+            self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
+        }
+    }
+
+    /// Whether this reference is that of the open request to the scheduler.
+    pub fn awaits(&self, answer: &str) -> bool {
+        matches!(&self.phase, Phase::PolicyEngine(Scheduling::Asked { reference, .. }) if reference == answer)
+    }
+
+    /// Returns the time of the next recheck: the earlier of `cluster-recheck-interval` and the scheduler's own.
+    pub fn recheck_at(&self, cx: &Context) -> Option<Instant> {
+        let now = cx.io.now;
+        let left_s = |at: i64| u64::try_from(at.saturating_sub(now.wall.secs)).unwrap_or(0).saturating_add(1);
+        let planned = self.recheck_by.map(|at| Duration::from_secs(left_s(at)));
+        Some(now.instant + cx.view.options.recheck_interval.into_iter().chain(planned).min()?)
+    }
+}
+
+/// Updates the controller from a fresh copy of the CIB, and repairs both the copy and the CIB where they are outdated.
+fn reconcile(cx: &mut Context, cib: &mut Element) {
+    if CompatLevel::of_attribute(cib.attr("crm_feature_set")).is_none() {
+        cx.cib().write_level();
+        cib.set_attr("crm_feature_set", cx.view.feature_set());
+    }
+    cx.cib().delete_superseded_nodes(cib);
+    if let Some(nodes) = cib.descend(&["configuration", "nodes"]) {
+        cx.view.peers.read_configuration(nodes);
+    }
+    if let Some(status) = cib.child("status") {
+        cx.view.remote_nodes.read_status(status);
+        cx.attrd().renew_shutdown_requests(status);
+    }
+    // Rules may select other property sets by now.
+    cx.view.options = Options::read(cib.descend(&["configuration", "crm_config"]), cx.io.now.wall);
+    cx.fencer.plan_with(cib);
+}
+
+impl Controld {
+    pub(in crate::core) fn scheduler_answer(&mut self, message: &Element) {
+        let Ok(answer) = Envelope::from_xml(message) else { return };
+        if answer.task != "pe_calc" || answer.direction != Direction::Response {
+            return;
+        }
+        if self.state.dc().is_some_and(|dc| dc.awaits(&answer.reference)) {
+            self.cx.io.raise(Signal::PeSuccess(Box::new(answer)));
+        } else {
+            self.cx.io.log(Level::Info, format!("pe_calc calculation {} is obsolete", answer.reference));
+        }
+    }
+
+    /// Handles the timeout of the DC's current phase.
+    pub(in crate::core) fn phase_timed_out(&mut self) {
+        let (State::Dc(dc), cx) = (&mut self.state, &mut self.cx) else { return };
+        match &mut dc.phase {
+            Phase::Integration { deadline } => {
+                *deadline = cx.io.now.instant + cx.view.options.join_integration_timeout;
+                dc.drop_from_join(cx, JoinPhase::Welcomed);
+                cx.io.raise(Signal::Integrated);
+            }
+            Phase::FinalizeJoin { .. } => {
+                if !(dc.join.have_cib && dc.drop_from_join(cx, JoinPhase::Finalized)) {
+                    cx.io.log(Level::Error, "The join did not complete in time");
+                    cx.io.raise(Signal::Election);
+                }
+            }
+            Phase::PolicyEngine(Scheduling::Asked { .. }) => {
+                // Pacemaker's controller exits for good here, and takes its node out of the cluster.
+                cx.io.log(Level::Error, "The scheduler did not answer in time");
+                dc.schedule(cx);
+                self.scheduler_absent();
+            }
+            Phase::Idle { .. } => {
+                cx.io
+                    .log(Level::Info, "Cluster recheck timer just popped in state S_IDLE! | input=I_PE_CALC");
+                cx.io.raise(Signal::PeCalc);
+            }
+            Phase::PolicyEngine(_) | Phase::TransitionEngine => {}
+        }
+    }
+}

@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The execution of a transition: sending each action to its node, aborts, and the transition's end. [`graph::walk`] orders the
+//! actions; [`super::results`] and [`super::fencing`] confirm them.
+
+use super::{Dc, Phase};
+use crate::core::daemons::Purpose;
+use crate::core::executor::{is_recordable, status_update};
+use crate::core::liveness::Event;
+use crate::core::state::Signal;
+use crate::core::{Context, Io};
+
+use graph::walk::{ActionId, Ending, Limits, Next, Output, Walk};
+use graph::{Action, ActionKind, TransitionGraph};
+use messages::controller::Envelope;
+use messages::core::Level;
+use messages::execd::{Agent, OpResult, ParameterLists, Parameters};
+use model::{ExecStatus, Flaw, Interval, OcfCode, OpKey, Score, TransitionKey, WallTime, flaw};
+use std::sync::Arc;
+
+impl Dc {
+    /// Begins the transition in the scheduler's answer.
+    pub fn begin_transition(&mut self, cx: &mut Context, answer: &Envelope) {
+        let Some(plan) = &answer.payload else {
+            cx.io.log(Level::Error, "The scheduler's answer has no transition graph");
+            self.phase = Phase::Idle { recheck_at: self.recheck_at(cx) };
+            return;
+        };
+        let source = answer.extra("crm-tgraph-in").unwrap_or("(not saved)").to_owned();
+        match TransitionGraph::from_xml(plan) {
+            Ok(mut graph) => {
+                graph.probe_before_leaving();
+                let id = graph.options.transition_id;
+                cx.transition_uuid.begin(id, cx.io.now.wall);
+                let reference = &answer.reference;
+                cx.io.log(
+                    Level::Info,
+                    format!("Processing graph {id} (ref={reference}) derived from {source}"),
+                );
+                self.recheck_by = graph.options.recheck_by;
+                self.walk = Some(Walk::new(graph, Limits::default()));
+                self.limit_transition(cx);
+                self.walk_source = source;
+                self.backoff.begin(cx.io.now.instant);
+                cx.fencer.transition_began();
+            }
+            Err(error) => {
+                cx.io.log(Level::Error, format!("The scheduler's transition graph cannot be used: {error}"));
+                cx.io.raise(Signal::TeSuccess);
+            }
+        }
+    }
+
+    /// Initiates every action that is ready, and handles timeouts and the end of the transition.
+    pub fn advance(&mut self, cx: &mut Context) {
+        loop {
+            let Some(walk) = &mut self.walk else { return };
+            match walk.poll(cx.io.now.instant) {
+                None => return,
+                Some(Output::Passed(id)) => {
+                    let key = walk.action(id).map(|action| action.identity.operation_key.clone());
+                    let text =
+                        format!("Pseudo-action {id} ({}) fired and confirmed", key.unwrap_or_default());
+                    let action = walk.action(id).cloned();
+                    cx.io.log(Level::Debug, text);
+                    if let Some(action) = action {
+                        cx.connections().pseudo_action(&action);
+                    }
+                }
+                Some(Output::Run(id)) => {
+                    if let Some(action) = walk.action(id).cloned() {
+                        self.run_action(cx, id, &action);
+                    }
+                }
+                Some(Output::Lost(id)) => {
+                    if let Some(action) = walk.action(id).cloned() {
+                        self.action_lost(cx, id, &action);
+                    }
+                }
+                Some(Output::Finished(ending)) => self.transition_ended(cx, ending),
+            }
+        }
+    }
+
+    pub fn transition_id(&self) -> i32 {
+        self.walk.as_ref().map_or(-1, Walk::transition_id)
+    }
+
+    pub fn key_of(&self, cx: &Context, id: ActionId, target_rc: OcfCode) -> TransitionKey {
+        TransitionKey {
+            action: id,
+            transition: self.transition_id(),
+            target_rc,
+            uuid: cx.transition_uuid.get().to_owned(),
+        }
+    }
+
+    /// Applies the throttle's limits to the current transition.
+    pub fn limit_transition(&mut self, cx: &Context) {
+        if let Some(walk) = &mut self.walk {
+            cx.throttle.limit(walk, &cx.view.peers);
+        }
+    }
+
+    fn run_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+        let operation = action.identity.operation.as_str();
+        let sent = match action.identity.kind {
+            ActionKind::Pseudo => true,
+            ActionKind::Resource => self.run_resource_action(cx, id, action),
+            ActionKind::Cluster if operation == "stonith" => {
+                let is_asked = self.run_fencing(cx, id, action);
+                if is_asked && flaw::has(Flaw::FencingNotAwaited) {
+                    self.confirm(id, true);
+                }
+                is_asked
+            }
+            ActionKind::Cluster => self.run_cluster_action(cx, id, action),
+        };
+        if !sent {
+            let key = &action.identity.operation_key;
+            cx.io.log(Level::Error, format!("Action {id} ({key}) cannot be sent: it does not say where to"));
+            if let Some(walk) = &mut self.walk {
+                walk.refuse(id);
+            }
+        }
+    }
+
+    fn run_resource_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+        let Some(node) = &action.identity.node else { return false };
+        let router = action.identity.router_node.as_deref().unwrap_or(&node.name);
+        let key = self.key_of(cx, id, target_rc(action));
+        let mut payload = action.to_xml();
+        payload.set_attr("transition-key", &key);
+        let mut request =
+            cx.io.request("lrm_invoke", "lrmd", "tengine").to_host(router).with_payload(payload);
+        if cx.view.is_local(router) {
+            request.src = Some(cx.view.local_name().to_string());
+            cx.operations().invoke(&request);
+        } else {
+            let text = format!(
+                "Asking {router} to execute {} on {}{} | transition {key} action {id}",
+                action.identity.operation_key,
+                node.name,
+                if waits(action) { "" } else { " without waiting" }
+            );
+            cx.io.log(Level::Notice, text);
+            cx.io.send(&request, "execute_rsc_action");
+        }
+        true
+    }
+
+    fn run_cluster_action(&mut self, cx: &mut Context, id: ActionId, action: &Action) -> bool {
+        let Some(node) = &action.identity.node else { return false };
+        let operation = action.identity.operation.as_str();
+        let only_cib = operation == "lrm_delete" && action.identity.mode.as_deref() == Some("cib");
+        let local = cx.view.local_name();
+        let default = if only_cib { &*local } else { node.name.as_str() };
+        let router = action.identity.router_node.as_deref().unwrap_or(default).to_owned();
+        let is_local = cx.view.is_local(&router);
+        let text = format!(
+            "Handling controller request '{id}' ({operation} on {}){}{}",
+            node.name,
+            if is_local { " locally" } else { "" },
+            if waits(action) { "" } else { " without waiting" }
+        );
+        cx.io.log(Level::Info, text);
+        if operation == "do_shutdown" {
+            if is_local {
+                // The DC exits only after all other actions.
+                cx.io.log(Level::Info, format!("Controller request '{id}' is a local shutdown"));
+                if let Some(walk) = &mut self.walk {
+                    walk.abort(0, Next::Shutdown, "local shutdown");
+                }
+                self.confirm(id, true);
+                return true;
+            }
+            cx.view.observe(&mut cx.io, &router, Event::ShutdownRequested);
+        }
+        let key = self.key_of(cx, id, target_rc(action)).to_string();
+        let request = cx
+            .io
+            .request(operation, "crmd", "tengine")
+            .to_host(&router)
+            .with_extra("transition-key", key)
+            .with_payload(action.to_xml());
+        cx.io.send(&request, "execute_cluster_action");
+        true
+    }
+
+    /// Completes an action. Returns false if it was not pending.
+    pub fn confirm(&mut self, id: ActionId, succeeded: bool) -> bool {
+        let outcome = if succeeded { graph::walk::Outcome::Done } else { graph::walk::Outcome::Failed };
+        self.walk.as_mut().is_some_and(|walk| walk.confirm(id, outcome))
+    }
+
+    fn action_lost(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+        let node = action.identity.node.as_ref().map_or("", |node| node.name.as_str());
+        let via = action.identity.router_node.as_deref().unwrap_or("controller");
+        let text = format!(
+            "Node {node} did not send {} result (via {via}) in time (action timeout plus cluster-delay)",
+            action.identity.operation
+        );
+        cx.io.log(Level::Error, text);
+        self.log_abort(&mut cx.io, Level::Notice, "Action lost", None);
+        if action.identity.kind == ActionKind::Resource && is_recordable(&action.identity.operation) {
+            self.record_lost(cx, id, action);
+        }
+        self.suspect(cx, action.identity.router_node.as_deref().unwrap_or(node));
+    }
+
+    /// Records a timeout on behalf of the node that should have sent a result.
+    fn record_lost(&mut self, cx: &mut Context, id: ActionId, action: &Action) {
+        let identity = &action.identity;
+        let (Some(node), Some(resource)) = (&identity.node, &action.resource) else { return };
+        let text = format!("rsc_op {id}: {} on {} timed out", identity.operation_key, node.name);
+        cx.io.log(Level::Warning, text);
+        let reason = if cx.view.is_local(&node.name) {
+            "Local executor did not return result in time".to_owned()
+        } else {
+            let router = identity.router_node.as_deref().unwrap_or(&node.name);
+            format!("Controller on {router} did not return result in time")
+        };
+        let agent = Agent {
+            class: resource.class.clone().unwrap_or_default(),
+            provider: resource.provider.clone(),
+            kind: resource.agent.clone().unwrap_or_default(),
+        };
+        let text = |(name, value): &(Arc<str>, Arc<str>)| (name.to_string(), value.to_string());
+        let mut parameters: Parameters = action.attributes.iter().map(text).collect();
+        parameters.remove("CRM_meta_op_target_rc");
+        let now = WallTime::from_secs(cx.io.now.wall.secs);
+        let result = OpResult {
+            call_id: -1,
+            resource: resource.id.clone(),
+            action: identity.operation.clone(),
+            interval: interval_of(action),
+            timeout_ms: meta_number(action, "timeout"),
+            start_delay_ms: meta_number(action, "start_delay"),
+            user_data: Some(self.key_of(cx, id, target_rc(action)).to_string()),
+            rc: OcfCode::UNKNOWN_ERROR,
+            status: ExecStatus::Timeout,
+            exit_reason: Some(reason),
+            output: None,
+            resource_deleted: false,
+            run_time: now,
+            rc_change_time: now,
+            exec_time_ms: 0,
+            queue_time_ms: 0,
+            parameters,
+            lists: ParameterLists::default(),
+        };
+        let version = cx.view.feature_set();
+        let origin = "controld_record_action_event";
+        let update = status_update(&node.id, &node.name, &agent, &result, None, version, origin);
+        let operation = OpKey::new(&result.resource, &result.action, result.interval).to_string();
+        cx.cib().modify("status", update, Purpose::History { operation });
+    }
+
+    fn transition_ended(&mut self, cx: &mut Context, ending: Ending) {
+        let Some(walk) = &self.walk else { return };
+        let counts = walk.counts();
+        let (id, next) = (walk.transition_id(), walk.next());
+        let text = format!(
+            "Transition {id} (Complete={}, Pending={}, Fired=0, Skipped={}, Incomplete={}, Source={}): {}",
+            counts.completed,
+            counts.pending,
+            counts.skipped,
+            counts.incomplete,
+            self.walk_source,
+            ending.as_str()
+        );
+        cx.io.log(if ending == Ending::Terminated { Level::Warning } else { Level::Notice }, text);
+        let reason = walk.abort_reason().unwrap_or("unspecified reason");
+        let text = format!("Transition {id} status: {} - {reason}", next.as_str());
+        cx.io.log(Level::Debug, text);
+        let has_failed = walk.actions().any(|(action, _)| walk.has_failed(action.identity.id));
+        if has_failed {
+            self.backoff.count_failure();
+        }
+        if self.backoff.end(cx.io.now.instant) {
+            let text = "Actions keep failing: from now on there are pauses between transitions";
+            cx.io.log(Level::Warning, text);
+        }
+        match (next, &self.phase) {
+            (Next::Done | Next::Wait, Phase::TransitionEngine) => cx.io.raise(Signal::TeSuccess),
+            (Next::Restart, Phase::TransitionEngine | Phase::PolicyEngine(_)) => cx.io.raise(Signal::PeCalc),
+            (Next::Done | Next::Wait, Phase::PolicyEngine(_)) => self.query_when_settled(cx),
+            (Next::Shutdown, _) if cx.view.shutting_down => cx.io.raise(Signal::Stop),
+            (Next::Shutdown, _) => {
+                let why = "We didn't ask to be shut down, yet the scheduler is telling us to";
+                cx.io.raise(Signal::Error(why.into()));
+            }
+            _ => {}
+        }
+        if let Phase::FinalizeJoin { stalled, .. } = &mut self.phase
+            && std::mem::take(stalled)
+        {
+            self.finalize(cx);
+        }
+    }
+
+    // --- aborting -----------------------------------------------------------------------------------------------
+
+    /// Aborts the transition, or with `Next::Restart` triggers one if none is in progress. `by` names the cause for the log.
+    pub fn abort(&mut self, io: &mut Io, priority: i32, next: Next, reason: &str, by: Option<&str>) {
+        self.quorum_recheck = None;
+        let complete = self.is_complete();
+        let is_new = !complete && self.walk.as_mut().is_some_and(|walk| walk.abort(priority, next, reason));
+        self.log_abort(io, if is_new { Level::Notice } else { Level::Info }, reason, by);
+        if complete && next == Next::Restart {
+            io.raise(Signal::PeCalc);
+        }
+    }
+
+    /// Aborts the transition at once, and runs the scheduler again.
+    pub fn restart(&mut self, io: &mut Io, reason: &str, by: Option<&str>) {
+        self.abort(io, Score::INFINITY.value(), Next::Restart, reason, by);
+    }
+
+    fn log_abort(&self, io: &mut Io, level: Level, reason: &str, by: Option<&str>) {
+        let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
+        let text = format!(
+            "Transition {} aborted{by}: {reason} | complete={}",
+            self.transition_id(),
+            self.is_complete()
+        );
+        io.log(level, text);
+    }
+
+    /// Fails the actions of a node that is gone.
+    pub fn fail_actions_on(&mut self, io: &mut Io, id: &str, name: &str) {
+        let Some(walk) = &mut self.walk else { return };
+        for action in walk.lose_node(id, name) {
+            let key = walk.action(action).map(|action| action.identity.operation_key.clone());
+            let text =
+                format!("Action {action} ({}) was pending on {name} (offline)", key.unwrap_or_default());
+            io.log(Level::Notice, text);
+        }
+    }
+
+    /// Returns the operation of the initiated action that takes a node down, if there is one.
+    pub fn down_action(&self, node_id: &str) -> Option<&str> {
+        let walk = self.walk.as_ref()?;
+        let mut begun = walk.actions().filter(|(action, confirmed)| {
+            let id = action.identity.id;
+            // A failed fencing does not explain the loss of a node.
+            (*confirmed && !walk.has_failed(id)) || walk.is_under_way(id)
+        });
+        begun.find_map(|(action, _)| {
+            let downed = action.downed.as_ref()?;
+            let hit = downed.iter().any(|id| id == node_id);
+            hit.then_some(action.identity.operation.as_str())
+        })
+    }
+}
+
+fn waits(action: &Action) -> bool {
+    action.meta("op_no_wait").and_then(model::parse_bool) != Some(true)
+}
+
+fn meta_number(action: &Action, name: &str) -> u64 {
+    action.meta(name).and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+fn interval_of(action: &Action) -> Interval {
+    Interval::from_ms(meta_number(action, "interval"))
+}
+
+/// Returns the expected exit code.
+fn target_rc(action: &Action) -> OcfCode {
+    OcfCode::new(action.meta("op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0))
+}

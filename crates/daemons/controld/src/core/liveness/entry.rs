@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The liveness attributes of a `<node_state>` as typed values: what the DC writes, and what it finds there.
+
+use model::status::online_since;
+use xml::Element;
+
+/// The node attribute that every controller sets when it joins.
+pub const FEATURE_SET: &str = "#feature-set";
+
+/// The value of `in_ccm` or `crmd`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Since {
+    /// Not a member, or offline.
+    No,
+    /// A member, or online, without a time. `node-pending-timeout` never expires for such a member.
+    Yes,
+    /// Since this time, in seconds since the epoch.
+    At(i64),
+}
+
+impl Since {
+    /// Returns the given time. Times before 2 would be read back as booleans.
+    pub fn at(secs: i64) -> Since {
+        Since::At(secs.max(2))
+    }
+
+    fn of_number(number: i64) -> Since {
+        match number {
+            ..=0 => Since::No,
+            1 => Since::Yes,
+            secs => Since::At(secs),
+        }
+    }
+
+    /// Returns the encoding of Pacemaker 2.1.7 and later, in which 0 and 1 are booleans.
+    pub fn as_number(self) -> i64 {
+        match self {
+            Since::No => 0,
+            Since::Yes => 1,
+            Since::At(secs) => secs,
+        }
+    }
+}
+
+/// The value of `join`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Join {
+    /// `down`.
+    Down,
+    /// `pending`, which only Pacemaker writes.
+    Pending,
+    /// `member`.
+    Member,
+    /// `banned`, which only Pacemaker writes.
+    Banned,
+}
+
+/// The value of `expected`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Expected {
+    /// The node may have active resources, and is fenced if it disappears.
+    Member,
+    /// The node has shut down, is about to, or was fenced.
+    Down,
+    /// The node left between its join request and the DC's answer.
+    Pending,
+    /// The DC rejected the node's join request.
+    Banned,
+}
+
+impl Join {
+    /// All values.
+    pub const ALL: [Join; 4] = [Join::Down, Join::Pending, Join::Member, Join::Banned];
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Join::Down => "down",
+            Join::Pending => "pending",
+            Join::Member => "member",
+            Join::Banned => "banned",
+        }
+    }
+}
+
+impl Expected {
+    /// All values.
+    pub const ALL: [Expected; 4] = [Expected::Member, Expected::Down, Expected::Pending, Expected::Banned];
+
+    /// Returns the attribute's value.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Expected::Member => "member",
+            Expected::Down => "down",
+            Expected::Pending => "pending",
+            Expected::Banned => "banned",
+        }
+    }
+}
+
+/// A selection of the attributes of an [`Entry`].
+#[derive(Clone, Copy, Debug)]
+pub struct Fields {
+    /// `in_ccm`.
+    pub member: bool,
+    /// `crmd`.
+    pub controller: bool,
+    /// `join`.
+    pub join: bool,
+    /// `expected`.
+    pub expected: bool,
+}
+
+impl Fields {
+    /// No attribute.
+    pub const NONE: Fields = Fields { member: false, controller: false, join: false, expected: false };
+    /// All four.
+    pub const ALL: Fields = Fields { member: true, controller: true, join: true, expected: true };
+    /// `in_ccm` and `crmd`.
+    pub const PRESENCE: Fields = Fields { member: true, controller: true, ..Fields::NONE };
+}
+
+/// The liveness attributes of a `<node_state>`. `None` is an attribute that is absent, or that an update leaves alone.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Entry {
+    /// `in_ccm`.
+    pub member: Option<Since>,
+    /// `crmd`.
+    pub controller: Option<Since>,
+    /// `join`.
+    pub join: Option<Join>,
+    /// `expected`.
+    pub expected: Option<Expected>,
+}
+
+impl Entry {
+    /// Reads a `<node_state>`.
+    pub fn read(state: &Element) -> Entry {
+        let member = |text: &str| match model::parse_bool(text) {
+            Some(is_member) => Some(if is_member { Since::Yes } else { Since::No }),
+            None => text.parse().ok().map(Since::of_number),
+        };
+        Entry {
+            member: state.attr("in_ccm").and_then(member),
+            controller: state.attr("crmd").map(|text| Since::of_number(online_since(text))),
+            join: Join::ALL.into_iter().find(|join| state.attr("join") == Some(join.as_str())),
+            expected: Expected::ALL.into_iter().find(|known| state.attr("expected") == Some(known.as_str())),
+        }
+    }
+
+    /// Sets the attributes in a `<node_state>`, as timestamps or in the words of Pacemaker 2.1.6 and earlier.
+    pub fn write(self, state: &mut Element, as_timestamps: bool) {
+        let text = |since: Since, yes: &str, no: &str| match since {
+            _ if as_timestamps => since.as_number().to_string(),
+            Since::No => no.to_owned(),
+            Since::Yes | Since::At(_) => yes.to_owned(),
+        };
+        state.set_attr_opt("in_ccm", self.member.map(|since| text(since, "true", "false")));
+        state.set_attr_opt("crmd", self.controller.map(|since| text(since, "online", "offline")));
+        state.set_attr_opt("join", self.join.map(Join::as_str));
+        state.set_attr_opt("expected", self.expected.map(Expected::as_str));
+    }
+
+    /// Keeps only the selected attributes.
+    #[must_use]
+    pub fn only(self, fields: Fields) -> Entry {
+        Entry {
+            member: self.member.filter(|_| fields.member),
+            controller: self.controller.filter(|_| fields.controller),
+            join: self.join.filter(|_| fields.join),
+            expected: self.expected.filter(|_| fields.expected),
+        }
+    }
+
+    /// Whether the node is recorded as a member of the cluster layer.
+    pub fn is_member(self) -> bool {
+        self.member.is_some_and(|since| since != Since::No)
+    }
+
+    /// Whether the node's controller is recorded as online.
+    pub fn is_online(self) -> bool {
+        self.controller.is_some_and(|since| since != Since::No)
+    }
+
+    /// Whether the node is recorded as cleanly down. An entry that a membership change created has no `join`.
+    pub fn is_down(self) -> bool {
+        self.join.is_none_or(|join| join == Join::Down) && self.expected == Some(Expected::Down)
+    }
+}
+
+/// The parts of a `<node_state>` that bear on liveness.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Recorded {
+    /// The attributes.
+    pub entry: Entry,
+    /// There is an `<lrm>`: the node's resource history.
+    pub has_history: bool,
+    /// The node attribute `shutdown` is set.
+    pub requests_shutdown: bool,
+    /// The node attribute `#feature-set` is set, so a controller has joined there since the attribute manager started.
+    pub had_controller: bool,
+}
+
+impl Recorded {
+    /// Reads a `<node_state>`.
+    pub fn read(state: &Element) -> Recorded {
+        let attribute = |name: &str| {
+            let mut pairs = state.child("transient_attributes")?.descendants();
+            pairs.find(|pair| pair.attr("name") == Some(name))?.attr("value")
+        };
+        Recorded {
+            entry: Entry::read(state),
+            has_history: state.child("lrm").is_some(),
+            requests_shutdown: attribute("shutdown").is_some_and(model::requests_shutdown),
+            had_controller: attribute(FEATURE_SET).is_some(),
+        }
+    }
+
+    /// Reads a node's entry in `<status>`; `None` if it has none.
+    pub fn find(status: &Element, node: &super::NodeId) -> Option<Recorded> {
+        status.child_with_id("node_state", &node.to_string()).map(Recorded::read)
+    }
+}

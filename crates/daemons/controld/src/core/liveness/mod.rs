@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The one owner of the question "may this node be running something that the CIB does not show?"
+//!
+//! The rest of the controller reports [`Event`]s about a [`Peer`], writes its [`Entry`] to the status section, and acts on its
+//! [`verdict`]. Nothing here logs, sends or reads a clock, so the model checker drives this code directly.
+//! The rules are L1 to L8 of `docs/protocol.md`.
+
+mod entry;
+mod grace;
+mod node_list;
+mod peer;
+mod peers;
+mod takeover;
+mod verdict;
+
+pub use super::node_id::NodeId;
+pub use entry::{Entry, Expected, FEATURE_SET, Fields, Join, Recorded, Since};
+pub use node_list::cluster_node;
+pub use peer::{Change, Event, JoinPhase, KnownOff, Peer};
+pub use peers::Peers;
+pub use takeover::{JoinReports, Takeover, last_term};
+pub use verdict::{FenceReason, Situation, Verdict, WaitReason, verdict};

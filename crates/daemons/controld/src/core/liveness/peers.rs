@@ -1,0 +1,330 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The table of all cluster nodes, and the effect of a new membership on it.
+
+use super::grace::Grace;
+use super::node_list::NodeList;
+use super::{Change, Event, JoinPhase, NodeId, Peer, Recorded, Situation, Verdict, verdict};
+use messages::core::{ClusterNode, Member, Membership, Presence};
+use model::{Instant, Now};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use xml::Element;
+
+/// All cluster nodes that the local controller knows, and its partition's quorum.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Peers {
+    nodes: BTreeMap<NodeId, Peer>,
+    /// IDs of the nodes in the CIB's `<nodes>`, by lowercase name. The cluster layer may not know them.
+    configured: BTreeMap<String, NodeId>,
+    list: NodeList,
+    generation: u64,
+    quorum: Quorum,
+    grace: Grace,
+}
+
+/// The last reported quorum state. It stays while a new membership is forming.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Quorum {
+    /// Not held since this controller started.
+    #[default]
+    Never,
+    Held,
+    Lost,
+}
+
+impl Peers {
+    /// Returns all nodes, ordered by ID.
+    pub fn iter(&self) -> impl Iterator<Item = &Peer> {
+        self.nodes.values()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Peer> {
+        self.nodes.values_mut()
+    }
+
+    /// Finds a node by ID.
+    pub fn by_id(&self, id: &NodeId) -> Option<&Peer> {
+        self.nodes.get(id)
+    }
+
+    /// Finds a node by name, ignoring case.
+    pub fn by_name(&self, name: &str) -> Option<&Peer> {
+        self.iter().find(|peer| peer.name().eq_ignore_ascii_case(name))
+    }
+
+    /// Returns a node's ID, even if only the CIB knows the node.
+    pub fn id_of(&self, name: &str) -> Option<NodeId> {
+        let known = self.by_name(name).map(Peer::id);
+        known.or_else(|| self.configured.get(&name.to_ascii_lowercase())).cloned()
+    }
+
+    /// Whether the cluster layer has this node, under this ID and name.
+    pub fn is_listed(&self, peer: &Peer) -> bool {
+        self.list.has(peer)
+    }
+
+    /// Whether the named node is a member with a responsive controller.
+    pub fn is_active(&self, name: &str) -> bool {
+        self.by_name(name).is_some_and(Peer::is_active)
+    }
+
+    /// Returns the members with a responsive controller.
+    pub fn active(&self) -> impl Iterator<Item = ClusterNode> {
+        self.iter().filter(|peer| peer.is_active()).filter_map(|peer| match *peer.id() {
+            NodeId::Cluster(id) => Some(ClusterNode { id, name: Arc::clone(peer.name()) }),
+            NodeId::Named(_) => None,
+        })
+    }
+
+    /// Returns the named node's join phase.
+    pub fn join_phase(&self, name: &str) -> JoinPhase {
+        self.by_name(name).map_or(JoinPhase::None, Peer::join)
+    }
+
+    /// Counts the nodes in a join phase.
+    pub fn count(&self, phase: JoinPhase) -> usize {
+        self.iter().filter(|peer| peer.join() == phase).count()
+    }
+
+    /// Whether an active node still needs a join offer.
+    pub fn has_unjoined(&self) -> bool {
+        self.iter().any(|peer| peer.is_active() && peer.join() == JoinPhase::None)
+    }
+
+    /// Returns the generation of the newest membership.
+    pub fn generation(&self) -> u64 {
+        self.generation
+    }
+
+    /// Whether the local partition has quorum.
+    pub fn is_quorate(&self) -> bool {
+        self.quorum == Quorum::Held
+    }
+
+    /// Whether the local partition has had quorum at any time since this controller started.
+    pub fn was_ever_quorate(&self) -> bool {
+        self.quorum != Quorum::Never
+    }
+
+    /// Applies an event to the named node, if there is one.
+    pub fn apply(&mut self, name: &str, event: Event) {
+        if let Some(peer) = self.iter_mut().find(|peer| peer.name().eq_ignore_ascii_case(name)) {
+            peer.apply(event);
+        }
+    }
+
+    /// Applies an event to every selected node.
+    pub fn apply_where(&mut self, selects: impl Fn(&Peer) -> bool, event: Event) {
+        self.iter_mut().filter(|peer| selects(peer)).for_each(|peer| peer.apply(event));
+    }
+
+    /// Adds a node, unless its ID is known.
+    pub fn add(&mut self, node: &ClusterNode) {
+        let id = NodeId::from(node);
+        self.nodes.entry(id.clone()).or_insert_with(|| Peer::new(id, Arc::clone(&node.name)));
+    }
+
+    /// Purges the inactive nodes that match the given ID and name.
+    pub fn purge(&mut self, id: Option<&NodeId>, name: Option<&str>) {
+        self.nodes.retain(|_, peer| {
+            let named = name.is_none_or(|name| peer.name().eq_ignore_ascii_case(name));
+            let numbered = id.is_none_or(|id| peer.id() == id);
+            peer.is_active() || (name.is_none() && id.is_none()) || !(named && numbered)
+        });
+    }
+
+    /// Reads the CIB's `<nodes>`.
+    pub fn read_configuration(&mut self, nodes: &Element) {
+        let named = nodes.elements_named("node");
+        let named =
+            named.filter_map(|node| Some((node.attr("uname")?.to_ascii_lowercase(), node.id()?.into())));
+        self.configured = named.collect();
+        // This controller may have missed the purge.
+        let is_configured = |id: &NodeId| self.configured.values().any(|configured| configured == id);
+        self.nodes.retain(|id, peer| self.list.has(peer) || is_configured(id));
+    }
+
+    /// Applies a membership, and returns the changes.
+    pub fn update(&mut self, membership: &Membership, now: Now) -> Vec<Change> {
+        self.generation = membership.generation;
+        self.quorum = match self.quorum {
+            _ if membership.quorate => Quorum::Held,
+            Quorum::Never => Quorum::Never,
+            Quorum::Held | Quorum::Lost => Quorum::Lost,
+        };
+        let is_first = self.list.is_empty();
+        self.list = NodeList::of(membership);
+        let mut changes = Vec::new();
+        for member in &membership.nodes {
+            let (id, name) = (NodeId::from(&member.node), &member.node.name);
+            let is_adopted = is_first || member.is_member();
+            if is_adopted {
+                self.nodes.retain(|other, peer| {
+                    *other == id || !peer.name().eq_ignore_ascii_case(name) || peer.is_member()
+                });
+                self.add(&member.node);
+            }
+            let Some(peer) = self.nodes.get_mut(&id) else { continue };
+            if is_adopted {
+                peer.rename(name);
+            }
+            peer.observe(member.presence, member.process, now, &mut changes);
+        }
+        for peer in self.iter_mut().filter(|peer| peer.is_known()) {
+            let NodeId::Cluster(id) = *peer.id() else { continue };
+            if !membership.nodes.iter().any(|member| member.node.id == id) {
+                peer.observe(Presence::Lost, None, now, &mut changes);
+            }
+        }
+        let is_changed = |id: &NodeId| changes.iter().any(|change| change.id == *id);
+        self.nodes.retain(|id, peer| self.list.has(peer) || peer.may_have_resources() || is_changed(id));
+        self.mark_unobserved(membership);
+        changes
+    }
+
+    /// Rule L6. Once this node has had quorum, others fence it before they start anything. Until then it may count as down, and
+    /// another partition may use the absent nodes. A majority of controllers includes one that would know; a quorum that depends
+    /// on the votes of nodes without a controller does not.
+    fn mark_unobserved(&mut self, membership: &Membership) {
+        let is_active =
+            |member: &Member| self.by_id(&NodeId::from(&member.node)).is_some_and(Peer::is_active);
+        let is_vouched_for = membership.quorate && membership.has_daemon_majority(is_active);
+        let is_blind = !self.was_ever_quorate();
+        for peer in self.iter_mut() {
+            peer.set_unobserved(!is_vouched_for && (peer.was_out_of_sight() || is_blind));
+        }
+    }
+
+    /// Returns the verdict on one of these nodes, given its status entry.
+    pub fn verdict(&self, peer: &Peer, recorded: Option<&Recorded>, startup_fencing: bool) -> Verdict {
+        let situation = Situation { quorate: self.is_quorate(), startup_fencing, grace: self.grace.of(peer) };
+        verdict(peer, recorded, situation)
+    }
+
+    /// Gives the nodes that were never seen until this time to appear.
+    pub fn allow_startup(&mut self, until: Instant) {
+        self.grace.allow_startup(until);
+    }
+
+    /// Gives a member time to respawn its controller, unless the last one was short-lived.
+    pub fn allow_restart(&mut self, id: &NodeId, now: Instant) {
+        self.grace.allow_restart(id, now);
+    }
+
+    /// Ends the grace of all controllers. Recovery from the loss of a member must not wait for them.
+    pub fn cancel_restart_grace(&mut self) {
+        self.grace.cancel_restarts();
+    }
+
+    /// Ends all grace periods.
+    pub fn cancel_grace(&mut self) {
+        self.grace.cancel_startup();
+        self.grace.cancel_restarts();
+    }
+
+    /// Ends the grace periods that have run out.
+    pub fn expire_grace(&mut self, now: Instant) {
+        self.grace.expire(now);
+    }
+
+    /// Ends the grace periods that have run out or served their purpose, and returns whether any remain.
+    pub fn settle_grace(&mut self, now: Instant) -> bool {
+        self.grace.expire(now);
+        self.grace.settle(&self.nodes);
+        self.grace_deadline().is_some()
+    }
+
+    /// Returns the end of the first grace period.
+    pub fn grace_deadline(&self) -> Option<Instant> {
+        self.grace.deadline()
+    }
+
+    /// Checks each node's state.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self) -> Result<(), String> {
+        self.iter().try_for_each(Peer::check_invariants)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use messages::core::Incarnation;
+    use model::WallTime;
+
+    fn membership(presence: Presence, process: Option<u64>) -> Membership {
+        let node = ClusterNode { id: 3, name: "n3".into() };
+        let member = Member { node, presence, process: process.map(Incarnation), votes: 1 };
+        Membership { generation: 1, ring: 0, quorate: true, nodes: vec![member] }
+    }
+
+    /// Returns the changes as (member, online).
+    fn update(
+        peers: &mut Peers,
+        presence: Presence,
+        process: Option<u64>,
+    ) -> Vec<(Option<bool>, Option<bool>)> {
+        let now = Now { wall: WallTime::from_secs(100), ..Now::default() };
+        let changes = peers.update(&membership(presence, process), now);
+        changes.into_iter().map(|change| (change.member, change.online)).collect()
+    }
+
+    #[test]
+    fn absent_nodes_are_unobserved_until_a_majority_of_controllers_has_quorum() {
+        let mut peers = Peers::default();
+        let mut unobserved = |active: &[u32], members: &[u32], quorate: bool| {
+            let member = |id| {
+                let node = ClusterNode { id, name: format!("n{id}").into() };
+                Member::new(node, members.contains(&id), active.contains(&id))
+            };
+            let nodes = (1..=5).map(member).collect();
+            let membership = Membership { generation: 1, ring: 0, quorate, nodes };
+            peers.update(&membership, Now::default());
+            let found = peers.iter().filter(|peer| peer.is_unobserved()).map(|peer| peer.id().to_string());
+            found.collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(unobserved(&[1, 2], &[1, 2], false), "3 4 5");
+        assert_eq!(unobserved(&[1, 2], &[1, 2, 3], true), "4 5", "node 3 only votes");
+        assert_eq!(unobserved(&[1], &[1, 2, 3], true), "4 5", "the loss of node 2 is observed");
+        assert_eq!(unobserved(&[1, 2, 3], &[1, 2, 3], true), "", "one of them knows");
+        assert_eq!(unobserved(&[1, 2], &[1, 2], false), "", "others fence this one first");
+        assert_eq!(unobserved(&[1, 2], &[1, 2, 3], true), "");
+    }
+
+    #[test]
+    fn quorum_by_a_device_or_tie_breaker_counts_if_every_member_has_a_controller() {
+        let mut peers = Peers::default();
+        for quorate in [false, true] {
+            let member = |id| Member::new(ClusterNode { id, name: format!("n{id}").into() }, id < 3, id < 3);
+            let membership =
+                Membership { generation: 1, ring: 0, quorate, nodes: (1..=4).map(member).collect() };
+            peers.update(&membership, Now::default());
+            assert_eq!(peers.iter().any(|peer| peer.is_unobserved()), !quorate);
+        }
+    }
+
+    #[test]
+    fn only_a_node_that_was_seen_can_be_lost() {
+        let mut peers = Peers::default();
+        assert_eq!(update(&mut peers, Presence::NeverSeen, None), []);
+        assert!(!peers.by_name("N3").unwrap().is_known());
+        assert_eq!(update(&mut peers, Presence::Member, None), [(Some(true), None)]);
+        assert_eq!(update(&mut peers, Presence::Lost, None), [(Some(false), None)]);
+        // The cluster layer has forgotten it: it is lost all the same.
+        assert_eq!(update(&mut peers, Presence::NeverSeen, None), []);
+        assert!(peers.by_name("n3").unwrap().is_known());
+    }
+
+    #[test]
+    fn a_replaced_controller_has_to_join_again() {
+        let mut peers = Peers::default();
+        assert_eq!(update(&mut peers, Presence::Member, Some(1)), [(Some(true), Some(true))]);
+        peers.apply("n3", Event::JoinConfirmed);
+        assert_eq!(update(&mut peers, Presence::Member, Some(1)), []);
+        assert_eq!(peers.count(JoinPhase::Confirmed), 1);
+        assert_eq!(update(&mut peers, Presence::Member, Some(2)), [(None, Some(false)), (None, Some(true))]);
+        assert_eq!(peers.count(JoinPhase::Confirmed), 0);
+    }
+}

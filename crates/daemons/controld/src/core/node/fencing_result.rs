@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The fencer's notifications: when a fenced node is recorded as down, and what a node does on hearing of its own fencing.
+//!
+//! A fenced node can be back before the notification arrives, if the device is slow or the requester is gone. Erasing its history
+//! then would start its resources a second time, so a fencing counts only for the controller that ran when it began (rule L3).
+
+use crate::core::Context;
+use crate::core::daemons::{Purpose, describe};
+use crate::core::dc::Dc;
+use crate::core::liveness::{Entry, Event, Expected, Fields, Join, JoinPhase, Peer, Since};
+use crate::core::state::Signal;
+use messages::core::Level;
+use messages::fencer::FenceNotice;
+use model::{ExitCode, Instant};
+use std::time::Duration;
+use xml::Element;
+
+impl Context {
+    /// Handles the notification of a fencing or unfencing, successful or not.
+    pub fn fence_notice(&mut self, notice: &FenceNotice, dc: Option<&mut Dc>) {
+        let by = notice.delegate.as_deref().unwrap_or("the cluster");
+        let client = notice.client_name.as_deref().unwrap_or("a client");
+        let (target, origin, action) = (&notice.target, &notice.origin, &notice.action);
+        let (succeeded, outcome) = (notice.result.is_ok(), describe(&notice.result));
+        self.alerter().fencing(notice);
+        if action == "on" && succeeded {
+            let text = format!("{target} was unfenced by {by} at the request of {client}@{origin}");
+            return self.io.log(Level::Notice, text);
+        } else if action == "on" {
+            return self.io.log(Level::Error, format!("Unfencing of {target} by {by} failed ({outcome})"));
+        } else if succeeded && self.view.is_local(target) {
+            return self.local_node_fenced(notice, by);
+        }
+        if dc.is_none() {
+            self.fencer.count_result(target, succeeded);
+        }
+        let text = format!(
+            "Peer {target} was{} terminated ({action}) by {by} on behalf of {client}@{origin}: {outcome} | event={}",
+            if succeeded { "" } else { " not" },
+            notice.remote_op
+        );
+        self.io.log(Level::Notice, text);
+        // A DC starts nothing on a node while it waits for its fencing.
+        let is_awaited = dc.is_some() && self.fencer.is_own(notice);
+        if succeeded && (is_awaited || !self.has_come_and_gone(notice)) {
+            self.apply_fencing(notice, dc);
+        }
+    }
+
+    /// Whether the target's current controller started after the fencing was requested.
+    pub fn is_back(&mut self, target: &str, requested_at: Instant) -> bool {
+        let is_back = |peer: &Peer| peer.has_controller() && peer.has_started_since(requested_at);
+        let is_back = self.view.peers.by_name(target).is_some_and(is_back);
+        if is_back {
+            self.io.log(Level::Notice, format!("Node {target} was fenced, and is back already"));
+        }
+        is_back
+    }
+
+    /// Whether the target has had a controller since the fencing was requested, and may have been given resources. A stalled node
+    /// can learn all of that before its fencer delivers the old notification.
+    fn has_come_and_gone(&mut self, notice: &FenceNotice) -> bool {
+        let (target, requested_at) = (&notice.target, self.requested_at(notice));
+        let was_back = |peer: &Peer| !peer.has_controller() && peer.has_started_since(requested_at);
+        let was_back = self.view.peers.by_name(target).is_some_and(was_back);
+        if was_back {
+            self.io.log(Level::Notice, format!("Node {target} was fenced, but may have been back since"));
+        }
+        was_back
+    }
+
+    /// Returns when a fencing was requested. A Pacemaker fencer does not report that, so it is the time of the notification.
+    fn requested_at(&self, notice: &FenceNotice) -> Instant {
+        let lasted = Duration::from_millis(notice.lasted_ms.unwrap_or(0));
+        Instant::since_origin(self.io.now.instant.elapsed().saturating_sub(lasted))
+    }
+
+    /// Handles the successful fencing of another node.
+    pub fn apply_fencing(&mut self, notice: &FenceNotice, dc: Option<&mut Dc>) {
+        let (target, now) = (notice.target.as_str(), self.io.now.instant);
+        self.connections().node_fenced(target);
+        let remote = self.view.remote_nodes.name_of(target).map(|name| name.to_string());
+        let Some(id) = self.view.peers.id_of(target).map(|id| id.to_string()).or(remote) else { return };
+        let is_own = self.fencer.is_own(notice);
+        let requested_at = if is_own { self.fencer.mark_notified(target) } else { None };
+        if self.is_back(target, requested_at.unwrap_or_else(|| self.requested_at(notice))) {
+            // It may have rebooted by itself before the device acted, and be about to disappear.
+            if dc.is_some() && self.view.peers.join_phase(target) != JoinPhase::Confirmed {
+                self.fencer.defer(notice, now, true);
+            }
+            return;
+        }
+        if !is_own && self.view.peers.is_active(target) {
+            // Either its loss is not detected yet, or it is back and the requester waited long.
+            return self.fencer.defer(notice, now, false);
+        }
+        match dc {
+            Some(_) if is_own && self.fencer.take_recorded(target) => {}
+            Some(_) if is_own => self.record_fenced(target, &id),
+            Some(dc) => {
+                self.record_fenced(target, &id);
+                let client = notice.client_name.as_deref().unwrap_or("a client");
+                self.io.log(Level::Info, format!("External fencing operation from {client} fenced {target}"));
+                dc.restart(&mut self.io, "External Fencing Operation", None);
+            }
+            None if self.view.dc.is_none() || self.view.dc_is(target) => {
+                let verb = if self.view.dc.is_some() { "was" } else { "may have been" };
+                self.io.log(Level::Notice, format!("Fencing target {target} {verb} our DC"));
+                // One node records it now. The next DC does so again, because its join may replace the CIB.
+                if notice.delegate.as_deref().is_some_and(|by| self.view.is_local(by)) {
+                    self.record_fenced(target, &id);
+                }
+                self.fencer.fenced_without_dc(target);
+            }
+            None => {}
+        }
+        let off = self.view.known_off(&self.io);
+        self.view.observe(&mut self.io, target, Event::Fenced(off));
+    }
+
+    /// Records a fenced node as down, and erases its history and transient attributes.
+    pub fn record_fenced(&mut self, target: &str, target_id: &str) {
+        const ORIGIN: &str = "update_node_state_after_fencing";
+        if self.view.remote_nodes.is_known(target) {
+            return self.remote_nodes().record_fenced(target);
+        }
+        let never_seen = self.view.peers.by_name(target).is_none_or(|peer| !peer.is_known());
+        let off = self.view.known_off(&self.io);
+        self.view.observe(&mut self.io, target, Event::FencingRecorded(off));
+        let fields = Fields { member: never_seen, controller: false, ..Fields::ALL };
+        let state = self.view.node_state(target, fields, ORIGIN).unwrap_or_else(|| {
+            // Only the configuration knows this node.
+            let mut state = Element::new("node_state").with_attr("id", target_id).with_attr("uname", target);
+            let (member, join, expected) = (Some(Since::No), Some(Join::Down), Some(Expected::Down));
+            Entry { member, controller: None, join, expected }
+                .write(&mut state, self.view.has_state_timestamps());
+            state.with_attr("crm-debug-origin", ORIGIN)
+        });
+        self.cib().create("status", state, Purpose::Fenced { target: target.to_owned() });
+        self.cib().erase_node_history(target);
+        self.attrd().purge(target);
+    }
+
+    /// The peers treat this node as off, so it must not go on, unless the notification is about an earlier boot.
+    fn local_node_fenced(&mut self, notice: &FenceNotice, by: &str) {
+        let (origin, view) = (&notice.origin, &self.view);
+        let local = view.peers.by_name(&view.local_name());
+        let has_started_since = local.is_some_and(|peer| peer.has_started_since(self.requested_at(notice)));
+        if (!view.has_joined || has_started_since) && !view.config.respawned {
+            let text = format!("This node was fenced by {by} for {origin} before it started: going on");
+            return self.io.log(Level::Notice, text);
+        }
+        self.io.log(Level::Critical, format!("We were allegedly just fenced by {by} for {origin}!"));
+        self.io.inhibit_respawn();
+        let code = if view.options.panic_when_fenced { ExitCode::PANIC } else { ExitCode::FATAL };
+        self.io.raise_first(Signal::Exit(code));
+    }
+}

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The work of every controller, DC or not.
+
+mod alerts;
+mod compat;
+mod fencing_result;
+mod heartbeat;
+mod join;
+mod membership;
+mod shutdown;
+mod throttle;
+
+pub(super) use alerts::Alerts;
+pub(super) use heartbeat::Heartbeat;
+pub(super) use shutdown::Shutdown;
+pub use throttle::Load;
+pub(super) use throttle::Throttle;
