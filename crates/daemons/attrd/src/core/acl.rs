@@ -46,7 +46,7 @@ impl Attrd {
             Some(credentials) if credentials.privileged => {
                 let mut users =
                     [message].into_iter().chain(message.elements()).filter_map(|e| e.attr("attr_user"));
-                users.find(|user| !matches!(*user, "" | "root" | "hacluster")).map(str::to_owned)
+                users.find(|user| ::cib::acl::is_restricted(user)).map(str::to_owned)
             }
             Some(credentials) => Some(credentials.user.to_string()),
             None => Some("#unprivileged".to_owned()),
