@@ -17,7 +17,7 @@ const ROOMS: [(&str, &[&str]); 27] = [
     ("advice", &["model", "xml", "cib", "rules", "graph", "scheduler", "levels"]),
     ("messages", &["model", "xml"]),
     ("memory", &[]),
-    ("ipc", &["model", "xml", "messages", "memory"]),
+    ("ipc", &["model", "compat", "xml", "messages", "memory"]),
     ("cluster", &["model", "xml", "messages", "ipc"]),
     ("agents", &["model", "xml", "memory"]),
     ("election", &["model", "xml", "messages"]),

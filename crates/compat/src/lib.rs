@@ -11,16 +11,18 @@
 mod distribution;
 mod library;
 mod neighbours;
+mod pin;
+mod sbd;
 
 pub use neighbours::{Neighbour, Problem, Severity};
+pub use pin::{PIN_VARIABLE, Pin, parse_pin, pinned_level};
+pub use sbd::{RunningSbd, SbdFiles};
 
-use model::{CompatLevel, NodeCompat, UnknownRelease};
+use model::CompatLevel;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-
-/// The variable that pins a node's level.
-pub const PIN_VARIABLE: &str = "SYSTOLE_PROFILE";
+use std::sync::OnceLock;
 
 /// The most that is read of a settings file or script, in bytes.
 const TEXT_BYTES_MAX: u64 = 1 << 20;
@@ -32,12 +34,15 @@ const CIB_HEAD_BYTES: u64 = 16 << 10;
 #[derive(Clone, Debug)]
 pub struct Host {
     root: PathBuf,
+    /// Cached, because finding it reads a whole library.
+    distribution_level: OnceLock<CompatLevel>,
 }
 
 impl Host {
     /// An empty `root` means `/`.
     pub fn new(root: &Path) -> Host {
-        Host { root: if root.as_os_str().is_empty() { "/".into() } else { root.to_owned() } }
+        let root = if root.as_os_str().is_empty() { "/".into() } else { root.to_owned() };
+        Host { root, distribution_level: OnceLock::new() }
     }
 
     /// The host below `SYSTOLE_ROOT`.
@@ -55,7 +60,9 @@ impl Host {
 
     /// The level of the distribution's Pacemaker: by its installed library, else by `os-release`, else the newest.
     pub fn distribution_level(&self) -> CompatLevel {
-        self.library_level().or_else(|| distribution::level(self)).unwrap_or(CompatLevel::NEWEST)
+        let find =
+            || self.library_level().or_else(|| distribution::level(self)).unwrap_or(CompatLevel::NEWEST);
+        *self.distribution_level.get_or_init(find)
     }
 
     /// The level at which an unpinned node starts.
@@ -69,17 +76,14 @@ impl Host {
             .or_else(|| self.path("usr/share/systole").is_dir().then(|| self.distribution_level()))
     }
 
-    /// A daemon's level, given the value of [`PIN_VARIABLE`].
-    pub fn node_compat(&self, pin: Option<&str>) -> Result<NodeCompat, UnknownRelease> {
-        match pin {
-            Some(release) => release.parse().map(NodeCompat::pinned),
-            None => Ok(NodeCompat::following(self.level(), self.highest_level(Severity::Unsafe))),
-        }
+    /// The highest level at which the node may run. Only sbd can make a level unsafe, so nothing else is inspected.
+    pub fn highest_safe_level(&self) -> CompatLevel {
+        self.sbd().filter(Neighbour::is_safety_critical).map_or(CompatLevel::NEWEST, |sbd| sbd.highest_level)
     }
 
-    /// The highest level at which no neighbour has a problem of this severity or worse.
-    pub fn highest_level(&self, severity: Severity) -> CompatLevel {
-        let limits = self.neighbours().into_iter().filter_map(|neighbour| neighbour.limit(severity));
+    /// The highest level at which no neighbour has any problem.
+    pub fn highest_readable_level(&self) -> CompatLevel {
+        let limits = self.neighbours().into_iter().map(|neighbour| neighbour.highest_level);
         limits.min().unwrap_or(CompatLevel::NEWEST)
     }
 

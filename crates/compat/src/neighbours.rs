@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Programs of other packages that read the CIB, and the levels that each can read.
 
-use crate::{Host, setting};
+use crate::{Host, RunningSbd, setting};
 use model::CompatLevel;
 use std::fmt;
 
@@ -59,8 +59,8 @@ impl Neighbour {
         })
     }
 
-    pub(crate) fn limit(&self, severity: Severity) -> Option<CompatLevel> {
-        (self.severity >= severity).then_some(self.highest_level)
+    pub(crate) fn is_safety_critical(&self) -> bool {
+        self.severity == Severity::Unsafe
     }
 
     /// A program that goes through our tools or the fencer, and so works at every level.
@@ -94,7 +94,7 @@ impl Host {
 
     /// ClusterLabs' sbd unpacks the CIB with the installed libraries. Those before 2.1.7 take a node with a timestamp in
     /// `in_ccm` for offline, and those since 2.1.8 refuse a newer feature set (`lib/pengine/{unpack,status}.c`).
-    fn sbd(&self) -> Option<Neighbour> {
+    pub(crate) fn sbd(&self) -> Option<Neighbour> {
         // sbd.service has `RequiredBy=pacemaker.service`, and sbd_remote.service the same for the remote daemon.
         let units = [
             "pacemaker.service.requires/sbd.service",
@@ -102,7 +102,8 @@ impl Host {
         ];
         let is_enabled =
             units.iter().any(|unit| self.path(&format!("etc/systemd/system/{unit}")).is_symlink());
-        if !(is_enabled || self.runs_sbd()) || !self.path("usr/sbin/sbd").exists() {
+        let is_running = || self.sbd_files().running() == Some(RunningSbd::ClusterLabs);
+        if !self.path("usr/sbin/sbd").exists() || !(is_enabled || is_running()) {
             return None;
         }
         let settings =
@@ -130,17 +131,6 @@ impl Host {
             remedy: "Use Systole's SBD, which reads the same settings: systemctl stop pacemaker corosync && \
                      systemctl disable sbd && systemctl enable systole-sbd && systemctl start pacemaker",
         })
-    }
-
-    /// Whether ClusterLabs' sbd runs, as when its unit was disabled or never enabled.
-    fn runs_sbd(&self) -> bool {
-        let is_running =
-            |pid: &str| self.text(&format!("proc/{pid}/comm")).is_some_and(|name| name.trim() == "sbd");
-        let pid_in =
-            |file| Some(self.text(file)?.split_whitespace().next()?.parse::<u32>().ok()?.to_string());
-        // Only our SBD writes a state file.
-        pid_in("run/sbd.pid").is_some_and(|pid| is_running(&pid))
-            && !pid_in("run/sbd.state").is_some_and(|pid| is_running(&pid))
     }
 
     /// DRBD's handler parses `node_state` itself. Timestamps there came with Pacemaker 2.1.7, and drbd-utils 9.28 added

@@ -73,11 +73,11 @@ fn the_installed_library_has_the_feature_set_that_its_daemon_reports() {
 
 #[test]
 fn only_an_sbd_that_would_never_arm_limits_the_node() {
-    let ceiling = |settings| with_sbd(settings).1.node_compat(None).unwrap().ceiling();
+    let ceiling = |settings| with_sbd(settings).1.highest_safe_level();
     assert_eq!(ceiling("#SBD_DEVICE=/dev/sda\nSBD_DEVICE=\"\"\n"), CompatLevel::V2_1_5);
     assert_eq!(ceiling("SBD_DEVICE=\"/dev/sda\"\n"), CompatLevel::NEWEST);
     assert_eq!(ceiling("SBD_PACEMAKER=no\n"), CompatLevel::NEWEST);
-    assert_eq!(with_sbd("SBD_DEVICE=/dev/sda").1.highest_level(Severity::Degraded), CompatLevel::V2_1_5);
+    assert_eq!(with_sbd("SBD_DEVICE=/dev/sda").1.highest_readable_level(), CompatLevel::V2_1_5);
     assert!(host(&[DEBIAN_12, ("usr/sbin/sbd", "")]).1.neighbours().is_empty(), "installed, but not in use");
 }
 
@@ -94,7 +94,7 @@ fn an_sbd_that_runs_counts_unless_it_is_ours() {
 fn drbds_handler_counts_when_it_is_configured_and_old() {
     let highest = |script: &str, configuration: &str| {
         let files = [("usr/lib/drbd/crm-fence-peer.9.sh", script), ("etc/drbd.d/r0.res", configuration)];
-        host(&files).1.highest_level(Severity::Degraded)
+        host(&files).1.highest_readable_level()
     };
     let line = "fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";";
     assert_eq!(highest("", line), CompatLevel::V2_1_6);
@@ -109,8 +109,57 @@ fn a_machine_without_the_package_and_a_cib_is_no_node() {
 }
 
 #[test]
-fn a_pin_outranks_the_host() {
-    let (_root, host) = host(&[DEBIAN_12]);
-    assert_eq!(host.node_compat(Some("3.0")), Ok(NodeCompat::pinned(CompatLevel::V3_0_2)));
-    assert!(host.node_compat(Some("2.0")).is_err());
+fn an_sbd_without_a_pid_file_or_a_unit_is_found_by_name() {
+    let (_root, host) = host(&[
+        DEBIAN_12,
+        ("usr/sbin/sbd", ""),
+        ("proc/7/comm", "sbd\n"),
+        ("proc/7/status", "Name:\tsbd\nPPid:\t41\n"),
+        ("proc/41/comm", "sbd\n"),
+        ("proc/41/status", "Name:\tsbd\nPPid:\t1\n"),
+    ]);
+    assert_eq!(host.sbd_files().locate(), Some(41), "the inquisitor, not its servant");
+    assert_eq!(host.highest_safe_level(), CompatLevel::V2_1_5);
+}
+
+#[test]
+fn stale_files_do_not_make_another_process_an_sbd() {
+    let pid = std::process::id();
+    let (pid_file, state) = (format!("{pid:>10}\n"), format!("{pid} armed 5\n"));
+    let (root, host) = host(&[("run/crm/sbd.pid", &pid_file), ("run/crm/sbd.state", &state)]);
+    assert_eq!(host.sbd_files().state_file(), root.path().join("run/crm/sbd.state"));
+    assert_eq!((host.sbd_files().locate(), host.sbd_files().running()), (None, None));
+}
+
+#[test]
+fn the_library_is_read_once_and_only_for_a_level_that_depends_on_it() {
+    let library = ("usr/lib64/libcrmcommon.so.34.10.0", "\x003.19.0\x00");
+    let (root, host) = host(&[library, ("usr/sbin/crm", ""), ("usr/sbin/pcs", ""), ("usr/sbin/sbd", "")]);
+    assert_eq!(host.highest_safe_level(), CompatLevel::NEWEST);
+    assert_eq!(host.distribution_level.get(), None);
+    assert_eq!(host.highest_readable_level(), CompatLevel::V2_1_10);
+    std::fs::remove_file(root.path().join(library.0)).unwrap();
+    assert_eq!(host.distribution_level(), CompatLevel::V2_1_7);
+}
+
+#[test]
+fn a_pin_is_a_release_or_empty() {
+    assert_eq!(parse_pin(Some("3.0")), Ok(Some(CompatLevel::V3_0_2)));
+    assert_eq!((parse_pin(None), parse_pin(Some(""))), (Ok(None), Ok(None)));
+    assert!(parse_pin(Some("2.0")).is_err());
+}
+
+/// The script has a table of its own, because it must also accept releases that are no compatibility level.
+#[test]
+fn the_downgrade_script_has_the_first_release_of_every_level() {
+    let script = include_str!("../../../packaging/root/usr/lib/systole/downgrade-cib");
+    let table = script.split_once("<<END\n").unwrap().1.split_once("\nEND\n").unwrap().0;
+    let row = |level: CompatLevel| {
+        let series = level.release().rsplit_once('.').unwrap().0;
+        let first = (0..100).map(|patch| format!("{series}.{patch}")).find(|name| name.parse() == Ok(level));
+        let (major, minor) = level.newest_schema();
+        format!("{} {} {major}.{minor}", first.unwrap(), level.feature_set())
+    };
+    let expected: Vec<String> = CompatLevel::released().into_iter().map(row).collect();
+    assert_eq!(table.lines().collect::<Vec<_>>(), expected);
 }

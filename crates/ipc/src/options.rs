@@ -45,10 +45,7 @@ impl ClientOptions {
     pub fn from_environment() -> ClientOptions {
         ClientOptions {
             name_prefix: std::env::var("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
-            dialect: std::env::var("SYSTOLE_PROFILE")
-                .ok()
-                .and_then(|name| name.parse().ok())
-                .map(Dialect::of),
+            dialect: compat::pinned_level().map(Dialect::of),
             ..ClientOptions::default()
         }
     }

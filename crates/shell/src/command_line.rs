@@ -25,7 +25,7 @@ pub fn command_line(
     let program = service.program();
     let command = Command::new(program)
         .about(about)
-        .version(environment.compat.level().release())
+        .version(environment.level.release())
         .disable_version_flag(true)
         .disable_help_flag(true)
         .args(own)
@@ -64,7 +64,7 @@ pub fn command_line(
     })?;
     if matches.get_flag("version") {
         // Whoever reads it may have gone.
-        let _ = writeln!(io::stdout(), "Pacemaker {}", environment.compat.level().release());
+        let _ = writeln!(io::stdout(), "Pacemaker {}", environment.level.release());
         return Err(ExitCode::OK);
     }
     if matches.get_count("verbose") > 0 {

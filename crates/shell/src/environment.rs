@@ -3,7 +3,7 @@
 
 use crate::{SyslogOptions, Traced};
 use ipc::{ClientOptions, ServerOptions};
-use model::{Instant, NodeCompat, Now, WallTime};
+use model::{CompatLevel, Instant, NodeCompat, Now, WallTime};
 use std::env;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -116,7 +116,11 @@ pub struct Environment {
     /// Where things are (`SYSTOLE_ROOT`).
     pub paths: Paths,
     /// The compatibility level at start: by `SYSTOLE_PROFILE`, the CIB on disk, or the distribution.
-    pub compat: NodeCompat,
+    pub level: CompatLevel,
+    /// The parsed `SYSTOLE_PROFILE`. An invalid value pins nothing.
+    pub pin: compat::Pin,
+    /// The host's files below [`Paths::root`].
+    pub host: compat::Host,
     /// This node's name (`SYSTOLE_NODE`), if the environment says.
     pub node_name: Option<String>,
     /// Put before IPC names (`SYSTOLE_IPC_PREFIX`).
@@ -156,6 +160,7 @@ impl Environment {
         };
         let paths = Paths::below(&lookup("SYSTOLE_ROOT").map(PathBuf::from).unwrap_or_default());
         let host = compat::Host::new(&paths.root);
+        let pin = compat::parse_pin(lookup(compat::PIN_VARIABLE).as_deref());
         let is_machine = paths.root.as_os_str().is_empty();
         let log_file = match pcmk("logfile") {
             None => Some(paths.log.clone()),
@@ -167,10 +172,9 @@ impl Environment {
             .unwrap_or_default();
         fence_path.push(PathBuf::from("/usr/sbin"));
         Environment {
-            compat: host
-                .node_compat(lookup(compat::PIN_VARIABLE).as_deref())
-                .or_else(|_| host.node_compat(None))
-                .unwrap_or_default(),
+            level: pin.clone().unwrap_or_default().unwrap_or_else(|| host.level()),
+            pin,
+            host,
             node_name: lookup("SYSTOLE_NODE"),
             ipc_prefix: lookup("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
             cluster: lookup("SYSTOLE_CLUSTER"),
@@ -200,6 +204,14 @@ impl Environment {
             is_subdaemon: is_set("mcp"),
             clock: Clock::default(),
             paths,
+        }
+    }
+
+    /// The level at start and the levels that may be adopted. Inspects the host's SBD, so call it once.
+    pub fn compat(&self) -> NodeCompat {
+        match self.pin {
+            Ok(Some(level)) => NodeCompat::pinned(level),
+            _ => NodeCompat::following(self.level, self.host.highest_safe_level()),
         }
     }
 
@@ -246,7 +258,7 @@ mod tests {
         assert_eq!(environment.paths.run, Path::new("/run/crm"));
         assert_eq!(environment.paths.ipc, Path::new("/dev/shm"));
         assert_eq!(environment.log.file.as_deref(), Some(Path::new("/var/log/pacemaker/pacemaker.log")));
-        assert!(!environment.compat.is_pinned());
+        assert!(!environment.compat().is_pinned());
         assert!(!environment.log.debug && !environment.log.stderr && !environment.respawned);
     }
 
@@ -259,7 +271,7 @@ mod tests {
         {
             assert!(path.starts_with("/tmp/n1"), "{}", path.display());
         }
-        assert_eq!(environment.compat, NodeCompat::pinned(model::CompatLevel::V2_1_5));
+        assert_eq!(environment.compat(), NodeCompat::pinned(CompatLevel::V2_1_5));
         assert_eq!(environment.fence_path, [Path::new("/a"), Path::new("/b"), Path::new("/usr/sbin")]);
     }
 

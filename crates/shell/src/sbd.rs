@@ -2,44 +2,21 @@
 //! Whether SBD watches over this node, and what its settings mean for Pacemaker's daemons.
 
 use crate::Paths;
+use compat::{Host, RunningSbd, SbdFiles};
 use messages::fencer::SbdState;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-/// Its process, by the name that the kernel keeps of it.
-const NAME: &str = "sbd";
+fn files(paths: &Paths) -> SbdFiles {
+    Host::new(&paths.root).sbd_files()
+}
 
-/// The process that feeds the watchdog, if there is one: as its file says, or else by its name.
+/// Returns the ID of the process that feeds the watchdog, if there is one.
 pub fn locate(paths: &Paths) -> Option<u32> {
-    if !paths.root.as_os_str().is_empty() {
-        return read(&paths.run.join("sbd.pid"));
-    }
-    read(Path::new("/run/sbd.pid")).or_else(|| {
-        let pids = fs::read_dir("/proc")
-            .ok()?
-            .flatten()
-            .filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        // Its servants have the same name; it is their parent.
-        pids.into_iter().find(|pid| is_sbd(*pid) && !parent(*pid).is_some_and(is_sbd))
-    })
+    files(paths).locate()
 }
 
-fn read(file: &Path) -> Option<u32> {
-    let pid = fs::read_to_string(file).ok()?.trim().parse().ok()?;
-    is_sbd(pid).then_some(pid)
-}
-
-fn is_sbd(pid: u32) -> bool {
-    pid > 1 && fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == NAME)
-}
-
-fn parent(pid: u32) -> Option<u32> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
-}
-
-/// How long a node's watchdog waits (`SBD_WATCHDOG_TIMEOUT`); zero if nobody says.
+/// The watchdog's timeout (`SBD_WATCHDOG_TIMEOUT`); zero if it is not set.
 pub fn watchdog_timeout() -> Duration {
     let text = std::env::var("SBD_WATCHDOG_TIMEOUT").unwrap_or_default();
     let ms = model::lenient::timeout_ms(&text).and_then(|ms| u64::try_from(ms).ok());
@@ -48,17 +25,15 @@ pub fn watchdog_timeout() -> Duration {
 
 /// The file in which our SBD publishes its process ID and its [`SbdState`], separated by a space.
 pub fn state_file(paths: &Paths) -> PathBuf {
-    let folder = if paths.root.as_os_str().is_empty() { Path::new("/run") } else { &paths.run };
-    folder.join("sbd.state")
+    files(paths).state_file()
 }
 
 /// Returns the state of this node's SBD. ClusterLabs' sbd publishes none, so its settings stand in for it.
 pub fn state(paths: &Paths) -> SbdState {
-    let text = fs::read_to_string(state_file(paths)).unwrap_or_default();
-    match text.trim().split_once(' ') {
-        Some((pid, state)) if pid.parse().is_ok_and(is_sbd) => SbdState::parse(state),
-        _ if locate(paths).is_some() => state_by_settings(|name| std::env::var(name).unwrap_or_default()),
-        _ => SbdState::Absent,
+    match files(paths).running() {
+        Some(RunningSbd::Systole(state)) => SbdState::parse(&state),
+        Some(RunningSbd::ClusterLabs) => state_by_settings(|name| std::env::var(name).unwrap_or_default()),
+        None => SbdState::Absent,
     }
 }
 
@@ -87,6 +62,7 @@ pub fn syncs_startup() -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn settings_tell_whether_the_watchdog_must_fire() {
@@ -107,17 +83,5 @@ mod tests {
         fs::create_dir_all(&paths.run).unwrap();
         fs::write(state_file(&paths), format!("{} armed 5\n", std::process::id())).unwrap();
         assert_eq!(state(&paths), SbdState::Absent);
-    }
-
-    #[test]
-    fn only_sbd_is_taken_for_it() {
-        let folder = tempfile::tempdir().unwrap();
-        let paths = Paths::below(folder.path());
-        assert_eq!(locate(&paths), None);
-        fs::create_dir_all(&paths.run).unwrap();
-        // Who has its number now is somebody else.
-        fs::write(paths.run.join("sbd.pid"), format!("{:>10}\n", std::process::id())).unwrap();
-        assert_eq!(locate(&paths), None);
-        assert_eq!(parent(std::process::id()), Some(std::os::unix::process::parent_id()));
     }
 }

@@ -5,6 +5,7 @@ use model::CompatLevel;
 
 /// Returns this node's level. A machine that is no cluster node has the newest.
 pub(crate) fn node_level() -> CompatLevel {
-    let pinned = std::env::var(compat::PIN_VARIABLE).ok().and_then(|release| release.parse().ok());
-    pinned.or_else(|| compat::Host::from_environment().node_level()).unwrap_or(CompatLevel::NEWEST)
+    compat::pinned_level()
+        .or_else(|| compat::Host::from_environment().node_level())
+        .unwrap_or(CompatLevel::NEWEST)
 }

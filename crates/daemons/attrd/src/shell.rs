@@ -17,7 +17,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Ok(options) => options,
         Err(code) => return code,
     };
-    let config = Config { compat: environment.compat, stand_alone: options.get_flag("stand-alone") };
+    let config = Config { compat: environment.compat(), stand_alone: options.get_flag("stand-alone") };
     let daemon = Daemon::of(Service::Attrd).alone(config.stand_alone);
     let mut journal = JournalFile::in_directory(&environment.paths.run);
     let inherited = if config.stand_alone { String::new() } else { journal.inherit(environment.respawned) };

@@ -98,7 +98,7 @@ struct Options {
 /// The program; `args[0]` is the name it was called by.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-based");
-    let metadata = || option_list::of_daemon(Reader::Manager, environment.compat.level().release());
+    let metadata = || option_list::of_daemon(Reader::Manager, environment.level.release());
     if let Some(code) = shell::answer(&args, "metadata", metadata) {
         return code;
     }
@@ -127,7 +127,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         eprintln!("pacemaker-based: Bad permissions on {}: {error}", folder.display());
         return ExitCode::FATAL;
     }
-    let mut store = Store::new(folder, environment.compat.level());
+    let mut store = Store::new(folder, environment.level);
     if options.stand_alone {
         store = store.keeping_status();
     } else {
@@ -136,7 +136,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
     let (loaded, unreadable) = match store.read() {
         Ok(loaded) => (loaded, None),
         Err(error) => {
-            let cib = cib::empty(environment.compat.level());
+            let cib = cib::empty(environment.level);
             (
                 Loaded { cib, source: Source::Live, notes: Notes::default(), warnings: Vec::new() },
                 Some(error.to_string()),
@@ -150,7 +150,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
     let doors = Doors::new(&loaded.cib, &environment.paths.root);
     let writes = !options.stand_alone || options.disk_writes;
     let config = Config {
-        compat: environment.compat,
+        compat: environment.compat(),
         cib: loaded.cib,
         notes: loaded.notes,
         unreadable,

@@ -33,11 +33,11 @@ impl Effects<Controld> for Machine {
 /// The program `pacemaker-controld`.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Controld.program());
-    let metadata = || option_list::of_daemon(Reader::Controller, environment.compat.level().release());
+    let metadata = || option_list::of_daemon(Reader::Controller, environment.level.release());
     if let Some(code) = shell::answer(&args, "metadata", metadata) {
         return code;
     }
-    let version = || format!("CRM Version: {} ({BUILD})\n", environment.compat.level().release());
+    let version = || format!("CRM Version: {} ({BUILD})\n", environment.level.release());
     if let Some(code) = shell::answer(&args, "version", version) {
         return code;
     }
@@ -49,14 +49,12 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         ["PCMK", "HA"].into_iter().find_map(|prefix| std::env::var(format!("{prefix}_{name}")).ok())
     };
     let start_state = setting("node_start_state");
-    let host = compat::Host::new(&environment.paths.root);
+    let compat = environment.compat();
     let config = Config {
         respawned: environment.respawned,
-        compat: environment.compat,
+        compat,
         uuid: uuid::Uuid::new_v4().to_string(),
-        readable_level: Some(
-            host.highest_level(compat::Severity::Degraded).min(environment.compat.ceiling()),
-        ),
+        readable_level: Some(environment.host.highest_readable_level().min(compat.ceiling())),
         infrastructure: "corosync".to_owned(),
         have_watchdog: ::shell::sbd::locate(&environment.paths).is_some(),
         start_in_standby: match start_state.as_deref() {

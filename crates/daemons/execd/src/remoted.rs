@@ -44,8 +44,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         .find_map(|prefix| std::env::var(format!("{prefix}_node_start_state")).ok());
     let (agents, orphans) = Agents::new(&environment, GUISE.program);
     let sbd = Some(shell::sbd::state(&environment.paths));
-    let sbd_limit = Some(environment.compat.ceiling())
-        .filter(|limit| *limit < model::CompatLevel::NEWEST && !environment.compat.is_pinned());
+    let compat = environment.compat();
+    let sbd_limit =
+        Some(compat.ceiling()).filter(|limit| *limit < model::CompatLevel::NEWEST && !compat.is_pinned());
     let config = Config { node_name: environment.local_node_name(), start_state, orphans, sbd, sbd_limit };
     let core = Remoted::new(config, environment.now());
     let machine = Machine { agents, links: Links::default(), settings, paths: environment.paths.clone() };

@@ -17,7 +17,7 @@ use std::ffi::OsString;
 /// Runs the fencer to its end.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Fenced.program());
-    let metadata = || option_list::of_daemon(Reader::Fencer, environment.compat.level().release());
+    let metadata = || option_list::of_daemon(Reader::Fencer, environment.level.release());
     if let Some(code) = shell::answer(&args, "metadata", metadata) {
         return code;
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks before the daemons start that the node's neighbours can read the CIB at its compatibility level.
 
-use compat::{Host, PIN_VARIABLE, Severity};
+use compat::{Host, PIN_VARIABLE, Pin, Severity};
 use messages::core::{Level, Service};
+use model::CompatLevel;
 use shell::{Environment, Log};
 
 /// Logs each problem, and returns whether the node may start.
 pub(crate) fn may_start(environment: &Environment) -> bool {
-    let pin = std::env::var(PIN_VARIABLE).ok().filter(|pin| !pin.is_empty());
-    let findings = findings(&Host::new(&environment.paths.root), pin.as_deref());
+    let findings = findings(&environment.host, &environment.pin, environment.level);
     if findings.is_empty() {
         return true;
     }
@@ -22,15 +22,11 @@ pub(crate) fn may_start(environment: &Environment) -> bool {
     findings.iter().all(|(level, _)| *level != Level::Critical)
 }
 
-fn findings(host: &Host, pin: Option<&str>) -> Vec<(Level, String)> {
+fn findings(host: &Host, pin: &Pin, level: CompatLevel) -> Vec<(Level, String)> {
     let mut findings = Vec::new();
-    let level = host.node_compat(pin).map_or_else(
-        |unknown| {
-            findings.push((Level::Warning, format!("Ignoring {PIN_VARIABLE}: {unknown}")));
-            host.level()
-        },
-        model::NodeCompat::level,
-    );
+    if let Err(unknown) = pin {
+        findings.push((Level::Warning, format!("Ignoring {PIN_VARIABLE}: {unknown}")));
+    }
     let problems = host.neighbours().into_iter().filter_map(|neighbour| neighbour.problem(level));
     findings.extend(problems.map(|problem| match problem.severity {
         Severity::Unsafe => (Level::Critical, format!("Refusing to start: {problem}")),
@@ -61,12 +57,16 @@ mod tests {
             write(name, text);
         }
         let host = Host::new(root.path());
-        let levels = |pin| findings(&host, pin).into_iter().map(|(level, _)| level).collect::<Vec<_>>();
+        let found = |value| {
+            let pin = compat::parse_pin(value);
+            findings(&host, &pin, pin.clone().unwrap_or_default().unwrap_or_else(|| host.level()))
+        };
+        let levels = |pin| found(pin).into_iter().map(|(level, _)| level).collect::<Vec<_>>();
         assert_eq!(levels(None), []);
         assert_eq!(levels(Some("4")), [Level::Warning]);
         assert_eq!(levels(Some("3.0")), [Level::Critical]);
         write("var/lib/pacemaker/cib/cib.xml", "<cib crm_feature_set=\"3.20.5\"/>");
         assert_eq!(levels(None), [Level::Critical]);
-        assert!(findings(&host, None)[0].1.contains("systemctl enable systole-sbd"));
+        assert!(found(None)[0].1.contains("systemctl enable systole-sbd"));
     }
 }

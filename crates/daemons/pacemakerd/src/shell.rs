@@ -65,9 +65,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     environment.log.debug |= arguments.verbose;
     let answer = match arguments.task {
         Task::Help => USAGE.to_owned(),
-        Task::Version => format!("Pacemaker {}\n", environment.compat.level().release()),
-        Task::Features => features(environment.compat.level()),
-        Task::Shutdown => return shut_down(&environment.client_options(), environment.compat.level()),
+        Task::Version => format!("Pacemaker {}\n", environment.level.release()),
+        Task::Features => features(environment.level),
+        Task::Shutdown => return shut_down(&environment.client_options(), environment.level),
         Task::Run => {
             // Daemons without a cluster would only end and be started again, a hundred times.
             return match environment.cluster.as_deref().unwrap_or_default().parse::<cluster::Address>() {
@@ -131,7 +131,7 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     }
     let fail_fast =
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);
-    let mut core = Pacemakerd::new(Config { compat: environment.compat.level(), fail_fast });
+    let mut core = Pacemakerd::new(Config { compat: environment.level, fail_fast });
     if shell::sbd::locate(&environment.paths).is_some() && shell::sbd::syncs_startup() {
         core = core.in_step_with_sbd();
     }

@@ -47,7 +47,7 @@ fn save_all(directory: &std::path::Path, mut jobs: mpsc::UnboundedReceiver<Job>)
 /// The program; `args[0]` is the name it was called by.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-schedulerd");
-    let metadata = || option_list::of_daemon(Reader::Scheduler, environment.compat.level().release());
+    let metadata = || option_list::of_daemon(Reader::Scheduler, environment.level.release());
     if let Some(code) = shell::answer(&args, "metadata", metadata) {
         return code;
     }
@@ -57,7 +57,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     }
     let directory = environment.paths.pengine.clone();
     let config = Config {
-        compat: environment.compat,
+        compat: environment.compat(),
         directory: directory.display().to_string(),
         numbers: save::read_numbers(&directory),
     };

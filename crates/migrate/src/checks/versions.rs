@@ -135,7 +135,7 @@ fn check_feature_sets(cib: &Element, facts: &Facts, level: CompatLevel, findings
 fn pinned_level(facts: &Facts, level: CompatLevel, findings: &mut Vec<Finding>) -> Option<CompatLevel> {
     let mut files = facts.node.as_ref()?.pacemaker_settings.iter().rev();
     let (file, value) = files.find_map(|settings| Some((&settings.file, settings.get(PIN_VARIABLE)?)))?;
-    let pinned = value.parse::<CompatLevel>();
+    let pinned = compat::parse_pin(Some(value)).transpose()?;
     let text = match &pinned {
         Ok(pinned) if *pinned == level => return None,
         Ok(pinned) => format!("{file} pins this node to level {pinned}, but the cluster is at {level}"),

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Finds the SBD that runs on a host, and tells Systole's from ClusterLabs'.
+
+use crate::Host;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The process name (`comm`) of both implementations.
+const NAME: &str = "sbd";
+
+/// The SBD that runs on a host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RunningSbd {
+    /// Systole's, with the state that it has published.
+    Systole(String),
+    /// ClusterLabs', which publishes no state.
+    ClusterLabs,
+}
+
+/// The files through which a host's SBD is found.
+#[derive(Clone, Debug)]
+pub struct SbdFiles {
+    /// The directory of `sbd.pid` and `sbd.state`.
+    run: PathBuf,
+    proc: PathBuf,
+    /// Other nodes' processes are in `proc` too, so a name proves nothing.
+    is_proc_shared: bool,
+}
+
+impl Host {
+    /// A root without `proc` is a node in a directory (`SYSTOLE_ROOT`), which shares the machine's process table.
+    pub fn sbd_files(&self) -> SbdFiles {
+        let proc = self.path("proc");
+        if self.root == Path::new("/") || proc.is_dir() {
+            SbdFiles { run: self.path("run"), proc, is_proc_shared: false }
+        } else {
+            SbdFiles { run: self.path("run/crm"), proc: "/proc".into(), is_proc_shared: true }
+        }
+    }
+}
+
+impl SbdFiles {
+    /// The file in which Systole's SBD publishes its process ID and its state, separated by a space.
+    pub fn state_file(&self) -> PathBuf {
+        self.run.join("sbd.state")
+    }
+
+    /// Returns the ID of the process that feeds the watchdog: by the PID file, else by name, as `pcmk__locate_sbd()` does.
+    pub fn locate(&self) -> Option<u32> {
+        let recorded =
+            fs::read_to_string(self.run.join("sbd.pid")).ok().and_then(|pid| pid.trim().parse().ok());
+        recorded.filter(|pid| self.is_sbd(*pid)).or_else(|| self.find_by_name())
+    }
+
+    /// Returns the running SBD, or `None` if there is none.
+    pub fn running(&self) -> Option<RunningSbd> {
+        let text = fs::read_to_string(self.state_file()).unwrap_or_default();
+        match text.trim().split_once(' ') {
+            Some((pid, state)) if pid.parse().is_ok_and(|pid| self.is_sbd(pid)) => {
+                Some(RunningSbd::Systole(state.to_owned()))
+            }
+            _ => self.locate().map(|_| RunningSbd::ClusterLabs),
+        }
+    }
+
+    fn find_by_name(&self) -> Option<u32> {
+        if self.is_proc_shared {
+            return None;
+        }
+        let entries = fs::read_dir(&self.proc).ok()?.flatten();
+        let mut pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        // The servants have the same name, and are its children.
+        pids.find(|pid| self.is_sbd(*pid) && !self.parent(*pid).is_some_and(|parent| self.is_sbd(parent)))
+    }
+
+    fn is_sbd(&self, pid: u32) -> bool {
+        pid > 1 && self.of_process(pid, "comm").is_some_and(|name| name.trim() == NAME)
+    }
+
+    fn parent(&self, pid: u32) -> Option<u32> {
+        self.of_process(pid, "status")?
+            .lines()
+            .find_map(|line| line.strip_prefix("PPid:"))?
+            .trim()
+            .parse()
+            .ok()
+    }
+
+    fn of_process(&self, pid: u32, file: &str) -> Option<String> {
+        fs::read_to_string(self.proc.join(format!("{pid}/{file}"))).ok()
+    }
+}
