@@ -1,57 +1,64 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One vote, read from a message.
+//! Parses `vote` and `no-vote` messages.
 
 use messages::controller::Envelope;
 use model::FeatureSet;
 use std::fmt;
 use std::time::Duration;
 
-/// For oneself, or for another.
+/// The two election messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoteKind {
-    /// `vote`: the sender stands.
+    /// `vote`: the sender is a candidate.
     Vote,
-    /// `no-vote`: the sender agrees that the owner wins.
+    /// `no-vote`: the sender concedes to the round's owner.
     NoVote,
+}
+
+impl VoteKind {
+    /// The message's `crm_task`.
+    pub(crate) const fn task(self) -> &'static str {
+        match self {
+            VoteKind::Vote => "vote",
+            VoteKind::NoVote => "no-vote",
+        }
+    }
 }
 
 impl fmt::Display for VoteKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            VoteKind::Vote => "vote",
-            VoteKind::NoVote => "no-vote",
-        })
+        f.pad(self.task())
     }
 }
 
-/// What a message says about an election.
+/// The contents of an election message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vote {
-    /// Stands or agrees.
+    /// Vote or no-vote.
     pub kind: VoteKind,
-    /// The id of the node that started the round.
+    /// The ID of the node that started the round.
     pub owner: String,
-    /// The owner's counter of rounds.
+    /// The number of the owner's round.
     pub round: u64,
     /// The sender's feature set.
     pub version: FeatureSet,
-    /// Processor time of the sender; votes have it, no-votes do not.
+    /// The sender's CPU time; `None` in a no-vote.
     pub age: Option<Duration>,
 }
 
-/// The message is no vote.
+/// The reason why a message is not a valid election message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VoteError {
-    /// Neither vote nor no-vote.
+    /// The task is neither `vote` nor `no-vote`.
     #[error("'{0}' is not a known election op (expected vote or no-vote)")]
     UnknownTask(String),
-    /// Something required is missing, or no number where it must be one.
+    /// A required attribute is missing or malformed.
     #[error("'{0}' is missing or invalid")]
     Invalid(&'static str),
 }
 
 impl Vote {
-    /// From a message in the general form.
+    /// Parses a message.
     pub fn read(message: &Envelope) -> Result<Vote, VoteError> {
         let number = |name| {
             let value = message.extra(name).and_then(|text| text.parse::<u64>().ok());

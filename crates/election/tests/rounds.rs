@@ -76,6 +76,7 @@ impl World {
                 Output::Lost { .. } | Output::Log { .. } => {}
             }
         }
+        self.peers[index].election.check_invariants().unwrap();
     }
 
     fn run(&mut self, up: &[usize]) {
@@ -132,7 +133,7 @@ fn lower_feature_set_beats_work_done_beats_name() {
 }
 
 #[test]
-fn a_silent_peer_delays_until_the_timeout_or_its_leave() {
+fn an_unresponsive_peer_delays_until_the_timeout_or_its_exit() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1), ("c", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1]);
@@ -147,9 +148,9 @@ fn a_silent_peer_delays_until_the_timeout_or_its_leave() {
     assert_eq!((world.states()[0], world.peers[0].won), (ElectionState::Won, 1));
 }
 
-/// Whoever misses a leader calls for another election, long before a silent peer is given up.
+/// Nodes without a leader call for elections long before an unresponsive peer times out.
 #[test]
-fn calls_for_more_elections_do_not_prolong_the_wait_for_a_silent_peer() {
+fn calls_for_more_elections_do_not_prolong_the_wait_for_an_unresponsive_peer() {
     let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 5), ("c", NEW, 7)]);
     world.start(0);
     for _ in 0..14 {
@@ -167,9 +168,9 @@ fn calls_for_more_elections_do_not_prolong_the_wait_for_a_silent_peer() {
     );
 }
 
-/// Leaders change in quick succession when each lacks something. The time that a peer has been silent is not waited again.
+/// Leaders change in quick succession when each lacks a daemon. They do not each wait the whole timeout for the same peer.
 #[test]
-fn silence_counts_across_elections_until_the_peer_answers() {
+fn the_timeout_counts_across_elections_until_the_peer_answers() {
     let mut world = World::new(&[("a", NEW, 5), ("b", NEW, 9), ("c", NEW, 1)]);
     let left = |world: &World| world.peers[0].election.next_timeout().unwrap().elapsed() - world.now;
     world.start(0);
@@ -184,7 +185,7 @@ fn silence_counts_across_elections_until_the_peer_answers() {
         assert_eq!(left(&world), Duration::from_secs(wait));
     }
 
-    // Who was answering has all the time, and so has the silent one once it has answered, or is another process.
+    // The whole timeout applies to a responsive peer, and to the other one once it has answered or been replaced.
     let mut replaced = world.peers[0].election.clone();
     replaced.stop();
     replaced.forget_vote("c");
@@ -212,7 +213,7 @@ fn two_callers_at_once_still_make_one_winner() {
 }
 
 #[test]
-fn who_just_lost_does_not_start_another_round() {
+fn a_node_that_just_lost_does_not_start_another_round() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1]);
@@ -235,7 +236,7 @@ fn who_just_lost_does_not_start_another_round() {
 }
 
 #[test]
-fn hostile_votes_change_nothing() {
+fn invalid_votes_change_nothing() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1)]);
     world.start(0);
     let now = world.now(0);
@@ -253,14 +254,14 @@ fn hostile_votes_change_nothing() {
         let bad = Envelope::from_xml(&bad.to_xml("test", NEW)).unwrap();
         assert_eq!(world.peers[0].election.on_message(now, "b", &bad, true), ElectionState::InProgress);
     }
-    // A full vote of somebody who is no peer does not count either.
-    let stranger = age("99").with_extra("election-age-nano-sec", 0);
-    let stranger = Envelope::from_xml(&stranger.to_xml("test", NEW)).unwrap();
-    assert_eq!(world.peers[0].election.on_message(now, "nobody", &stranger, true), ElectionState::InProgress);
+    // Nor does a valid vote from a node that is not a member.
+    let outsider = age("99").with_extra("election-age-nano-sec", 0);
+    let outsider = Envelope::from_xml(&outsider.to_xml("test", NEW)).unwrap();
+    assert_eq!(world.peers[0].election.on_message(now, "nobody", &outsider, true), ElectionState::InProgress);
 }
 
 #[test]
-fn who_may_not_lead_says_so() {
+fn a_node_that_cannot_win_sends_a_no_vote() {
     let mut world = World::new(&[("a", NEW, 1), ("b", NEW, 1)]);
     world.start(1);
     let (_, _, vote) = world.wire.pop_front().unwrap();
@@ -291,7 +292,7 @@ fn ages_that_a_vote_cannot_tell_apart_are_equal() {
 fn the_vote_of_a_process_that_is_gone_does_not_count() {
     let mut world = World::new(&[("a", NEW, 3), ("b", NEW, 2), ("c", NEW, 1)]);
     world.start(0);
-    // `c` has not been heard yet when the process of `b` that had voted is replaced.
+    // `c` has not answered yet when the process of `b` that had voted is replaced.
     world.run(&[0, 1]);
     world.peers[0].election.forget_vote("B");
     let c = Envelope::request("no-vote", "r".into(), "crmd", "crmd")
@@ -307,7 +308,7 @@ fn the_vote_of_a_process_that_is_gone_does_not_count() {
 }
 
 #[test]
-fn who_is_reluctant_has_another_elected() {
+fn an_ineligible_node_has_another_elected() {
     let mut world = World::new(&[("a", NEW, 9), ("b", NEW, 2), ("c", NEW, 1)]);
     world.start(0);
     world.run(&[0, 1, 2]);
@@ -320,8 +321,8 @@ fn who_is_reluctant_has_another_elected() {
 }
 
 #[test]
-fn nobody_leads_at_once_if_the_reluctant_one_is_the_oldest() {
-    // It must lead as long as it stands: newer ones wait until nobody has led for a while, and elect one of themselves.
+fn nobody_leads_at_once_if_the_ineligible_node_has_the_lowest_feature_set() {
+    // Newer nodes could not admit it, so they concede, and elect one of themselves only after their owners' timeout.
     let mut world = World::new(&[("a", OLD, 9), ("b", NEW, 2)]);
     world.peers[0].election.set_ineligible(true);
     world.start(0);
