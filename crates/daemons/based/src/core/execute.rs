@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Doing what is asked for, and telling who should know.
+//! Executes requests on the local CIB, and notifies subscribers of changes.
 
-use super::Based;
-use super::agreement::ORIGINAL_OP;
-use super::lineage::Lineage;
-use super::recent::Recent;
+use super::groups::GROUPS;
+use super::outbox::Outbox;
+use super::replication::{Change, digest_check, sync};
+use super::timer::Timer;
+use super::{Based, Validity};
 use ::cib::acl::{Facts, is_restricted};
 use ::cib::schema::SchemaVersion;
 use ::cib::upgrade::Event;
@@ -13,52 +14,44 @@ use ::cib::{
 };
 use messages::cib::{Notification, Reply};
 use messages::core::{EffectId, Level};
+use model::status::online_since;
 use model::{CompatLevel, FeatureSet, LegacyRc, Now};
-use std::time::Duration;
 use xml::Element;
 
-/// How long after the last change the primary compares CIBs.
-const PING_AFTER: Duration = Duration::from_secs(5);
-
-/// What a client is told.
+/// The result of a request.
 #[derive(Debug)]
 pub(super) struct Answer {
     rc: LegacyRc,
     data: Option<Element>,
-    /// Not before this is on disk.
-    pub after: Option<EffectId>,
-}
-
-/// Where a CIB is to be reached from other machines.
-fn ports(cib: &Element) -> [Option<&str>; 2] {
-    ["remote-tls-port", "remote-clear-port"].map(|name| cib.attr(name))
+    /// The write that must finish before the reply is sent.
+    pub write: Option<EffectId>,
 }
 
 impl Answer {
     pub(super) fn only(rc: LegacyRc) -> Answer {
-        Answer { rc, data: None, after: None }
+        Answer { rc, data: None, write: None }
     }
 
     fn with(data: Element) -> Answer {
-        Answer { rc: LegacyRc::OK, data: Some(data), after: None }
+        Answer { rc: LegacyRc::OK, data: Some(data), write: None }
     }
 
     fn refused(refusal: &Refusal) -> Answer {
-        Answer { rc: refusal.rc(), data: refusal.output(), after: None }
+        Answer { rc: refusal.rc(), data: refusal.output(), write: None }
     }
 
-    /// What another manager answered, for the client it is for.
+    /// The answer in a peer's reply.
     pub(super) fn from_peer(message: &Element) -> Answer {
         let number = |name| message.attr(name).and_then(|text| text.trim().parse().ok());
         let rc = number("cib_rc").or_else(|| number("cib_upgrade_rc"));
         Answer {
             rc: rc.map_or(LegacyRc::EPROTO, LegacyRc::new),
             data: message.child("cib_calldata").and_then(Element::first_element).cloned(),
-            after: None,
+            write: None,
         }
     }
 
-    /// The reply to a message.
+    /// Builds the reply to a request.
     pub(super) fn to_reply(&self, message: &Element) -> Element {
         let number = |name| message.attr(name).and_then(|text| text.trim().parse::<i64>().ok()).unwrap_or(0);
         Reply {
@@ -74,204 +67,257 @@ impl Answer {
 }
 
 impl Based {
-    /// Does what a message asks for. `None` if the answer comes by another way.
+    /// Executes a request. `None` if a sync message will carry the answer.
     pub(super) fn process(&mut self, now: Now, request: &Request, message: &Element) -> Option<Answer> {
-        if let Some(rc) = self.invalid {
+        let user = request.origin.user.as_deref();
+        if self.validity == Validity::Invalid {
+            let rc = LegacyRc::SCHEMA_VALIDATION;
             let text =
                 "Ignoring request because cluster configuration is invalid (please repair and restart)";
-            self.log(Level::Error, format!("{text}: {}", rc.text()));
-            let restricted = request.origin.user.as_deref().is_some_and(is_restricted);
-            return Some(Answer { rc, data: (!restricted).then(|| self.cib.clone()), after: None });
+            self.out.log(Level::Error, format!("{text}: {}", rc.text()));
+            let data = (!user.is_some_and(is_restricted)).then(|| self.cib.clone());
+            return Some(Answer { rc, data, write: None });
         }
-        if message.attr(super::groups::GROUPS).is_none() {
-            self.refresh_groups(request.origin.user.as_deref(), now);
+        if message.attr(GROUPS).is_none() {
+            self.groups.refresh(&self.cib, user, now.instant, &mut self.out);
         }
-        match request.operation {
-            Operation::Query => Some(match query(&self.cib, request, &self.context(now, message)) {
+        let level = self.config.compat.level();
+        Some(match request.operation {
+            Operation::Query => match query(&self.cib, request, &self.context(now, message)) {
                 Ok(found) => Answer::with(found),
                 Err(refusal) => Answer::refused(&refusal),
-            }),
-            Operation::Ping => Some(Answer::with(self.pong(message))),
-            Operation::Noop | Operation::Shutdown => Some(Answer::only(LegacyRc::OK)),
+            },
+            Operation::Ping => {
+                let (digest, version) = (self.config.digest_of(&self.cib), Version::of(&self.cib));
+                let sender = message.attr("src").unwrap_or("local");
+                self.out.log(
+                    Level::Info,
+                    format!("Reporting our current digest to {sender}: {digest} for {version}"),
+                );
+                Answer::with(digest_check::pong(
+                    message,
+                    &self.cib,
+                    &digest,
+                    level.feature_set(),
+                    &self.replica,
+                ))
+            }
+            Operation::Noop | Operation::Shutdown => Answer::only(LegacyRc::OK),
             Operation::IsPrimary => {
-                Some(Answer::only(if self.is_primary { LegacyRc::OK } else { LegacyRc::EPERM }))
+                Answer::only(if self.is_primary { LegacyRc::OK } else { LegacyRc::EPERM })
             }
-            Operation::Primary => Some(self.become_primary(true)),
-            Operation::Secondary => Some(self.become_primary(false)),
-            Operation::Sync => self.copy_to_all(message),
-            Operation::SyncOne => self.copy_to_sender(request, message),
-            Operation::Schemas if self.lacks_no_schema(request) => {
-                Some(Answer::with(Element::new("schemas")))
+            Operation::Primary | Operation::Secondary => {
+                self.set_primary(request.operation == Operation::Primary);
+                Answer::only(LegacyRc::OK)
             }
+            Operation::Sync if self.local.is_none() => Answer::only(LegacyRc::ENOTCONN),
+            Operation::Sync => {
+                self.out.log(Level::Debug, "Syncing CIB to all peers".to_owned());
+                self.send_sync(message, None);
+                return None;
+            }
+            // A Pacemaker peer could not apply a patch, and skips further patches until it has a whole CIB.
+            Operation::SyncOne => match request.origin.node.as_deref().filter(|node| !self.is_local(node)) {
+                Some(peer) => {
+                    self.send_sync(message, Some(peer));
+                    return None;
+                }
+                None => Answer::only(LegacyRc::OK),
+            },
+            Operation::Schemas if has_all_schemas(request, level) => Answer::with(Element::new("schemas")),
             Operation::Schemas | Operation::AbsDelete => {
-                Some(Answer::refused(&Refusal::Unsupported(request.operation)))
+                Answer::refused(&Refusal::Unsupported(request.operation))
             }
-            _ => Some(self.change(now, request, message)),
-        }
+            _ => self.change(now, request, message),
+        })
     }
 
-    /// The DC's manager compares the others with itself.
-    pub(super) fn become_primary(&mut self, primary: bool) -> Answer {
-        let changes = self.is_primary != primary;
+    pub(super) fn set_primary(&mut self, is_primary: bool) {
+        let changes = self.is_primary != is_primary;
         let (level, word) = if changes { (Level::Info, "now") } else { (Level::Debug, "still") };
-        let mode = if primary { "R/W" } else { "R/O" };
-        self.log(level, format!("We are {word} in {mode} mode"));
-        self.is_primary = primary;
-        Answer::only(LegacyRc::OK)
+        let mode = if is_primary { "R/W" } else { "R/O" };
+        self.out.log(level, format!("We are {word} in {mode} mode"));
+        self.is_primary = is_primary;
     }
 
     fn context(&self, now: Now, message: &Element) -> Context {
+        let level = self.config.compat.level();
         Context {
-            compat: self.config.compat.level(),
-            feature_set: Some(self.config.compat.level().feature_set()),
+            compat: level,
+            feature_set: Some(level.feature_set()),
             last_written: last_written(now.wall, self.config.utc_offset_secs),
             acl: Facts {
                 now: now.wall,
                 utc_offset_s: self.config.utc_offset_secs,
-                groups: self.groups_of(message),
+                groups: self.groups.for_request(message),
             },
-            cib_is_valid: self.is_valid,
+            cib_is_valid: self.validity == Validity::Valid,
             may_go_back: false,
-            has_pacemaker_peers: self.has_pacemaker_peers(),
+            has_pacemaker_peers: false,
         }
     }
 
-    /// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes agree.
-    fn has_pacemaker_peers(&self) -> bool {
-        let is_online =
-            |state: &&Element| state.attr("crmd").is_some_and(|crmd| !matches!(crmd, "offline" | "0"));
-        let is_ours = |state: &Element| {
-            let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
-            pairs.any(|pair| pair.attr("name") == Some(CompatLevel::HIGHEST_ATTRIBUTE))
-        };
-        let states = self.cib.child("status").into_iter().flat_map(Element::elements);
-        !self.config.compat.level().counts_all_added_elements() && !states.filter(is_online).all(is_ours)
-    }
-
+    /// Executes a change or a sync.
     fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
-        self.ping.changed();
-        let weight = self.weigh(request, message);
-        let mut context = Context { may_go_back: weight.is_gt(), ..self.context(now, message) };
+        self.digest_check.invalidate();
+        let rank = self.replica.compare_sync(&self.cib, request, message);
+        let mut context = Context { may_go_back: rank.is_gt(), ..self.context(now, message) };
+        // Only these operations can add elements that older Pacemaker releases do not count.
+        let may_add =
+            matches!(request.operation, Operation::Create | Operation::Modify | Operation::CommitTransaction);
+        context.has_pacemaker_peers =
+            may_add && !context.compat.counts_all_added_elements() && has_pacemaker_peers(&self.cib);
         if request.keeps_version || ::cib::compat::sets_level(request) {
             context.feature_set = Some(self.config.compat.ceiling().feature_set());
         }
         let result = (self.config.perform)(&self.cib, request, &context).and_then(|outcome| {
-            if weight.is_ge() {
+            if rank.is_ge() {
                 return Ok(outcome);
             }
             let [current, offered] = [&self.cib, &outcome.cib].map(Version::of);
             Err(Refusal::Outvoted { current, offered })
         });
-        let outcome = match result {
-            Ok(outcome) => outcome,
+        match result {
+            Ok(_) if request.options.has(CallOptions::DRY_RUN) => {
+                log_result(&self.cib, request, message, None, &mut self.out);
+                Answer::only(LegacyRc::OK)
+            }
+            Ok(outcome) => {
+                let mut write = self.commit(now, request, message, &outcome, context.last_written);
+                if request.keeps_version {
+                    write = self.replay_after_sync(now, message).or(write);
+                    if let Some(write) = write {
+                        self.replica.defer_all_until(write);
+                    }
+                }
+                Answer { rc: LegacyRc::OK, data: None, write }
+            }
             Err(refusal) => {
                 if let Refusal::Upgrade { events, .. } = &refusal {
-                    self.log_upgrade(events);
+                    log_upgrade(events, &mut self.out);
                 }
-                self.log_result(request, message, Err(&refusal));
-                if weight.is_lt() {
-                    self.doubt_witnesses(message.attr("src").unwrap_or_default());
-                    self.object(request, message);
+                log_result(&self.cib, request, message, Some(&refusal), &mut self.out);
+                let local = self.local.as_ref().map(|local| local.id);
+                if rank.is_lt() && self.replica.reject_sync(&self.cib, request, message, local) {
+                    let sender = message.attr("src").unwrap_or_default();
+                    self.out.log(
+                        Level::Notice,
+                        format!("Sending all nodes our CIB, which outranks that of {sender}"),
+                    );
+                    self.send_sync(&sync::rejection(sender), None);
                 }
-                return Answer::refused(&refusal);
+                Answer::refused(&refusal)
             }
-        };
-        if request.options.has(CallOptions::DRY_RUN) {
-            self.log_result(request, message, Ok(()));
-            return Answer::only(LegacyRc::OK);
         }
-        self.log_upgrade(&outcome.events);
-        let (old, agreed, quorum_record) = (self.cib.clone(), self.agreed, self.quorum_record.clone());
-        let left = self.left.note();
-        self.count_change(request, message, &outcome.cib);
-        // Ports are no part of the configuration, but whoever sets one wants it to stay; and they are followed on disk.
-        // Daemons read their level from there, too.
-        let must_be_written = outcome.must_be_written
-            || self.agreed != agreed
-            || ports(&old) != ports(&outcome.cib)
-            || old.attr("crm_feature_set") != outcome.cib.attr("crm_feature_set");
-        let after = self.activate(&outcome, must_be_written, context.last_written);
-        if !must_be_written && (self.quorum_record != quorum_record || self.left.note() != left) {
-            // Nobody waits for that.
-            self.write_notes();
+    }
+
+    /// Makes the outcome of a request the current CIB. Returns the write that the reply must wait for, if any.
+    fn commit(
+        &mut self,
+        now: Now,
+        request: &Request,
+        message: &Element,
+        outcome: &Outcome,
+        last_written: String,
+    ) -> Option<EffectId> {
+        log_upgrade(&outcome.events, &mut self.out);
+        let (old, old_notes) = (std::mem::replace(&mut self.cib, outcome.cib.clone()), self.replica.notes());
+        let is_local = message.attr("src").is_some_and(|sender| self.is_local(sender));
+        let change = Change { request, message, is_local, old: &old, new: &self.cib };
+        self.replica.apply(&change, &mut self.timers, &mut self.out);
+        self.config.compat.follow(self.cib.attr("crm_feature_set"));
+        self.validity = if outcome.is_valid { Validity::Valid } else { Validity::Unchecked };
+
+        // These are outside the configuration section, but the remote listener and starting daemons take them from the disk.
+        let differs = |name| old.attr(name) != self.cib.attr(name);
+        let root_changed =
+            ["remote-tls-port", "remote-clear-port", "crm_feature_set"].into_iter().any(differs);
+        let notes = self.replica.notes();
+        let mut write = None;
+        if outcome.must_be_written || root_changed || notes.agreed != old_notes.agreed {
+            write = self.persist(Some(last_written));
+        } else if notes.quorum_record != old_notes.quorum_record || notes.left != old_notes.left {
+            self.persist(None);
         }
-        self.look_up_new_groups(&old, now);
-        self.log_result(request, message, Ok(()));
-        self.ping.due = Some(now.instant + PING_AFTER);
+        self.groups.cib_changed(&old, &self.cib, now.instant, &mut self.out);
+        log_result(&self.cib, request, message, None, &mut self.out);
+        self.timers.start(Timer::DigestCheck, now.instant);
         if let Some(patch) = &outcome.patch
             && !request.options.has(CallOptions::INHIBIT_NOTIFY)
         {
-            let notification = self.notification(request, message, patch);
-            self.notify(&notification);
+            let notification = notification(&self.cib, request, message, patch, self.config.compat.level());
+            self.clients.notify(&notification, &mut self.out);
         }
-        self.help_old_nodes(request, message);
-        if !request.keeps_version {
-            return Answer { rc: LegacyRc::OK, data: None, after };
+        // Nodes that do not support transactions are sent the result.
+        if request.operation == Operation::CommitTransaction
+            && is_local
+            && self.local.is_some()
+            && predates_transactions(&self.cib)
+        {
+            self.send_sync(message, None);
         }
-        let after = self.add_what_came_since(now, message).or(after);
-        if let Some(effect) = after {
-            self.wait_for(effect);
-        }
-        Answer { rc: LegacyRc::OK, data: None, after }
+        write
     }
 
-    /// Makes the changes again that another node's CIB did not have yet when it was sent. The effect that puts them on disk.
-    fn add_what_came_since(&mut self, now: Now, copy: &Element) -> Option<EffectId> {
-        let missing = self.recent.since(copy.attr(Recent::LAST)?, copy.attr("src").unwrap_or_default());
-        let mut effect = None;
-        for message in missing {
+    /// Executes the changes again that a synced CIB lacks, and returns the last resulting write.
+    fn replay_after_sync(&mut self, now: Now, sync: &Element) -> Option<EffectId> {
+        let mut write = None;
+        for message in self.replica.changes_missing_from(sync) {
             if let Ok(request) = Request::from_message(&message) {
-                effect = self.change(now, &request, &message).after.or(effect);
+                write = self.change(now, &request, &message).write.or(write);
             }
         }
-        effect
+        write
     }
+}
 
-    /// Tells what happened on the way to another schema.
-    pub(super) fn log_upgrade(&mut self, events: &[Event]) {
-        for event in events {
-            for line in event.to_string().lines() {
-                self.log(event.level(), line.to_owned());
-            }
-        }
-    }
+/// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes agree.
+///
+/// A Systole release without compatibility levels looks the same in the CIB, and counts every change. Its epoch can then be ahead by
+/// one, with the same configuration, until the next digest check.
+fn has_pacemaker_peers(cib: &Element) -> bool {
+    let is_online = |state: &&Element| state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0);
+    let is_ours = |state: &Element| {
+        let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
+        pairs.any(|pair| pair.attr("name") == Some(CompatLevel::HIGHEST_ATTRIBUTE))
+    };
+    !cib.child("status").into_iter().flat_map(Element::elements).filter(is_online).all(is_ours)
+}
 
-    /// Takes a new CIB in; the effect that puts it on disk, if it must be there.
-    fn activate(
-        &mut self,
-        outcome: &Outcome,
-        must_be_written: bool,
-        last_written: String,
-    ) -> Option<EffectId> {
-        self.cib = outcome.cib.clone();
-        self.config.compat.follow(self.cib.attr("crm_feature_set"));
-        self.is_valid = outcome.is_valid;
-        (must_be_written && self.config.writes).then(|| self.persist(last_written))
-    }
+/// Whether a remote node that requests newer schema files already has every schema of the cluster's level.
+fn has_all_schemas(request: &Request, level: CompatLevel) -> bool {
+    let theirs = request.input.as_ref().and_then(|input| input.attr("version")?.parse().ok());
+    theirs.is_some_and(|theirs: SchemaVersion| theirs >= SchemaVersion::newest(level))
+}
 
-    fn notification(&self, request: &Request, message: &Element, patch: &Element) -> Element {
-        let Origin { node, client, .. } = request.origin.clone();
-        let notification = Notification {
-            op: request.operation.to_string(),
-            rc: LegacyRc::OK,
-            client_id: message.attr("cib_clientid").map(str::to_owned),
-            client_name: client,
-            call_id: message.attr("cib_callid").map(str::to_owned),
-            origin: node,
-            patch: patch.clone(),
-        };
-        let mut notification = notification.to_xml();
-        if self.config.compat.level().has_legacy_notifications() {
-            self.add_old_details(&mut notification, request);
-        }
-        notification
-    }
+fn predates_transactions(cib: &Element) -> bool {
+    let feature_set = cib.attr("crm_feature_set").and_then(|text| text.parse::<FeatureSet>().ok());
+    feature_set
+        .is_some_and(|set| !CompatLevel::of_feature_set(set).is_some_and(CompatLevel::has_cib_transactions))
+}
 
-    /// What Pacemaker 2.1 said besides.
-    fn add_old_details(&self, notification: &mut Element, request: &Request) {
+fn notification(
+    cib: &Element,
+    request: &Request,
+    message: &Element,
+    patch: &Element,
+    level: CompatLevel,
+) -> Element {
+    let Origin { node, client, .. } = request.origin.clone();
+    let notification = Notification {
+        op: request.operation.to_string(),
+        rc: LegacyRc::OK,
+        client_id: message.attr("cib_clientid").map(str::to_owned),
+        client_name: client,
+        call_id: message.attr("cib_callid").map(str::to_owned),
+        origin: node,
+        patch: patch.clone(),
+    };
+    let mut notification = notification.to_xml();
+    if level.has_legacy_notifications() {
         notification.set_attr_opt("cib_object_type", request.input.as_ref().map(Element::name));
         let mut generation = Element::new("generation_tuple");
-        generation.replace_attrs(&self.cib);
+        generation.replace_attrs(cib);
         let result = notification.pop();
         notification.push(Element::new("cib_generation").with_child(generation));
         if let Some(input) = &request.input {
@@ -279,109 +325,45 @@ impl Based {
         }
         notification.extend(result);
     }
+    notification
+}
 
-    fn log_result(&mut self, request: &Request, message: &Element, result: Result<(), &Refusal>) {
-        let text = |name, missing: &str| message.attr(name).unwrap_or(missing).to_owned();
-        let (rc, level) = match result {
-            Ok(()) => (LegacyRc::OK, Level::Info),
-            Err(refusal) => (refusal.rc(), Self::refusal_level(refusal)),
-        };
-        let version = Version::of(&self.cib);
-        let line = format!(
-            "Completed {} operation for section {}: {} (rc={}, origin={}/{}/{}, version={version})",
-            request.operation,
-            text("cib_section", "'all'"),
-            rc.text(),
-            rc.value().abs(),
-            text("src", "local"),
-            text("cib_clientname", "client"),
-            text("cib_callid", "(null)"),
-        );
-        self.log(level, line);
-        if let Err(refusal) = result {
-            self.log(Level::Info, format!("{} was refused: {refusal}", request.operation));
+/// Logs the events of a schema upgrade.
+pub(super) fn log_upgrade(events: &[Event], out: &mut Outbox) {
+    for event in events {
+        for line in event.to_string().lines() {
+            out.log(event.level(), line.to_owned());
         }
     }
+}
 
-    /// Sends the CIB to all managers, and answers when it has come back. Not possible without a cluster.
-    fn copy_to_all(&mut self, message: &Element) -> Option<Answer> {
-        if self.local.is_none() {
-            return Some(Answer::only(LegacyRc::ENOTCONN));
-        }
-        self.log(Level::Debug, "Syncing CIB to all peers".to_owned());
-        self.send_copy(message, None);
-        None
-    }
-
-    /// Answers a Pacemaker peer that could not apply a patch. It skips further patches until it has a whole CIB.
-    fn copy_to_sender(&mut self, request: &Request, message: &Element) -> Option<Answer> {
-        match request.origin.node.as_deref().filter(|node| !self.is_here(node)) {
-            Some(peer) => {
-                self.send_copy(message, Some(peer));
-                None
-            }
-            None => Some(Answer::only(LegacyRc::OK)),
-        }
-    }
-
-    /// Whether a remote node that asks for newer schema files knows every schema of the cluster's level already.
-    fn lacks_no_schema(&self, request: &Request) -> bool {
-        let theirs = request.input.as_ref().and_then(|input| input.attr("version")?.parse().ok());
-        theirs
-            .is_some_and(|theirs: SchemaVersion| theirs >= SchemaVersion::newest(self.config.compat.level()))
-    }
-
-    /// Sends the CIB as an answer to a message: to all, or to one manager.
-    pub(super) fn send_copy(&mut self, message: &Element, to: Option<&str>) {
-        const KEPT: [&str; 11] = [
-            "t",
-            "cib_clientid",
-            "cib_callopt",
-            "cib_callid",
-            "cib_op",
-            "cib_isreplyto",
-            "cib_section",
-            "cib_host",
-            "cib_delegated_from",
-            "cib_clientname",
-            "cib_user",
-        ];
-        let mut copy = Element::new("copy");
-        for name in KEPT {
-            copy.set_attr_opt(name, message.attr(name));
-        }
-        copy.set_attr_opt("cib_isreplyto", message.attr("src"));
-        match to {
-            None => copy.remove_attr("cib_host"),
-            Some(_) => false,
-        };
-        // The section is of the request; what is sent is all.
-        copy.remove_attr("cib_section");
-        copy.set_attr("cib_op", Operation::Replace);
-        copy.set_attr_opt(ORIGINAL_OP, message.attr("cib_op"));
-        copy.set_attr("cib_update", true);
-        copy.set_attr("crm_feature_set", self.config.compat.level().feature_set());
-        self.metadata().write(&mut copy);
-        copy.set_attr(Recent::LAST, self.recent.last());
-        // Nobody has agreed on what one alone is given.
-        copy.set_attr(Lineage::FOR, if to.is_none() { self.lineage.recipients() } else { String::new() });
-        copy.set_attr("digest", self.digest());
-        copy.push(Element::new("cib_calldata").with_child(self.cib.clone()));
-        self.send(to, copy);
-    }
-
-    /// Nodes that know no transactions get what came out of one.
-    fn help_old_nodes(&mut self, request: &Request, message: &Element) {
-        let feature_set = self.cib.attr("crm_feature_set").and_then(|text| text.parse::<FeatureSet>().ok());
-        let has_transactions =
-            |set| CompatLevel::of_feature_set(set).is_some_and(CompatLevel::has_cib_transactions);
-        let from_here = request.origin.node.as_deref().is_some_and(|node| self.is_here(node));
-        if request.operation == Operation::CommitTransaction
-            && from_here
-            && self.local.is_some()
-            && feature_set.is_some_and(|set| !has_transactions(set))
-        {
-            self.send_copy(message, None);
-        }
+fn log_result(
+    cib: &Element,
+    request: &Request,
+    message: &Element,
+    refusal: Option<&Refusal>,
+    out: &mut Outbox,
+) {
+    let text = |name, missing| message.attr(name).unwrap_or(missing);
+    let rc = refusal.map_or(LegacyRc::OK, Refusal::rc);
+    let level = match refusal {
+        None => Level::Info,
+        Some(Refusal::Invalid { .. } | Refusal::Digest { .. }) => Level::Error,
+        Some(_) => Level::Warning,
+    };
+    let line = format!(
+        "Completed {} operation for section {}: {} (rc={}, origin={}/{}/{}, version={})",
+        request.operation,
+        text("cib_section", "'all'"),
+        rc.text(),
+        rc.value().abs(),
+        text("src", "local"),
+        text("cib_clientname", "client"),
+        text("cib_callid", "(null)"),
+        Version::of(cib),
+    );
+    out.log(level, line);
+    if let Some(refusal) = refusal {
+        out.log(Level::Info, format!("{} was refused: {refusal}", request.operation));
     }
 }

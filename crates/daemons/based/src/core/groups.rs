@@ -1,124 +1,131 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is in which group, as far as ACLs depend on it: when the system is asked, and what holds until it has answered.
+//! Group membership for ACLs: when it is looked up, and which requests wait for the result.
 //!
-//! Whoever asks for something is looked up then, on the node where he asks, and what was found goes with the request: all
-//! managers judge it by the same facts, whatever their own system knows. Requests of C's managers come without; for those
-//! this manager uses what it has looked up itself.
+//! A user's groups are looked up on the node that receives the request, and the result travels with the request, so that all CIB
+//! managers apply the same ACLs whatever their own group database holds. Requests from Pacemaker nodes carry no groups; for those
+//! each manager uses its own last lookup.
 
-use super::{Based, Effect, MAX_WAITING};
+use super::outbox::Outbox;
+use super::{Effect, MAX_WAITING};
 use ::cib::acl::{self, Groups};
-use messages::core::{ClientId, EffectId, Output};
-use model::{Instant, LegacyRc, Now};
+use messages::core::{ClientId, EffectId};
+use model::Instant;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
 
-/// What was looked up this long ago is looked up again when it is used.
+/// Age at which a lookup is repeated when its result is used.
 const STALE_AFTER: Duration = Duration::from_secs(60);
 
-/// What is known of groups.
-#[derive(Debug)]
-pub(super) struct GroupMembership {
-    pub known: Arc<Groups>,
-    asked: BTreeSet<String>,
-    asked_at: Option<Instant>,
-    /// Requests of users whose groups are being looked up, in their order.
-    held: VecDeque<Held>,
-}
-
-/// The attribute by which managers tell each other of the groups that ACLs speak of: those the user is in with a plus before
-/// their names, the others with a minus. Of one that is missing nobody knows whether he is in it.
+/// The attribute that lists the groups named in ACLs: with `+` if the user is a member, with `-` if not. Membership of an unlisted
+/// group is unknown.
 pub(super) const GROUPS: &str = "acl_groups";
-/// Between the names in it: no group's name has one, see group(5).
+/// Separates the names in [`GROUPS`]. No group name contains it, see group(5).
 const SEPARATOR: char = ':';
 
-#[derive(Debug)]
+/// A client's request.
+#[derive(Clone, Debug)]
+pub(super) struct ClientRequest {
+    pub client: ClientId,
+    /// The IPC request number, if the client waits for a response.
+    pub request: Option<i32>,
+    pub message: Element,
+}
+
+/// The result of [`GroupLookups::admit`].
+pub(super) enum Admission {
+    /// The request does not depend on groups.
+    Ready(ClientRequest),
+    /// The request waits for a lookup.
+    Held,
+    /// Too many requests are waiting.
+    Overloaded(ClientRequest),
+}
+
+#[derive(Clone, Debug)]
 struct Held {
-    effect: EffectId,
-    client: ClientId,
-    request: Option<i32>,
-    message: Element,
+    lookup: EffectId,
+    request: ClientRequest,
     is_ready: bool,
 }
 
-impl GroupMembership {
-    pub fn new(known: Groups) -> GroupMembership {
-        GroupMembership {
+#[derive(Clone, Debug)]
+pub(super) struct GroupLookups {
+    known: Arc<Groups>,
+    /// Groups whose lookup is in progress.
+    requested: BTreeSet<String>,
+    last_lookup: Option<Instant>,
+    /// Requests that wait for a lookup, in order of arrival.
+    held: VecDeque<Held>,
+}
+
+fn named_in_acls(cib: &Element) -> Vec<String> {
+    acl::group_names(cib).into_iter().map(str::to_owned).collect()
+}
+
+impl GroupLookups {
+    pub fn new(known: Groups) -> GroupLookups {
+        GroupLookups {
             known: Arc::new(known),
-            asked: BTreeSet::new(),
-            asked_at: None,
+            requested: BTreeSet::new(),
+            last_lookup: None,
             held: VecDeque::new(),
         }
     }
-}
 
-impl Based {
-    /// Asks for groups that the ACLs have begun to speak of.
-    pub(super) fn look_up_new_groups(&mut self, old: &Element, now: Now) {
-        let acls = |cib: &Element| cib.descend(&["configuration", "acls"]).cloned();
-        let unchanged = match (acls(old), acls(&self.cib)) {
-            (Some(old), Some(new)) => old.ptr_eq(&new),
-            (_, None) => true,
-            (None, Some(_)) => false,
-        };
-        if unchanged {
+    /// Looks up the groups that a change has added to the ACLs.
+    pub fn cib_changed(&mut self, old: &Element, new: &Element, now: Instant, out: &mut Outbox) {
+        let [old_acls, new_acls] = [old, new].map(|cib| cib.descend(&["configuration", "acls"]));
+        if new_acls.is_none_or(|new| old_acls.is_some_and(|old| old.ptr_eq(new))) {
             return;
         }
-        let new = |name: &&str| !self.membership.known.knows(name) && !self.membership.asked.contains(*name);
-        let names: Vec<String> =
-            acl::group_names(&self.cib).into_iter().filter(new).map(str::to_owned).collect();
+        let mut names = named_in_acls(new);
+        names.retain(|name| !self.known.knows(name) && !self.requested.contains(name));
         if !names.is_empty() {
-            self.look_up(names, now);
+            self.look_up(names, now, out);
         }
     }
 
-    /// Asks again for all groups, if a user's rights depend on what was learned long ago.
-    pub(super) fn refresh_groups(&mut self, user: Option<&str>, now: Now) {
-        let is_recent = |at: Instant| now.instant.since(at) < STALE_AFTER;
-        if !user.is_some_and(acl::is_restricted) || self.membership.asked_at.is_some_and(is_recent) {
+    /// Repeats the lookup of all groups if a restricted user's rights depend on a stale one.
+    pub fn refresh(&mut self, cib: &Element, user: Option<&str>, now: Instant, out: &mut Outbox) {
+        let is_fresh = self.last_lookup.is_some_and(|at| now.since(at) < STALE_AFTER);
+        if !user.is_some_and(acl::is_restricted) || is_fresh {
             return;
         }
-        let names = self.groups_in_acls();
+        let names = named_in_acls(cib);
         if !names.is_empty() {
-            self.look_up(names, now);
+            self.look_up(names, now, out);
         }
     }
 
-    fn groups_in_acls(&self) -> Vec<String> {
-        acl::group_names(&self.cib).into_iter().map(str::to_owned).collect()
-    }
-
-    /// Has a user's groups looked up before his request is done, if his rights depend on them. Says whether it is to be done
-    /// now.
-    pub(super) fn has_groups(
+    /// Holds a request back for a lookup if its user's rights depend on groups.
+    pub fn admit(
         &mut self,
-        client: ClientId,
-        request: Option<i32>,
-        message: &Element,
-        now: Now,
-    ) -> bool {
-        if !message.attr("cib_user").is_some_and(acl::is_restricted) {
-            return true;
+        cib: &Element,
+        request: ClientRequest,
+        now: Instant,
+        out: &mut Outbox,
+    ) -> Admission {
+        if !request.message.attr("cib_user").is_some_and(acl::is_restricted) {
+            return Admission::Ready(request);
         }
-        let names = self.groups_in_acls();
-        if names.is_empty() && self.membership.held.is_empty() {
-            return true;
+        let names = named_in_acls(cib);
+        if names.is_empty() && self.held.is_empty() {
+            return Admission::Ready(request);
         }
-        if self.membership.held.len() >= MAX_WAITING {
-            self.refuse(client, request, message, LegacyRc::EAGAIN);
-            return false;
+        if self.held.len() >= MAX_WAITING {
+            return Admission::Overloaded(request);
         }
-        let effect = self.look_up(names, now);
-        let message = message.clone();
-        self.membership.held.push_back(Held { effect, client, request, message, is_ready: false });
-        false
+        let lookup = self.look_up(names, now, out);
+        self.held.push_back(Held { lookup, request, is_ready: false });
+        Admission::Held
     }
 
-    /// What the judgement of a request depends on.
-    pub(super) fn groups_of(&self, message: &Element) -> Arc<Groups> {
+    /// The group membership by which a request is judged.
+    pub fn for_request(&self, message: &Element) -> Arc<Groups> {
         let (Some(names), Some(user)) = (message.attr(GROUPS), message.attr("cib_user")) else {
-            return Arc::clone(&self.membership.known);
+            return Arc::clone(&self.known);
         };
         let mut groups = Groups::default();
         for name in names.split(SEPARATOR) {
@@ -131,35 +138,34 @@ impl Based {
         Arc::new(groups)
     }
 
-    fn look_up(&mut self, names: Vec<String>, now: Now) -> EffectId {
-        self.membership.asked.extend(names.iter().cloned());
-        self.membership.asked_at = Some(now.instant);
-        self.effects_ever += 1;
-        let (id, effect) = (EffectId(self.effects_ever), Effect::LookUpGroups(names));
-        self.outputs.push_back(Output::Effect { id, effect });
-        id
-    }
-
-    pub(super) fn groups_found(&mut self, now: Now, effect: EffectId, groups: Vec<(String, Vec<String>)>) {
-        if let Some(held) = self.membership.held.iter_mut().find(|held| held.effect == effect) {
-            let user = held.message.attr("cib_user").unwrap_or_default();
+    /// Records the result of a lookup.
+    pub fn found(&mut self, lookup: EffectId, groups: Vec<(String, Vec<String>)>) {
+        if let Some(held) = self.held.iter_mut().find(|held| held.lookup == lookup) {
+            let user = held.request.message.attr("cib_user").unwrap_or_default();
             let marked = groups.iter().map(|(name, members)| {
                 let mark = if members.iter().any(|member| member == user) { '+' } else { '-' };
                 format!("{mark}{name}")
             });
             let marked = marked.collect::<Vec<_>>().join(&SEPARATOR.to_string());
-            held.message.set_attr(GROUPS, marked);
+            held.request.message.set_attr(GROUPS, marked);
             held.is_ready = true;
         }
-        let known = Arc::make_mut(&mut self.membership.known);
+        let known = Arc::make_mut(&mut self.known);
         for (name, members) in groups {
-            self.membership.asked.remove(&name);
+            self.requested.remove(&name);
             known.insert(name, members);
         }
-        while self.membership.held.front().is_some_and(|held| held.is_ready) {
-            if let Some(Held { client, request, message, .. }) = self.membership.held.pop_front() {
-                self.client_command(now, client, request, message);
-            }
-        }
+    }
+
+    /// Releases the oldest held request if its lookup has finished.
+    pub fn next_ready(&mut self) -> Option<ClientRequest> {
+        self.held.front().filter(|held| held.is_ready)?;
+        self.held.pop_front().map(|held| held.request)
+    }
+
+    fn look_up(&mut self, names: Vec<String>, now: Instant, out: &mut Outbox) -> EffectId {
+        self.requested.extend(names.iter().cloned());
+        self.last_lookup = Some(now);
+        out.start(Effect::LookUpGroups(names))
     }
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names for clients that no other manager uses.
+//! Client IDs that are unique in the cluster.
 
 use model::Now;
 
-/// The name of a node's n-th client, in the form of a UUID: by node, moment and count, so that it is unique without a
-/// random number.
+/// The ID of a node's n-th client, formatted as a UUID. A hash of node, time and count makes it unique without an RNG.
 pub(super) fn client_id(node: &str, now: Now, count: u64) -> String {
     let text = format!("{node}/{}.{:09}/{count}", now.wall.secs, now.wall.nanos);
     let hash = fnv_1a_128(text.as_bytes());

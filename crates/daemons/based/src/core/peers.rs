@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What other managers say (and this one, when its own messages come back).
+//! Messages from CIB managers, including this one's own.
 
 use super::Based;
-use super::execute::Answer;
-use super::recent::Recent;
+use super::execute::{Answer, log_upgrade};
+use super::replication::digest_check::Repair;
+use super::replication::sync;
 use ::cib::{CallOptions, Operation, Refusal, Request, upgrade};
 use messages::core::{ClusterNode, Level};
 use model::{Flaw, Now, flaw};
@@ -13,6 +14,7 @@ impl Based {
     pub(super) fn peer_message(&mut self, now: Now, from: &ClusterNode, mut message: Element) {
         if self.local.is_none() {
             return self
+                .out
                 .log(Level::Warning, format!("Discarding message from {}: not joined yet", from.name));
         }
         message.set_attr("src", &from.name);
@@ -22,84 +24,107 @@ impl Based {
         let request = match Request::from_message(&message) {
             Ok(request) => request,
             Err(refusal) => {
-                return self.log(Level::Error, format!("Ignoring a message from {}: {refusal}", from.name));
+                return self
+                    .out
+                    .log(Level::Error, format!("Ignoring a message from {}: {refusal}", from.name));
             }
         };
         if request.options.has(CallOptions::TRANSACTION) {
             let text =
                 format!("Ignoring part of a transaction from {} outside of any transaction", from.name);
-            return self.log(Level::Warning, text);
+            return self.out.log(Level::Warning, text);
         }
         let reply_to = message.attr("cib_isreplyto");
-        let answers_us = reply_to.is_some_and(|node| self.is_here(node));
+        let is_reply_to_us = reply_to.is_some_and(|node| self.is_local(node));
         match request.operation {
             Operation::Replace
                 if flaw::has(Flaw::CopiesIgnored) && request.keeps_version && !self.is_primary => {}
             Operation::Replace => {
-                // A copy of somebody's CIB is also the answer to who asked for it.
+                // A sync also answers the client that requested it.
                 let delegated = reply_to.or_else(|| message.attr("cib_delegated_from"));
-                let ours = delegated.is_some_and(|node| self.is_here(node));
+                let is_for_local_client = delegated.is_some_and(|node| self.is_local(node));
                 let mut request = request;
-                if request.keeps_version && self.is_here(&from.name) {
-                    // What this node has is no older than what it has sent.
+                if request.keeps_version && self.is_local(&from.name) {
+                    // The current CIB is at least as new as the one that this node sent.
                     (request.input, request.digest) = (Some(self.cib.clone()), None);
-                    message.set_attr(Recent::LAST, self.recent.last());
+                    self.replica.mark_up_to_date(&mut message);
                 }
-                self.peer_request(now, from, &request, &message, ours);
+                self.peer_request(now, from, &request, &message, is_for_local_client);
             }
-            Operation::Ping if answers_us => self.compare(from, &message),
-            Operation::Shutdown => self.peer_leaves(from, &message),
+            Operation::Ping if is_reply_to_us => self.ping_reply(from, &message),
+            Operation::Shutdown => self.peer_shutdown(from, &message),
             Operation::Upgrade if request.schema_max.is_none() => {
-                self.upgrade_question(from, &message, answers_us)
+                self.upgrade_request(from, &message, is_reply_to_us)
             }
-            _ if answers_us && request.operation.modifies() && request.operation != Operation::Upgrade => {}
-            _ if answers_us && request.schema_max.is_none() => {
+            _ if is_reply_to_us
+                && request.operation.modifies()
+                && request.operation != Operation::Upgrade => {}
+            _ if is_reply_to_us && request.schema_max.is_none() => {
                 self.answer_client(&message, Answer::from_peer(&message));
             }
-            _ if reply_to.is_some() && !answers_us && !request.operation.modifies() => {}
+            _ if reply_to.is_some() && !is_reply_to_us && !request.operation.modifies() => {}
             _ => {
-                let ours = message.attr("cib_delegated_from").is_some_and(|node| self.is_here(node));
-                self.peer_request(now, from, &request, &message, ours);
+                let is_for_local_client =
+                    message.attr("cib_delegated_from").is_some_and(|node| self.is_local(node));
+                self.peer_request(now, from, &request, &message, is_for_local_client);
             }
         }
     }
 
-    /// Does what is asked of all, or of this manager alone, and answers where the client is.
+    /// Executes a request for all managers or for this one, and answers its client.
     fn peer_request(
         &mut self,
         now: Now,
         from: &ClusterNode,
         request: &Request,
         message: &Element,
-        ours: bool,
+        is_for_local_client: bool,
     ) {
-        if request.host.as_deref().is_some_and(|host| !self.is_here(host)) {
+        if request.host.as_deref().is_some_and(|host| !self.is_local(host)) {
             return;
         }
         if request.operation.modifies() && !request.keeps_version && request.host.is_none() {
-            self.recent.note(now.instant, message);
-            self.lineage.watch_for_dc(now, message);
+            self.replica.change_received(now.instant, message, &mut self.timers);
         }
-        let asks_us = request.host.is_some() || request.operation == Operation::Ping;
+        let expects_reply = request.host.is_some() || request.operation == Operation::Ping;
         let Some(answer) = self.process(now, request, message) else { return };
         if request.options.has(CallOptions::DISCARD_REPLY) {
             return;
         }
-        if ours {
+        if is_for_local_client {
             self.answer_client(message, answer);
-        } else if asks_us && !request.operation.modifies() {
+        } else if expects_reply && !request.operation.modifies() {
             self.answer_peer(from, message, &answer);
         }
     }
 
-    fn answer_peer(&mut self, to: &ClusterNode, message: &Element, answer: &Answer) {
-        let reply = answer.to_reply(message).with_attr("cib_isreplyto", &to.name);
-        self.send(Some(&to.name), reply);
+    fn ping_reply(&mut self, from: &ClusterNode, message: &Element) {
+        let digest = || self.config.digest_of(&self.cib);
+        match self.digest_check.compare(message, &self.cib, digest, &self.replica, &mut self.out) {
+            Some(Repair::Push) => self.send_sync(message, Some(&from.name)),
+            Some(Repair::Pull) => self.out.send(Some(&from.name), sync::request(&from.name)),
+            None => {}
+        }
     }
 
-    /// Somebody wants to upgrade to the newest schema. The primary says which that is, for all.
-    fn upgrade_question(&mut self, from: &ClusterNode, message: &Element, answers_us: bool) {
-        if answers_us {
+    /// Sends the whole CIB in answer to a request: to one peer, or to all.
+    pub(super) fn send_sync(&mut self, request: &Element, to: Option<&str>) {
+        let mut message = sync::envelope(request, to.is_none());
+        message.set_attr("crm_feature_set", self.config.compat.level().feature_set());
+        self.replica.describe_sync(&mut message, to.is_none());
+        message.set_attr("digest", self.config.digest_of(&self.cib));
+        message.push(Element::new("cib_calldata").with_child(self.cib.clone()));
+        self.out.send(to, message);
+    }
+
+    fn answer_peer(&mut self, to: &ClusterNode, message: &Element, answer: &Answer) {
+        let reply = answer.to_reply(message).with_attr("cib_isreplyto", &to.name);
+        self.out.send(Some(&to.name), reply);
+    }
+
+    /// Handles a request to upgrade to the newest schema. The primary chooses the schema for all.
+    fn upgrade_request(&mut self, from: &ClusterNode, message: &Element, is_reply_to_us: bool) {
+        if is_reply_to_us {
             return self.answer_client(message, Answer::from_peer(message));
         }
         if !self.is_primary {
@@ -114,24 +139,24 @@ impl Based {
         }
         match self.upgraded_schema() {
             Ok(schema) => {
-                self.log(Level::Notice, format!("Upgrade request from {} verified", from.name));
-                self.send(None, verdict.with_attr("cib_schema_max", schema));
+                self.out.log(Level::Notice, format!("Upgrade request from {} verified", from.name));
+                self.out.send(None, verdict.with_attr("cib_schema_max", schema));
             }
             Err(refusal) => {
                 let text = format!("Rejecting upgrade request from {}: {refusal}", from.name);
-                self.log(Level::Info, text);
+                self.out.log(Level::Info, text);
                 let verdict = verdict
                     .with_attr("cib_isreplyto", &from.name)
                     .with_attr("cib_upgrade_rc", refusal.rc().value());
-                self.send(Some(&from.name), verdict);
+                self.out.send(Some(&from.name), verdict);
             }
         }
     }
 
-    /// The newest schema that the CIB can follow.
+    /// The newest schema to which the CIB can be upgraded.
     fn upgraded_schema(&mut self) -> Result<String, Refusal> {
         let upgraded = upgrade::upgrade(&self.cib, None, self.config.compat.level());
-        self.log_upgrade(&upgraded.events);
+        log_upgrade(&upgraded.events, &mut self.out);
         match (upgraded.to, upgraded.trouble) {
             (Some(to), _) if upgraded.to > upgraded.from => Ok(to.to_string()),
             (_, Some(trouble)) => Err(Refusal::Upgrade { trouble, events: upgraded.events }),
@@ -141,12 +166,12 @@ impl Based {
         }
     }
 
-    /// Another manager is about to end, or has heard that this one is.
-    fn peer_leaves(&mut self, from: &ClusterNode, message: &Element) {
+    /// Handles a peer's shutdown request, or its acknowledgment of ours.
+    fn peer_shutdown(&mut self, from: &ClusterNode, message: &Element) {
         if message.attr("cib_isreplyto").is_some() {
-            return self.leave_acknowledged(from);
+            return self.shutdown.acknowledged(from, &mut self.timers, &mut self.out);
         }
-        self.log(Level::Info, format!("Peer {} is requesting to shut down", from.name));
+        self.out.log(Level::Info, format!("Peer {} is requesting to shut down", from.name));
         self.answer_peer(from, message, &Answer::only(model::LegacyRc::OK));
     }
 }

@@ -1,108 +1,128 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ending in good order: clients first, then the other managers are told, and when one has heard it, that is that.
+//! Shutdown: disconnect the clients, notify the peers, wait for one acknowledgment and for pending writes, exit.
 
-use super::Based;
+use super::outbox::Outbox;
+use super::timer::{Timer, Timers};
 use messages::core::{ClusterNode, Level, Output};
-use model::{ExitCode, Instant, Now};
-use std::time::Duration;
+use model::{ExitCode, Instant};
 use xml::Element;
 
-/// Longer than this nobody is waited for.
-const PATIENCE: Duration = Duration::from_secs(10);
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    Running,
+    /// Waiting for a peer to acknowledge the shutdown request.
+    Requested,
+    /// Waiting for pending writes.
+    Writing(ExitCode),
+    Exited,
+}
 
-/// A disk is, so long after that: what nodes have left running is known to nobody else perhaps. `pacemakerd` kills whoever takes three
-/// minutes.
-const PATIENCE_WITH_DISK: Duration = Duration::from_secs(160);
-
-/// How far the end is.
-#[derive(Debug)]
-pub(super) enum Shutdown {
-    /// Another manager is to acknowledge it.
-    Told { deadline: Instant },
-    /// Everything is said; what must be on disk is written.
-    Writing { deadline: Instant, code: ExitCode },
-    /// Done.
-    Over,
+/// The progress of shutdown.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Shutdown {
+    phase: Phase,
+    /// The number of CIB managers in the membership, including this one.
+    managers: usize,
 }
 
 impl Shutdown {
-    pub(super) const fn deadline(&self) -> Option<Instant> {
-        match self {
-            Shutdown::Told { deadline } | Shutdown::Writing { deadline, .. } => Some(*deadline),
-            Shutdown::Over => None,
+    pub fn has_begun(&self) -> bool {
+        self.phase != Phase::Running
+    }
+
+    /// Begins a clean shutdown.
+    pub fn begin(&mut self, now: Instant, has_joined: bool, timers: &mut Timers, out: &mut Outbox) {
+        self.phase = Phase::Requested;
+        timers.start(Timer::Shutdown, now);
+        if !has_joined || self.managers < 2 {
+            out.log(Level::Info, "Exiting without sending shutdown request (no active peers)".to_owned());
+            return self.await_writes(ExitCode::OK, timers);
+        }
+        out.log(Level::Info, format!("Sending shutdown request to {} peers", self.managers));
+        let request =
+            Element::new("exit-notification").with_attr("t", "cib").with_attr("cib_op", "cib_shutdown_req");
+        out.send(None, request);
+    }
+
+    pub fn acknowledged(&mut self, from: &ClusterNode, timers: &mut Timers, out: &mut Outbox) {
+        match self.phase {
+            Phase::Running => {
+                out.log(Level::Error, format!("Peer {} mistakenly thinks we wanted to shut down", from.name));
+            }
+            Phase::Requested => {
+                out.log(
+                    Level::Info,
+                    format!("Exiting after {} acknowledged our shutdown request", from.name),
+                );
+                self.await_writes(ExitCode::OK, timers);
+            }
+            Phase::Writing(_) | Phase::Exited => {}
         }
     }
-}
 
-impl Based {
-    pub(super) fn shut_down(&mut self, now: Now) {
-        if self.shutdown.is_some() {
+    pub fn membership_changed(&mut self, managers: usize, timers: &mut Timers, out: &mut Outbox) {
+        self.managers = managers;
+        if self.has_begun() && managers < 2 {
+            out.log(Level::Info, "Exiting after no more peers or clients remain".to_owned());
+            self.await_writes(ExitCode::OK, timers);
+        }
+    }
+
+    pub fn cluster_lost(&mut self, now: Instant, timers: &mut Timers, out: &mut Outbox) {
+        if self.has_begun() {
+            out.log(Level::Info, "Corosync disconnection complete".to_owned());
+            return self.await_writes(ExitCode::OK, timers);
+        }
+        out.log(Level::Critical, "Exiting immediately after losing connection to cluster layer".to_owned());
+        self.phase = Phase::Writing(ExitCode::DISCONNECT);
+        timers.start(Timer::Shutdown, now);
+    }
+
+    pub fn tick(&mut self, now: Instant, timers: &mut Timers, out: &mut Outbox) {
+        if !timers.is_due(Timer::Shutdown, now) && !timers.is_due(Timer::ShutdownWrite, now) {
             return;
         }
-        let clients = self.hang_up_on_all();
-        self.log(Level::Info, format!("Disconnected {clients} clients"));
-        self.shutdown = Some(Shutdown::Told { deadline: now.instant + PATIENCE });
-        if self.local.is_none() || self.peers < 2 {
-            let text = "Exiting without sending shutdown request (no active peers)";
-            self.log(Level::Info, text.to_owned());
-            return self.exit_when_written(ExitCode::OK);
-        }
-        self.log(Level::Info, format!("Sending shutdown request to {} peers", self.peers));
-        let leaving =
-            Element::new("exit-notification").with_attr("t", "cib").with_attr("cib_op", "cib_shutdown_req");
-        self.send(None, leaving);
-    }
-
-    pub(super) fn leave_acknowledged(&mut self, from: &ClusterNode) {
-        if self.shutdown.is_none() {
-            let text = format!("Peer {} mistakenly thinks we wanted to shut down", from.name);
-            return self.log(Level::Error, text);
-        }
-        if matches!(self.shutdown, Some(Shutdown::Told { .. })) {
-            self.log(Level::Info, format!("Exiting after {} acknowledged our shutdown request", from.name));
-            self.exit_when_written(ExitCode::OK);
+        if self.phase == Phase::Requested {
+            out.log(
+                Level::Notice,
+                "Exiting immediately after 10s without shutdown acknowledgment".to_owned(),
+            );
+            self.await_writes(ExitCode::ERROR, timers);
+        } else {
+            out.log(Level::Error, "Exiting after timing out on the last CIB write".to_owned());
+            self.exit(ExitCode::ERROR, timers, out);
         }
     }
 
-    /// Ends without a word to anybody but those who wait for the disk.
-    pub(super) fn give_up(&mut self, now: Now, code: ExitCode) {
-        self.shutdown = Some(Shutdown::Writing { deadline: now.instant + PATIENCE, code });
-        self.exit_if_done();
-    }
-
-    pub(super) fn exit_when_written(&mut self, code: ExitCode) {
-        if let Some(Shutdown::Told { deadline }) = self.shutdown {
-            self.shutdown = Some(Shutdown::Writing { deadline: deadline + PATIENCE_WITH_DISK, code });
-            self.exit_if_done();
+    /// Exits if shutdown was waiting for the disk only. To be called whenever no write is pending.
+    pub fn all_written(&mut self, timers: &mut Timers, out: &mut Outbox) {
+        if let Phase::Writing(code) = self.phase {
+            self.exit(code, timers, out);
         }
     }
 
-    pub(super) fn exit_if_done(&mut self) {
-        if let Some(Shutdown::Writing { code, .. }) = self.shutdown
-            && self.unwritten.is_empty()
+    pub fn check_invariants(&self, timers: &Timers) -> Result<(), String> {
+        let is_waiting = matches!(self.phase, Phase::Requested | Phase::Writing(_));
+        if is_waiting != (timers.is_running(Timer::Shutdown) || timers.is_running(Timer::ShutdownWrite)) {
+            return Err(format!("the shutdown timers do not match phase {:?}", self.phase));
+        }
+        Ok(())
+    }
+
+    fn await_writes(&mut self, code: ExitCode, timers: &mut Timers) {
+        if self.phase == Phase::Requested
+            && let Some(deadline) = timers.stop(Timer::Shutdown)
         {
-            self.exit(code);
+            self.phase = Phase::Writing(code);
+            timers.start(Timer::ShutdownWrite, deadline);
         }
     }
 
-    pub(super) fn escalate_if_due(&mut self, now: Now) {
-        match self.shutdown {
-            Some(Shutdown::Told { deadline }) if deadline <= now.instant => {
-                let text = "Exiting immediately after 10s without shutdown acknowledgment";
-                self.log(Level::Notice, text.to_owned());
-                self.exit_when_written(ExitCode::ERROR);
-            }
-            Some(Shutdown::Writing { deadline, .. }) if deadline <= now.instant => {
-                let text = "Exiting though the disk has not taken the last changes: it takes too long";
-                self.log(Level::Error, text.to_owned());
-                self.exit(ExitCode::ERROR);
-            }
-            _ => {}
-        }
-    }
-
-    fn exit(&mut self, code: ExitCode) {
-        self.shutdown = Some(Shutdown::Over);
-        self.outputs.push_back(Output::Exit { code });
+    fn exit(&mut self, code: ExitCode, timers: &mut Timers, out: &mut Outbox) {
+        self.phase = Phase::Exited;
+        timers.stop(Timer::Shutdown);
+        timers.stop(Timer::ShutdownWrite);
+        out.push(Output::Exit { code });
     }
 }

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a configuration says is left alone: whoever is shut down leaves that running.
+//! The unmanaged resources of a configuration, which keep running when their node shuts down.
 //!
-//! Decides: what counts as such. Given: the configuration. Leaves to others: rules, by which the scheduler may see more of it.
+//! Rules are not evaluated, so the scheduler may find more.
 
 use model::parse_bool;
 use std::collections::BTreeSet;
 use xml::Element;
 
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Unmanaged {
-    /// Everything is.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Unmanaged {
+    /// Whether all resources are unmanaged.
     all: bool,
-    /// What runs on these nodes is, by their ids.
+    /// IDs of nodes in maintenance.
     nodes: BTreeSet<String>,
-    /// These resources are.
+    /// IDs of unmanaged primitives.
     resources: BTreeSet<String>,
 }
 
@@ -22,17 +22,17 @@ impl Unmanaged {
         let section = |name| configuration.child(name).into_iter().flat_map(Element::elements);
         let options = section("crm_config");
         let mut all =
-            options.flat_map(Element::elements).any(|option| says(option, "maintenance-mode", true));
+            options.flat_map(Element::elements).any(|option| is_set_to(option, "maintenance-mode", true));
         all |= section("rsc_defaults").any(|set| is_unmanaged(set) == Some(true));
         let is_kept = |node: &&Element| node.elements().flat_map(Element::elements).any(is_in_maintenance);
         let nodes = section("nodes").filter(is_kept).filter_map(|node| Some(node.id()?.to_owned())).collect();
         let mut resources = BTreeSet::new();
-        // What is in a resource is as that is, unless it says otherwise. Without recursion: no depth may be too much for the stack.
+        // Children inherit from their parent. Iterative, so that no nesting depth can overflow the stack.
         let mut open: Vec<(&Element, bool)> =
             section("resources").map(|resource| (resource, false)).collect();
-        while let Some((resource, is_around)) = open.pop() {
+        while let Some((resource, inherited)) = open.pop() {
             let own = resource.elements_named("meta_attributes").find_map(is_unmanaged);
-            let is_unmanaged = own.unwrap_or(is_around);
+            let is_unmanaged = own.unwrap_or(inherited);
             if let Some(id) = resource.id().filter(|_| is_unmanaged && resource.name() == "primitive") {
                 resources.insert(id.to_owned());
             }
@@ -43,12 +43,12 @@ impl Unmanaged {
         Unmanaged { all, nodes, resources }
     }
 
-    /// Whether the cluster looks after everything.
+    /// Whether all resources are managed.
     pub fn is_empty(&self) -> bool {
         !self.all && self.nodes.is_empty() && self.resources.is_empty()
     }
 
-    /// Whether a resource goes on running on a node that is shut down, by what the history calls it.
+    /// Whether a resource, given by its history ID, keeps running when the node shuts down.
     pub fn has(&self, node: &str, resource: &str) -> bool {
         let is_number = |instance: &str| instance.bytes().all(|byte| byte.is_ascii_digit());
         let instance = resource.rsplit_once(':').filter(|(_, instance)| is_number(instance));
@@ -57,22 +57,22 @@ impl Unmanaged {
     }
 }
 
-/// Whether one of these attributes has this name and value.
-fn says(attribute: &Element, name: &str, value: bool) -> bool {
+/// Whether an `nvpair` has this name and value.
+fn is_set_to(attribute: &Element, name: &str, value: bool) -> bool {
     attribute.attr("name") == Some(name) && attribute.attr("value").and_then(parse_bool) == Some(value)
 }
 
 fn is_in_maintenance(attribute: &Element) -> bool {
-    says(attribute, "maintenance", true)
+    is_set_to(attribute, "maintenance", true)
 }
 
-/// What a set of meta-attributes says of it, if anything.
+/// Whether a set of meta-attributes makes a resource unmanaged; `None` if it does not decide.
 fn is_unmanaged(set: &Element) -> Option<bool> {
-    let said = |value| set.elements().any(|attribute| says(attribute, "is-managed", value));
-    if said(false) || set.elements().any(is_in_maintenance) {
+    let has_value = |value| set.elements().any(|attribute| is_set_to(attribute, "is-managed", value));
+    if has_value(false) || set.elements().any(is_in_maintenance) {
         return Some(true);
     }
-    said(true).then_some(false)
+    has_value(true).then_some(false)
 }
 
 #[cfg(test)]
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_found_wherever_it_is_said() {
+    fn is_found_at_every_level() {
         let configuration = |inside: &str| {
             let text = format!("<configuration>{inside}</configuration>");
             Unmanaged::of(&xml::parse(&text).unwrap())
@@ -121,9 +121,9 @@ mod tests {
         );
     }
 
-    /// Whoever may write the CIB could end all its managers otherwise.
+    /// Otherwise any client with write access could crash all CIB managers.
     #[test]
-    fn no_depth_is_too_much() {
+    fn deep_nesting_does_not_overflow_the_stack() {
         let inner = Element::new("primitive").with_attr("id", "a");
         let groups = (0..100_000).fold(inner, |inside, _| Element::new("group").with_child(inside));
         let resources = Element::new("resources").with_child(groups);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeps what nodes have left running when Pacemaker was stopped there, as it is in maintenance, or when they were lost; and what
-//! those would leave that are still there, as nobody may be when they go.
+//! The history of resources that may run on nodes without a controller: nodes that were lost, or shut down in maintenance. Also
+//! covers the unmanaged resources of active nodes, because no peer may be present when those shut down.
 //!
-//! The status says it, but is gone when all who knew it have been restarted. Then these services would pass for stopped, and be
-//! started a second time.
+//! The status section has the same information, but is lost when all nodes restart. The resources would then be treated as stopped
+//! and started a second time.
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
@@ -12,48 +12,47 @@ use model::{Interval, OcfCode};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// What is known of it.
-#[derive(Debug, Default)]
-pub(super) struct Left {
-    /// By the nodes' ids.
+#[derive(Clone, Debug, Default)]
+pub struct LeftRunning {
+    /// The reduced `node_state` elements, by node ID.
     nodes: BTreeMap<String, Element>,
-    /// The states it was last seen in, by the same: most changes leave most of them as they were.
+    /// The `node_state` elements last examined, by node ID. Most changes leave most of them untouched.
     seen: BTreeMap<String, Seen>,
-    /// As it is to be noted.
+    /// `nodes` as a status section, cached.
     note: Option<Element>,
-    /// What is left alone, and the configuration that says so.
+    /// The unmanaged resources of `configuration`, cached.
     unmanaged: Unmanaged,
     configuration: Option<Element>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Seen {
     state: Element,
-    /// It says that something is left running.
+    /// Whether the state shows a resource left running.
     has_left: bool,
-    /// It was found again in the CIB that is being looked at.
+    /// Whether the state was found again in the current pass.
     is_there: bool,
 }
 
-impl Left {
-    /// As it was noted.
-    pub fn new(note: Option<&Element>) -> Left {
-        Left { nodes: by_node(note), note: note.cloned(), ..Left::default() }
+impl LeftRunning {
+    /// Restores the stored history.
+    pub fn new(note: Option<&Element>) -> LeftRunning {
+        LeftRunning { nodes: by_node(note), note: note.cloned(), ..LeftRunning::default() }
     }
 
-    /// What is to be noted, if there is anything: a status that has nothing else.
+    /// The status section to store; `None` if nothing is left running.
     pub fn note(&self) -> Option<Element> {
         self.note.clone()
     }
 
-    /// The CIB is about to change; it may be a copy from somebody who knows all of the status, or only some of it.
-    pub fn follow(&mut self, cib: &Element, copied: Option<&CibMetadata>) {
-        let is_as_before = !self.reconfigure(cib.child("configuration"));
-        if let Some(metadata) = copied {
-            // What is missing in it was not removed: whoever sent it may never have known.
+    /// Follows a change to `cib`. `synced` is the sender's metadata if the CIB came by a sync.
+    pub fn follow(&mut self, cib: &Element, synced: Option<&CibMetadata>) {
+        let is_unchanged = !self.reconfigure(cib.child("configuration"));
+        if let Some(metadata) = synced {
+            // A missing state was not necessarily removed: the sender may never have had it.
             self.seen.clear();
             if !metadata.is_partial {
-                // It may have been, and a DC has not put back yet what was noted.
+                // The DC may not have restored the sender's stored history to the status section yet.
                 self.nodes = by_node(metadata.left.as_ref());
             }
         }
@@ -61,7 +60,7 @@ impl Left {
         for state in states.filter(|state| state.name() == "node_state") {
             let Some(id) = state.id() else { continue };
             let mut known = self.seen.get_mut(id);
-            if let Some(known) = known.as_mut().filter(|known| is_as_before && known.state.ptr_eq(state)) {
+            if let Some(known) = known.as_mut().filter(|known| is_unchanged && known.state.ptr_eq(state)) {
                 known.is_there = true;
                 continue;
             }
@@ -70,7 +69,7 @@ impl Left {
             if let Some(left) = left {
                 self.nodes.insert(id.to_owned(), left);
             } else if state.child("lrm").is_some() || known.is_some_and(|known| known.has_left) {
-                // Before it has been told, a status that says nothing of a node is no proof.
+                // A state without history proves nothing, unless it had history before.
                 self.nodes.remove(id);
             }
             self.seen.insert(id.to_owned(), seen);
@@ -87,7 +86,7 @@ impl Left {
         }
     }
 
-    /// Says whether something else is left alone now.
+    /// Returns whether the set of unmanaged resources has changed.
     fn reconfigure(&mut self, configuration: Option<&Element>) -> bool {
         let is_known = match (&self.configuration, configuration) {
             (Some(known), Some(new)) => known.ptr_eq(new),
@@ -103,14 +102,14 @@ impl Left {
     }
 }
 
-/// The states in a note, by the nodes' ids.
+/// Indexes stored states by node ID.
 fn by_node(note: Option<&Element>) -> BTreeMap<String, Element> {
     let states = note.into_iter().flat_map(Element::elements);
     states.filter_map(|state| Some((state.id()?.to_owned(), state.clone()))).collect()
 }
 
-/// Whether the status says that a node is down, be it that it has left something running.
-pub(super) fn is_down(state: &Element) -> bool {
+/// Whether a `node_state` shows a node as cleanly down, with or without resources left running.
+pub fn is_down(state: &Element) -> bool {
     is_called_down(state.attr("join"), state.attr("expected")) && is_without_controller(state)
 }
 
@@ -118,9 +117,9 @@ fn is_without_controller(state: &Element) -> bool {
     state.attr("crmd").is_some_and(|crmd| online_since(crmd) == 0)
 }
 
-/// A node's state with nothing but what it has left running, or would leave, if there is anything.
+/// Reduces a `node_state` to the resources that the node has left, or would leave, running; `None` if there are none.
 ///
-/// Whoever is lost may be shut down where nobody sees it, and then passes for down.
+/// Lost nodes count too: one may shut down unobserved, and is then treated as cleanly down.
 fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     let lrm = state.child("lrm")?;
     let resources = lrm.child("lrm_resources")?;
@@ -138,23 +137,22 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     }
     let resources = resources.without_children().with_children(running);
     let lrm = lrm.without_children().with_child(resources);
-    // By the time that somebody needs this, the machine may be off.
-    let no = no(state.attr("crmd")?);
-    let mut state = state.without_children().with_attr("in_ccm", no.0);
+    // The machine may be off by the time this is read.
+    let offline = offline_values(state.attr("crmd")?);
+    let mut state = state.without_children().with_attr("in_ccm", offline.0);
     if !is_gone {
-        let gone = [("crmd", no.1), ("join", "down"), ("expected", "down")];
+        let gone = [("crmd", offline.1), ("join", "down"), ("expected", "down")];
         gone.into_iter().for_each(|(name, value)| state.set_attr(name, value));
     }
     Some(state.with_child(lrm))
 }
 
-/// How a node that is no member is described, and one without a controller, in the words that its controller is described in: since
-/// Pacemaker 2.1.7 these are times.
-fn no(crmd: &str) -> (&'static str, &'static str) {
+/// The values of `in_ccm` and `crmd` for an offline node, in the format of the given `crmd` value (timestamps since Pacemaker 2.1.7).
+fn offline_values(crmd: &str) -> (&'static str, &'static str) {
     if crmd.bytes().all(|byte| byte.is_ascii_digit()) { ("0", "0") } else { ("false", "offline") }
 }
 
-/// Whether a resource may run, by what was last done to it, or seen of it.
+/// Whether a resource may be active, judging by its last non-recurring operation.
 fn may_run(resource: &Element) -> bool {
     let number = |operation: &Element, name| operation.attr(name).and_then(|text| text.parse::<i64>().ok());
     let once = resource.elements().filter(|operation| number(operation, "interval").unwrap_or(0) == 0);

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! CIB replication: the metadata that ranks this node's CIB, the decision to accept or reject a sync, and the point at which a
+//! change may be acknowledged. The rules are C1 and following in `docs/protocol.md`.
+
+mod deferred;
+pub mod digest_check;
+mod left_running;
+mod quorum_record;
+mod replay;
+pub mod sync;
+mod sync_group;
+mod unmanaged;
+
+pub use deferred::ClientReply;
+
+use super::outbox::Outbox;
+use super::timer::{Timer, Timers};
+use ::cib::store::Notes;
+use ::cib::{Request, Version};
+use deferred::DeferredReplies;
+use left_running::LeftRunning;
+use messages::cib::{CibMetadata, CibRank};
+use messages::core::{EffectId, Membership};
+use model::{Flaw, Instant, flaw};
+use quorum_record::QuorumRecorder;
+use replay::{LAST_CHANGE, ReplayLog};
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+use sync::Cause;
+use sync_group::{RECIPIENTS, SyncGroup};
+use xml::Element;
+
+/// A change that has been executed and is about to replace the local CIB.
+pub struct Change<'a> {
+    pub request: &'a Request,
+    pub message: &'a Element,
+    /// Whether this node sent the message.
+    pub is_local: bool,
+    pub old: &'a Element,
+    pub new: &'a Element,
+}
+
+/// The replication state of the local CIB.
+#[derive(Clone, Debug)]
+pub struct Replica {
+    /// See [`Notes::agreed`].
+    agreed: Option<Version>,
+    /// See [`Notes::is_blank`].
+    is_blank: bool,
+    /// Whether the status section is complete: a peer has supplied it since this manager started, or no peer could.
+    has_full_status: bool,
+    /// Whether the partition has quorum. The sync group may still lack it.
+    has_quorum: bool,
+    /// The rank of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
+    last_sync: Option<CibRank>,
+    group: SyncGroup,
+    recorder: QuorumRecorder,
+    left_running: LeftRunning,
+    replay: ReplayLog,
+    deferred: DeferredReplies,
+}
+
+fn has_resources(cib: &Element) -> bool {
+    cib.descend(&["configuration", "resources"]).and_then(Element::first_element).is_some()
+}
+
+fn sender(message: &Element) -> &str {
+    message.attr("src").unwrap_or_default()
+}
+
+impl Replica {
+    /// Restores the state stored with a CIB.
+    pub fn new(cib: &Element, notes: &Notes, is_stand_alone: bool) -> Replica {
+        Replica {
+            agreed: notes.agreed,
+            is_blank: (notes.is_blank || Version::of(cib).epoch == 0) && !has_resources(cib),
+            has_full_status: is_stand_alone,
+            has_quorum: is_stand_alone,
+            last_sync: None,
+            group: SyncGroup::default(),
+            recorder: QuorumRecorder::new(notes.quorum_record.clone()),
+            left_running: LeftRunning::new(notes.left.as_ref()),
+            replay: ReplayLog::default(),
+            deferred: DeferredReplies::default(),
+        }
+    }
+
+    /// The state to store with the CIB.
+    pub fn notes(&self) -> Notes {
+        Notes {
+            agreed: self.agreed,
+            quorum_record: self.recorder.record(),
+            left: self.left_running.note(),
+            is_blank: self.is_blank,
+        }
+    }
+
+    /// The state to send to peers and to the local controller.
+    pub fn metadata(&self) -> CibMetadata {
+        if flaw::has(Flaw::HighestVersionWins) {
+            return CibMetadata::default();
+        }
+        CibMetadata {
+            agreed: self.agreed.map(|version| version.to_string()),
+            is_partial: !self.has_full_status,
+            quorum_record: self.recorder.record(),
+            is_uncounted: self.recorder.is_uncounted(),
+            left: self.left_running.note(),
+            is_blank: Some(self.is_blank),
+        }
+    }
+
+    /// The state that any client may see. Resource history is left out: it is large, and ACLs may hide it.
+    pub fn public_metadata(&self) -> CibMetadata {
+        CibMetadata { left: None, ..self.metadata() }
+    }
+
+    /// Follows a membership change, and returns whether [`Replica::notes`] have changed.
+    pub fn membership_changed(
+        &mut self,
+        now: Instant,
+        membership: &Membership,
+        local: u32,
+        timers: &mut Timers,
+    ) -> bool {
+        self.has_quorum = membership.quorate;
+        let arrivals = self.group.membership_changed(membership, local);
+        timers.run_if(self.has_quorum && !self.group.has_quorum(), Timer::SyncWait, now);
+        self.replay.peers_arrived(&arrivals);
+        self.deferred.membership_changed(&self.group);
+        self.recorder.membership_changed(membership.ring, &self.group)
+    }
+
+    /// Records a change request that was sent to all, before it is executed.
+    pub fn change_received(&mut self, now: Instant, message: &Element, timers: &mut Timers) {
+        self.replay.push(now, message);
+        // A new DC writes to the CIB's root just before its join, which then gets the full time.
+        if timers.is_running(Timer::SyncWait)
+            && message.attr("cib_clientname") == Some("crmd")
+            && message.attr("cib_section") == Some("cib")
+        {
+            timers.start(Timer::SyncWait, now);
+        }
+    }
+
+    /// Adds the replication attributes to an outgoing sync message.
+    pub fn describe_sync(&self, sync: &mut Element, is_for_all: bool) {
+        self.metadata().write(sync);
+        self.mark_up_to_date(sync);
+        sync.set_attr(RECIPIENTS, if is_for_all { self.group.recipients() } else { String::new() });
+    }
+
+    /// Marks a sync message as including all changes received so far.
+    pub fn mark_up_to_date(&self, sync: &mut Element) {
+        sync.set_attr(LAST_CHANGE, self.replay.last());
+    }
+
+    /// The change requests to execute again after accepting a sync.
+    pub fn changes_missing_from(&self, sync: &Element) -> Vec<Element> {
+        self.replay.missing_from(sync)
+    }
+
+    /// Compares the rank of a peer's CIB with that of the local one. `Equal` if the request is not a peer's sync.
+    pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
+        let offered = request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib));
+        let Some(offered) = offered else { return Ordering::Equal };
+        // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that as agreed.
+        let last_sync = self.last_sync.filter(|_| Cause::of(message) == Cause::Rejection);
+        let ours = last_sync.unwrap_or_else(|| CibRank::new(cib, &self.metadata()));
+        CibRank::new(offered, &CibMetadata::of(message)).cmp(&ours)
+    }
+
+    /// Records that a sync was rejected for its lower rank, and returns whether to send the local CIB to all.
+    ///
+    /// The DC compares only the CIBs of nodes with a controller, so it may not know this one.
+    pub fn reject_sync(
+        &mut self,
+        cib: &Element,
+        request: &Request,
+        message: &Element,
+        local: Option<u32>,
+    ) -> bool {
+        self.deferred.sync_rejected(self.group.peer(sender(message)), local);
+        let Some(offered) = &request.input else { return false };
+        let cause = Cause::of(message);
+        let is_conflict = match cause {
+            // Equal epochs prove nothing, as both sides may have made as many changes. A differing status is a change in transit.
+            Cause::Request => offered.child("configuration") != cib.child("configuration"),
+            // A Pacemaker primary answers a differing digest with its own CIB, however old, and never requests ours. A difference
+            // of the epochs would stay until the next join.
+            Cause::DigestCheck => {
+                let epochs = |cib| (Version::of(cib).admin_epoch, Version::of(cib).epoch);
+                message.attr(LAST_CHANGE).is_none() && epochs(offered) < epochs(cib)
+            }
+            Cause::Rejection | Cause::Other => false,
+        };
+        if !is_conflict {
+            return false;
+        }
+        // Peers may reject this sync too. Their CIBs must then outrank all changes made here since the last accepted one.
+        self.last_sync = None;
+        let would_erase_status = !self.has_full_status && !CibMetadata::of(message).is_partial;
+        let sender_catches_up = cause == Cause::Request && self.group.is_in_sync(sender(message));
+        !would_erase_status && !sender_catches_up
+    }
+
+    /// Updates the metadata for a change or an accepted sync.
+    pub fn apply(&mut self, change: &Change<'_>, timers: &mut Timers, out: &mut Outbox) {
+        let Change { request, message, is_local, old, new } = *change;
+        // This node's own sync is applied as the current CIB, which the metadata in the message may no longer describe.
+        let synced =
+            request.keeps_version.then(|| if is_local { self.metadata() } else { CibMetadata::of(message) });
+        // A client's sync follows the DC's comparison. One between managers may still be rejected by a third.
+        let is_chosen = message.attr("cib_clientid").is_some() && self.group.reached_all(message);
+        if let Some(metadata) = &synced {
+            self.deferred.sync_accepted(self.group.peer(sender(message)), out);
+            let is_join = is_chosen && Cause::of(message) == Cause::Request;
+            self.has_full_status = (self.has_quorum && is_join) || !metadata.is_partial;
+            // Ranked as the peers received it, because all must judge a rejection alike.
+            self.last_sync = is_join.then(|| CibRank::new(new, &CibMetadata::of(message)));
+            if is_join {
+                self.group.synced(self.has_quorum);
+                timers.stop(Timer::SyncWait);
+            }
+        }
+        let was_blank = synced.as_ref().and_then(|metadata| metadata.is_blank).unwrap_or(self.is_blank);
+        self.is_blank = was_blank && !has_resources(new);
+        self.recorder.cib_changed([old, new], synced.as_ref(), self.has_quorum, &self.group);
+        self.left_running.follow(new, synced.as_ref());
+        // Nodes on which Pacemaker is stopped vote for quorum, and may have a newer CIB.
+        let has_quorum = self.has_quorum && self.group.partition_has_daemon_majority();
+        self.agreed = match synced {
+            Some(_) if has_quorum && is_chosen => None,
+            Some(metadata) => metadata.agreed.and_then(|text| text.parse().ok()),
+            None => agreed_after(self.agreed, Version::of(old), Version::of(new), has_quorum),
+        };
+    }
+
+    /// Holds a reply back until the write has finished and no sync is awaited.
+    pub fn defer(&mut self, reply: ClientReply, write: EffectId) {
+        self.deferred.push(reply, write, &self.group);
+    }
+
+    /// Makes all deferred replies wait for the write of a synced CIB.
+    pub fn defer_all_until(&mut self, write: EffectId) {
+        self.deferred.wait_for(write);
+    }
+
+    pub fn write_finished(&mut self, write: EffectId, succeeded: bool) {
+        self.deferred.write_finished(write, succeeded);
+    }
+
+    /// Sends the deferred replies that no longer wait for anything.
+    pub fn release_replies(&mut self, timers: &Timers, out: &mut Outbox) {
+        self.deferred.release(timers.is_running(Timer::SyncWait), out);
+    }
+
+    pub fn check_invariants(
+        &self,
+        cib: &Element,
+        timers: &Timers,
+        writes: &BTreeSet<EffectId>,
+    ) -> Result<(), String> {
+        let awaits_sync = timers.is_running(Timer::SyncWait);
+        if self.group.has_quorum() && !self.has_quorum {
+            return Err("the sync group has quorum in a partition without quorum".to_owned());
+        }
+        if awaits_sync && (self.group.has_quorum() || !self.has_quorum) {
+            return Err("replies wait for a sync that would not give the sync group quorum".to_owned());
+        }
+        if self.is_blank && has_resources(cib) {
+            return Err("a CIB with resources is marked blank".to_owned());
+        }
+        self.group.check_invariants()?;
+        self.recorder.check_invariants(&self.group)?;
+        self.deferred.check_invariants(awaits_sync, writes)
+    }
+}
+
+/// Returns [`Notes::agreed`] after an ordinary change from version `old` to `new`.
+fn agreed_after(agreed: Option<Version>, old: Version, new: Version, has_quorum: bool) -> Option<Version> {
+    match agreed {
+        // The peers apply this change too, so the agreed version advances as theirs does.
+        Some(agreed) if has_quorum => {
+            let epochs = new.epoch.saturating_sub(old.epoch).max(0);
+            let updates = new.num_updates.saturating_sub(old.num_updates).max(0);
+            let num_updates = if epochs > 0 { 0 } else { agreed.num_updates.saturating_add(updates) };
+            Some(Version { epoch: agreed.epoch.saturating_add(epochs), num_updates, ..agreed })
+        }
+        None if !has_quorum && old != new => Some(old),
+        unchanged => unchanged,
+    }
+}
+
+/// Shortcuts for tests that do not run a join.
+#[cfg(test)]
+impl Replica {
+    pub fn assume_synced(&mut self, timers: &mut Timers) {
+        self.group.synced(true);
+        timers.stop(Timer::SyncWait);
+    }
+
+    pub fn assume_full_status(&mut self) {
+        self.has_full_status = true;
+    }
+
+    pub fn group_has_quorum(&self) -> bool {
+        self.group.has_quorum()
+    }
+}
