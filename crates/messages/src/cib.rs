@@ -4,9 +4,12 @@
 //! A client registers, sends commands and gets replies; it may subscribe to be told of every change. Managers pass each
 //! other's clients' commands on as they are, with where they came from. What the operations do is the `cib` crate's.
 
+mod metadata;
 mod rank;
+pub mod term;
 
-pub use rank::{CibMetadata, CibRank};
+pub use metadata::CibMetadata;
+pub use rank::{CibRank, CibSummary, best_cib};
 
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
@@ -331,6 +334,13 @@ impl Notification {
                 .ok_or(CibMessageError::Attribute { element, attribute: "cib_update_result" })?,
         })
     }
+}
+
+/// The configuration of this module's property tests.
+#[cfg(test)]
+fn seeded() -> proptest::test_runner::Config {
+    let rng_seed = proptest::test_runner::RngSeed::Fixed(1);
+    proptest::test_runner::Config { cases: 2_000, failure_persistence: None, rng_seed, ..Default::default() }
 }
 
 #[cfg(test)]

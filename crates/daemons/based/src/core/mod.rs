@@ -219,7 +219,7 @@ impl Based {
 
     fn membership_changed(&mut self, now: Now, membership: &Membership) {
         let local = self.local.as_ref().map_or(0, |local| local.id);
-        if self.replica.membership_changed(now.instant, membership, local, &mut self.timers) {
+        if self.replica.membership_changed(now.instant, membership, local, &mut self.timers, &mut self.out) {
             self.persist(None);
         }
         self.shutdown.membership_changed(membership.peers().count(), &mut self.timers, &mut self.out);

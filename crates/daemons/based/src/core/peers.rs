@@ -34,6 +34,9 @@ impl Based {
                 format!("Ignoring part of a transaction from {} outside of any transaction", from.name);
             return self.out.log(Level::Warning, text);
         }
+        if request.operation == Operation::Noop && self.replica.noop_received(&message) {
+            self.persist(None);
+        }
         let reply_to = message.attr("cib_isreplyto");
         let is_reply_to_us = reply_to.is_some_and(|node| self.is_local(node));
         match request.operation {

@@ -5,7 +5,7 @@
 use super::Replica;
 use crate::core::outbox::Outbox;
 use ::cib::Version;
-use messages::cib::{CibMetadata, CibRank};
+use messages::cib::{CibMetadata, CibSummary};
 use messages::core::Level;
 use model::FeatureSet;
 use xml::Element;
@@ -74,8 +74,9 @@ impl DigestCheck {
         );
         out.log(Level::Notice, text);
         let (local, remote) = (replica.metadata(), CibMetadata::of(pong));
-        let is_theirs_better =
-            their_cib.is_some_and(|theirs| CibRank::new(theirs, &remote) > CibRank::new(cib, &local));
+        let is_theirs_better = their_cib.is_some_and(|theirs| {
+            CibSummary::new(theirs, &remote).compare(&CibSummary::new(cib, &local)).is_gt()
+        });
         let (repair, source, target) =
             if is_theirs_better { (Repair::Pull, &remote, &local) } else { (Repair::Push, &local, &remote) };
         // A manager that has just started must not erase a complete status section. The DC's join is about to merge them.

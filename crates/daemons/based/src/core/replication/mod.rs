@@ -19,7 +19,7 @@ use ::cib::store::Notes;
 use ::cib::{Request, Version};
 use deferred::DeferredReplies;
 use left_running::LeftRunning;
-use messages::cib::{CibMetadata, CibRank};
+use messages::cib::{CibMetadata, CibSummary};
 use messages::core::{EffectId, Membership};
 use model::{Flaw, Instant, flaw};
 use quorum_record::QuorumRecorder;
@@ -51,8 +51,8 @@ pub struct Replica {
     has_full_status: bool,
     /// Whether the partition has quorum. The sync group may still lack it.
     has_quorum: bool,
-    /// The rank of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
-    last_sync: Option<CibRank>,
+    /// The summary of the DC's last sync, if the local CIB descends from it and no sync was rejected since.
+    last_sync: Option<CibSummary>,
     group: SyncGroup,
     recorder: QuorumRecorder,
     left_running: LeftRunning,
@@ -122,13 +122,23 @@ impl Replica {
         membership: &Membership,
         local: u32,
         timers: &mut Timers,
+        out: &mut Outbox,
     ) -> bool {
         self.has_quorum = membership.quorate;
         let arrivals = self.group.membership_changed(membership, local);
         timers.run_if(self.has_quorum && !self.group.has_quorum(), Timer::SyncWait, now);
         self.replay.peers_arrived(&arrivals);
         self.deferred.membership_changed(&self.group);
-        self.recorder.membership_changed(membership.ring, &self.group)
+        let has_changed = self.recorder.membership_changed(membership, &self.group);
+        if let Some(announcement) = self.recorder.announcement().filter(|_| self.has_quorum) {
+            out.send(None, announcement);
+        }
+        has_changed
+    }
+
+    /// Handles a peer's `noop` request, which may announce a term. Returns whether [`Replica::notes`] have changed.
+    pub fn noop_received(&mut self, message: &Element) -> bool {
+        self.recorder.follow_announcement(message, &self.group)
     }
 
     /// Records a change request that was sent to all, before it is executed.
@@ -166,8 +176,8 @@ impl Replica {
         let Some(offered) = offered else { return Ordering::Equal };
         // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that as agreed.
         let last_sync = self.last_sync.filter(|_| Cause::of(message) == Cause::Rejection);
-        let ours = last_sync.unwrap_or_else(|| CibRank::new(cib, &self.metadata()));
-        CibRank::new(offered, &CibMetadata::of(message)).cmp(&ours)
+        let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &self.metadata()));
+        CibSummary::new(offered, &CibMetadata::of(message)).compare(&ours)
     }
 
     /// Records that a sync was rejected for its lower rank, and returns whether to send the local CIB to all.
@@ -217,7 +227,7 @@ impl Replica {
             let is_join = is_chosen && Cause::of(message) == Cause::Request;
             self.has_full_status = (self.has_quorum && is_join) || !metadata.is_partial;
             // Ranked as the peers received it, because all must judge a rejection alike.
-            self.last_sync = is_join.then(|| CibRank::new(new, &CibMetadata::of(message)));
+            self.last_sync = is_join.then(|| CibSummary::new(new, &CibMetadata::of(message)));
             if is_join {
                 self.group.synced(self.has_quorum);
                 timers.stop(Timer::SyncWait);

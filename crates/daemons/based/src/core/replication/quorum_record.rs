@@ -7,11 +7,15 @@
 
 use super::left_running::is_down;
 use super::sync_group::SyncGroup;
-use ::cib::Version;
-use messages::cib::CibMetadata;
-use model::QuorumRecord;
+use ::cib::{CallOptions, Operation, Version};
+use messages::cib::{CibMetadata, term};
+use messages::core::Membership;
+use model::{Flaw, QuorumRecord, flaw};
 use std::collections::BTreeSet;
 use xml::Element;
+
+/// The attribute of a `noop` request that announces the sender's term.
+pub const TERM: &str = "cib_term";
 
 /// IDs of the nodes that the status section does not show as down.
 fn active(cib: &Element) -> BTreeSet<u32> {
@@ -32,7 +36,9 @@ fn deleted(old: &Element, new: &Element) -> BTreeSet<u32> {
 #[derive(Clone, Debug, Default)]
 pub struct QuorumRecorder {
     record: QuorumRecord,
-    /// The term of the current membership; 0 if the cluster layer numbers none.
+    /// The ring number of the current membership; 0 if it lacks quorum, or if the cluster layer numbers no rings.
+    ring: u64,
+    /// The term of that ring. While there is none, the lower bound for the next term.
     term: u64,
     /// See [`CibMetadata::is_uncounted`].
     is_uncounted: bool,
@@ -42,7 +48,8 @@ pub struct QuorumRecorder {
 
 impl QuorumRecorder {
     pub fn new(stored: Option<QuorumRecord>) -> QuorumRecorder {
-        QuorumRecorder { record: stored.unwrap_or_default(), ..QuorumRecorder::default() }
+        let record = stored.unwrap_or_default();
+        QuorumRecorder { term: record.term.max(record.config_term), record, ..QuorumRecorder::default() }
     }
 
     /// The record to store and send; `None` if this node was never in a quorate sync group.
@@ -55,8 +62,45 @@ impl QuorumRecorder {
     }
 
     /// Follows a membership change, and returns whether the record has changed.
-    pub fn membership_changed(&mut self, ring: u64, group: &SyncGroup) -> bool {
-        self.term = ring;
+    pub fn membership_changed(&mut self, membership: &Membership, group: &SyncGroup) -> bool {
+        // A low ring number without quorum means nothing: it catches up when the node meets the others.
+        self.ring = if membership.quorate { membership.ring } else { 0 };
+        self.advance_term(group)
+    }
+
+    /// The message that tells the peers the current term; `None` if that is the ring number, which they know.
+    pub fn announcement(&self) -> Option<Element> {
+        (self.ring > 0 && self.term != self.ring).then(|| {
+            Element::new("cib_command")
+                .with_attr("t", "cib")
+                .with_attr("cib_op", Operation::Noop)
+                .with_attr("cib_callid", 0)
+                .with_attr("cib_callopt", CallOptions::DISCARD_REPLY.bits())
+                .with_attr(TERM, self.term)
+        })
+    }
+
+    /// Moves to the series of an announced term if that is a later one, and returns whether the record has changed.
+    pub fn follow_announcement(&mut self, message: &Element, group: &SyncGroup) -> bool {
+        let Some(announced) = message.attr(TERM).and_then(|text| text.parse().ok()) else { return false };
+        // Only the series is taken, because the sender may have seen a ring that this node has not yet.
+        let old = self.term;
+        self.term = old.max(term::series_start(announced));
+        let has_changed = self.advance_term(group);
+        // The sender has counted the changes of this ring in the new series already.
+        if has_changed && group.is_authoritative() && self.record.config_term == old {
+            self.record.config_term = self.term;
+        }
+        has_changed
+    }
+
+    /// Derives the term of the current ring, and returns whether the record has changed.
+    fn advance_term(&mut self, group: &SyncGroup) -> bool {
+        if self.ring == 0 {
+            return false;
+        }
+        self.term =
+            if flaw::has(Flaw::RingOutranksEpoch) { self.ring } else { term::after(self.term, self.ring) };
         let is_new_term = group.has_quorum() && self.term > self.record.term;
         if is_new_term {
             self.record.term = self.term;
@@ -72,22 +116,24 @@ impl QuorumRecorder {
         has_quorum: bool,
         group: &SyncGroup,
     ) {
-        let theirs = synced.map(|metadata| metadata.quorum_record.clone().unwrap_or_default());
-        if let Some(theirs) = &theirs {
-            self.record.config_term = theirs.config_term;
-            self.is_uncounted = synced.is_some_and(|metadata| metadata.is_uncounted);
-        } else if Version::of(new).epoch != Version::of(old).epoch {
-            self.is_uncounted |= has_quorum;
+        if let Some((metadata, config_term)) = synced.zip(synced.and_then(CibMetadata::config_term)) {
+            (self.record.config_term, self.is_uncounted) = (config_term, metadata.is_uncounted);
+        } else {
+            // A CIB without a term won with this node's term in its place, so its sync counts like an ordinary change.
+            let is_replaced = synced.is_some() && old.child("configuration") != new.child("configuration");
+            self.is_uncounted |=
+                has_quorum && (is_replaced || Version::of(new).epoch != Version::of(old).epoch);
         }
         // A change made before the sync is acknowledged at the sync, so it must count from then on.
-        if self.is_uncounted && group.is_authoritative() {
+        if (self.is_uncounted || self.record.config_term == 0) && group.is_authoritative() && self.ring > 0 {
             (self.record.config_term, self.is_uncounted) = (self.term, false);
         }
         let was_active = std::mem::replace(&mut self.active, active(new));
-        if !group.has_quorum() || self.term == 0 {
+        if !group.has_quorum() || self.ring == 0 {
             return;
         }
-        if let Some(theirs) = theirs {
+        if let Some(metadata) = synced {
+            let theirs = metadata.quorum_record.clone().unwrap_or_default();
             // A node with a later record keeps reporting it to the DC until the status section reflects it.
             if theirs.term > self.record.term {
                 self.record.nodes = theirs.nodes;
@@ -105,7 +151,7 @@ impl QuorumRecorder {
     }
 
     pub fn check_invariants(&self, group: &SyncGroup) -> Result<(), String> {
-        if group.has_quorum() && self.record.term < self.term {
+        if group.has_quorum() && self.ring > 0 && self.record.term < self.term {
             return Err(format!("the quorum record {} lags behind quorate term {}", self.record, self.term));
         }
         Ok(())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The messages that sync a whole CIB. A sync is a `cib_replace` request that keeps the version of its input.
 
+use super::quorum_record::TERM;
 use super::replay::LAST_CHANGE;
 use super::sync_group::RECIPIENTS;
 use ::cib::Operation;
@@ -38,7 +39,7 @@ impl Cause {
 
 /// The attributes that replication adds to messages between CIB managers. Clients must not set them.
 pub fn peer_attributes() -> impl Iterator<Item = &'static str> {
-    [LAST_CHANGE, RECIPIENTS].into_iter().chain(CibMetadata::NAMES)
+    [LAST_CHANGE, RECIPIENTS, TERM].into_iter().chain(CibMetadata::NAMES)
 }
 
 /// Builds the request that makes a peer sync its CIB to all.

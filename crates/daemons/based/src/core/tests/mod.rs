@@ -8,15 +8,18 @@ mod disk;
 mod pacemaker;
 mod partitions;
 mod quorum_record;
+mod released_stores;
 mod shutdown;
 mod sync;
+mod terms;
 
 use super::{Based, Config, Effect, Event};
 use ::cib::acl::Groups;
 use ::cib::patch;
 use ::cib::store::Notes;
 use messages::cib::{
-    CibMetadata, CibRank, Command, DIFF_NOTIFY, Notification, Reply, option, register, subscribe, transaction,
+    CibMetadata, CibSummary, Command, DIFF_NOTIFY, Notification, Reply, option, register, subscribe,
+    transaction,
 };
 use messages::core::{
     ClientId, ClusterNode, Core, Credentials, EffectId, Input, Level, Member, Membership, Output,

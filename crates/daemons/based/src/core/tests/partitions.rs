@@ -28,7 +28,7 @@ fn changes_without_quorum_lose() {
         let query = Command::new("cib_query", 8, option::NO_CHILDREN).to_xml();
         cluster.send(index, query, true);
         let answer = cluster.nodes[index].received.pop().unwrap().2;
-        CibRank::new(Reply::from_xml(&answer).unwrap().data.as_ref().unwrap(), &CibMetadata::of(&answer))
+        CibSummary::new(Reply::from_xml(&answer).unwrap().data.as_ref().unwrap(), &CibMetadata::of(&answer))
     };
     for compared in [false, true] {
         cluster.nodes[2].core = Based::new(Config {
@@ -39,7 +39,7 @@ fn changes_without_quorum_lose() {
         cluster.connect(2, "cib_rw");
         // The others had made no change: nothing would be lost by taking the newcomer's.
         if !compared {
-            assert!(version(&mut cluster, 2) > version(&mut cluster, 0));
+            assert!(version(&mut cluster, 2).compare(&version(&mut cluster, 0)).is_gt());
         }
         cluster.call(0, create(if compared { "more" } else { "quorate" }));
         cluster.nodes[2].core = Based::new(Config {
@@ -48,7 +48,7 @@ fn changes_without_quorum_lose() {
         });
         cluster.join(2);
         cluster.connect(2, "cib_rw");
-        assert!(version(&mut cluster, 2) < version(&mut cluster, 0));
+        assert!(version(&mut cluster, 2).compare(&version(&mut cluster, 0)).is_lt());
         if compared {
             cluster.call(0, Command::new("cib_master", 2, option::NONE));
             cluster.call(0, create("still-more"));

@@ -22,22 +22,22 @@ fn active_nodes_are_stored() {
     for id in 1..=3 {
         cluster.call(0, state(id, "member", "online"));
     }
-    assert_eq!(noted(&cluster).as_deref(), Some("12/0 1 2 3"));
+    assert_eq!(noted(&cluster).as_deref(), Some("12/12 1 2 3"));
     // One is lost: that it is, is no proof of what it does.
     meet(&mut cluster, 16, &[0, 1], true);
     cluster.call(0, state(3, "member", "offline"));
-    assert_eq!(noted(&cluster).as_deref(), Some("16/0 1 2 3"));
+    assert_eq!(noted(&cluster).as_deref(), Some("16/12 1 2 3"));
     cluster.call(0, state(3, "down", "offline"));
-    assert_eq!(noted(&cluster).as_deref(), Some("16/0 1 2"), "it was fenced");
+    assert_eq!(noted(&cluster).as_deref(), Some("16/12 1 2"), "it was fenced");
     // Without quorum the record is not updated.
     meet(&mut cluster, 20, &[0], false);
     cluster.call(0, state(2, "down", "offline"));
-    assert_eq!(noted(&cluster).as_deref(), Some("16/0 1 2"));
+    assert_eq!(noted(&cluster).as_deref(), Some("16/12 1 2"));
     // Nor does it count against those who had quorum: a copy of it from nodes that were apart does not make it forgotten.
     meet(&mut cluster, 24, &[0, 2], true);
     cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.sync(2);
-    assert_eq!(noted(&cluster).as_deref(), Some("24/0 1 2"));
+    assert_eq!(noted(&cluster).as_deref(), Some("24/24 1 2"));
 }
 
 /// In maintenance, a node may be shut down with services left running. A later DC must not start them elsewhere.

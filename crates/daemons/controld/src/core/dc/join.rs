@@ -6,11 +6,10 @@ use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::{Event, Fields, JoinPhase, JoinReports, Peer, Peers};
 use crate::core::state::Signal;
 use crate::core::{Context, Io, View};
-use messages::cib::{CibMetadata, CibRank};
+use messages::cib::{CibMetadata, best_cib};
 use messages::controller::Envelope;
 use messages::core::Level;
 use model::{FeatureSet, Flaw, LegacyRc, flaw};
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -22,7 +21,9 @@ pub(in crate::core) struct Join {
     membership: u64,
     /// The newest generation for which new offers were triggered.
     reacted_to: u64,
-    /// The node with the best CIB so far, and its `<generation_tuple>`.
+    /// Each node's name and latest `<generation_tuple>`.
+    candidates: Vec<(String, Element)>,
+    /// The best of the candidates so far.
     best: Option<(String, Element)>,
     /// Each node's CIB metadata.
     metadata: BTreeMap<String, CibMetadata>,
@@ -53,22 +54,18 @@ impl Join {
         view.is_local(node) || (self.is_best(node) && view.peers.join_phase(node) == JoinPhase::Integrated)
     }
 
-    /// Ranks a node's CIB. Among equals the DC's own wins.
-    fn consider(&mut self, from: &str, version: &Element, is_local: bool) {
-        let rank = |version: &Element| CibRank::new(version, &CibMetadata::of(version));
+    /// Adds a node's CIB to the candidates, and picks the best of them (rule C3).
+    fn consider(&mut self, from: &str, version: &Element, dc: &str) {
         self.metadata.insert(from.to_owned(), CibMetadata::of(version));
-        let is_better = match &self.best {
-            None => true,
-            Some(_) if flaw::has(Flaw::FirstCibWins) => false,
-            Some((_, best)) => match rank(best).cmp(&rank(version)) {
-                Ordering::Less => true,
-                Ordering::Equal => is_local,
-                Ordering::Greater => false,
-            },
-        };
-        if is_better {
-            self.best = Some((from.to_owned(), version.clone()));
+        self.drop_candidate(from);
+        self.candidates.push((from.to_owned(), version.clone()));
+        if self.best.is_none() || !flaw::has(Flaw::FirstCibWins) {
+            self.best = best_cib(&self.candidates, dc).cloned();
         }
+    }
+
+    fn drop_candidate(&mut self, node: &str) {
+        self.candidates.retain(|(name, _)| !name.eq_ignore_ascii_case(node));
     }
 
     fn reason_to_reject(&self, view: &View, from: &str, request: &Envelope) -> Option<String> {
@@ -98,6 +95,7 @@ impl Dc {
         cx.io.log(Level::Debug, format!("Starting new join round join-{}", cx.join_id));
         cx.view.peers.apply_where(|_| true, Event::JoinReset);
         self.join.best = None;
+        self.join.candidates.clear();
         self.join.metadata.clear();
         self.join.have_cib = false;
         cx.cib.forget_syncs();
@@ -187,7 +185,7 @@ impl Dc {
                 let text =
                     format!("CIB of {from} in join-{id}: {}{}", numbers(version), CibMetadata::of(version));
                 cx.io.log(Level::Debug, text);
-                self.join.consider(from, version, cx.view.is_local(from));
+                self.join.consider(from, version, &cx.view.local_name());
             }
             cx.view.observe(&mut cx.io, from, Event::JoinAccepted);
         }
@@ -226,6 +224,7 @@ impl Dc {
 
     /// Restarts the join if a lost node had the best CIB, and the DC has not received it.
     pub fn restart_join_without(&mut self, cx: &mut Context, name: &str) {
+        self.join.drop_candidate(name);
         if self.phase.is_joining() && !self.join.have_cib && self.join.is_best(name) {
             self.join.best = None;
             cx.cib.forget_syncs();
@@ -295,9 +294,10 @@ impl Dc {
             Phase::FinalizeJoin { stalled: false, .. } => {}
             Phase::FinalizeJoin { stalled: true, .. } => return,
             _ => {
-                return cx
-                    .io
-                    .log(Level::Debug, format!("Sync'ed CIB for join-{id} but no longer in S_FINALIZE_JOIN"));
+                return cx.io.log(
+                    Level::Debug,
+                    format!("Sync'ed CIB for join-{id} but no longer in S_FINALIZE_JOIN"),
+                );
             }
         }
         self.join.have_cib = true;

@@ -13,7 +13,8 @@ impl Controld {
     pub(in crate::core) fn membership(&mut self, membership: &Membership) {
         let had_quorum = self.cx.view.peers.is_quorate();
         if membership.quorate {
-            self.cx.view.quorate_term = membership.ring;
+            let known = self.cx.view.quorate_term;
+            self.cx.view.quorate_term = messages::cib::term::in_series_of(known, membership.ring);
         }
         let changes = self.cx.view.peers.update(membership, self.cx.io.now);
         changes.iter().for_each(|change| report(&mut self.cx, change));

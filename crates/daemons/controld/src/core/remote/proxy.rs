@@ -101,8 +101,10 @@ impl Proxy<'_> {
         let with_us = server == "crmd";
         let is_known = with_us || DAEMONS.iter().any(|(name, _)| *name == server);
         if !is_known || self.remotes.sessions.all.len() >= SESSIONS_MAX {
-            self.io
-                .log(Level::Warning, format!("Refused a program on {node} that wants to connect to {server}"));
+            self.io.log(
+                Level::Warning,
+                format!("Refused a program on {node} that wants to connect to {server}"),
+            );
             return self.send_to_program(by, &session, ProxiedWhat::Destroy);
         }
         let link = if with_us {
@@ -136,12 +138,17 @@ impl Proxy<'_> {
             return self.serve_request(link, user, id, wants_response, message);
         }
         if !is_privileged(user) {
-            match DAEMONS.iter().find(|(name, _)| *name == proxied.server).and_then(|(_, attribute)| *attribute)
+            match DAEMONS
+                .iter()
+                .find(|(name, _)| *name == proxied.server)
+                .and_then(|(_, attribute)| *attribute)
             {
                 Some(attribute) => stamp_user(&mut message, attribute, user),
                 None => {
-                    let text =
-                        format!("Rejecting request of {user} on {node} to {}: not privileged", proxied.server);
+                    let text = format!(
+                        "Rejecting request of {user} on {node} to {}: not privileged",
+                        proxied.server
+                    );
                     self.io.log(Level::Warning, text);
                     return self.end_and_notify(link);
                 }
