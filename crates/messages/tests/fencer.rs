@@ -184,6 +184,7 @@ fn history_survives_the_wire() {
         origin: "n1".into(),
         delegate: None,
         client_name: None,
+        reason: Some("its controller does not respond".into()),
         completed: WallTime { secs: 9, nanos: 5 },
         state: OpState::Done,
         result: ActionResult::ok(),
@@ -202,4 +203,13 @@ fn one_number_stands_for_a_result() {
     assert_eq!(number(&ActionResult { exit: ExitCode::ERROR, ..ActionResult::ok() }), -61);
     let old = xml::parse("<r st_rc='-62'/>").unwrap();
     assert_eq!(ActionResult::read(&old).status, ExecStatus::Timeout);
+}
+
+#[test]
+fn a_reason_is_one_line_of_limited_length() {
+    let command = Command {
+        reason: Some(format!("a\n{}", "b".repeat(500))),
+        ..Command::new(Request::TimeoutUpdate, 1, 0, 0)
+    };
+    assert_eq!(Command::from_xml(&command.to_xml()).unwrap().reason, Some(format!("a{}", "b".repeat(199))));
 }

@@ -29,6 +29,9 @@ impl View<'_> {
         } else if !state.online {
             words.push("it is offline");
         }
+        let reason =
+            self.dc_fence_reason(node).filter(|_| state.unclean).map(|reason| format!("reason: {reason}"));
+        words.extend(reason.as_deref());
         if state.pending {
             words.push("it is still joining");
         }
@@ -48,6 +51,13 @@ impl View<'_> {
             words.push("it is shutting down");
         }
         Some(words.join("; "))
+    }
+
+    /// Returns the reason that the DC has recorded for fencing a node.
+    fn dc_fence_reason(&self, node: NodeId) -> Option<&str> {
+        let state =
+            self.cluster.cib.child("status")?.child_with_id("node_state", &self.cluster.node(node).id)?;
+        state.attr(model::status::FENCE_REASON).filter(|reason| !reason.is_empty())
     }
 
     /// Why a node that was lost cannot be fenced, if it cannot: what may run there can be recovered nowhere.

@@ -62,6 +62,21 @@ pub struct Command {
     pub relay_of: Option<String>,
     /// The configuration from which the scheduler planned this fencing; `None` if it was not the scheduler's.
     pub planned_with: Option<ConfigVersion>,
+    /// The DC's reason for a fencing, for the history; `None` if it has given none.
+    pub reason: Option<String>,
+}
+
+/// The attribute that carries the reason for a fencing, in requests and in the history.
+pub(super) const REASON: &str = "systole_reason";
+
+/// Limits the characters of a reason, of which every fencer keeps a copy for each history entry.
+const REASON_LENGTH_MAX: usize = 200;
+
+/// Reads a reason as one line of limited length.
+pub(super) fn read_reason(message: &Element) -> Option<String> {
+    Some(
+        message.attr(REASON)?.chars().filter(|letter| !letter.is_control()).take(REASON_LENGTH_MAX).collect(),
+    )
 }
 
 /// A message to a fencer is not one.
@@ -99,6 +114,7 @@ impl Command {
             origin: None,
             relay_of: None,
             planned_with: None,
+            reason: None,
         }
     }
 
@@ -160,6 +176,7 @@ impl Command {
         message.set_attr_opt("st_origin", self.origin.as_ref());
         message.set_attr_opt("st_remote_op_relay", self.relay_of.as_ref());
         message.set_attr_opt("systole_config", self.planned_with);
+        message.set_attr_opt(REASON, self.reason.as_ref());
         message
     }
 
@@ -191,6 +208,7 @@ impl Command {
             origin: text("st_origin"),
             relay_of: text("st_remote_op_relay"),
             planned_with: message.attr("systole_config").and_then(ConfigVersion::parse),
+            reason: read_reason(message),
         })
     }
 }

@@ -2,6 +2,7 @@
 //! What was fenced, and what is being fenced.
 
 use super::ActionResult;
+use super::command::{REASON, read_reason};
 use model::{ExecStatus, ExitCode, WallTime};
 use std::fmt;
 use xml::Element;
@@ -72,6 +73,8 @@ pub struct HistoryEntry {
     pub delegate: Option<String>,
     /// The client's name.
     pub client_name: Option<String>,
+    /// The DC's reason for the fencing; `None` if it has given none, or someone else requested it.
+    pub reason: Option<String>,
     /// When it ended; the epoch if it has not.
     pub completed: WallTime,
     /// How far it is.
@@ -89,6 +92,7 @@ impl HistoryEntry {
         entry.set_attr("st_origin", &self.origin);
         entry.set_attr_opt("st_delegate", self.delegate.as_ref());
         entry.set_attr_opt("st_clientname", self.client_name.as_ref());
+        entry.set_attr_opt(REASON, self.reason.as_ref());
         entry.set_attr("st_date", self.completed.secs);
         entry.set_attr("st_date_nsec", self.completed.nanos);
         entry.set_attr("st_state", self.state.value());
@@ -110,6 +114,7 @@ impl HistoryEntry {
             origin: text("st_origin").unwrap_or_default(),
             delegate: text("st_delegate"),
             client_name: text("st_clientname"),
+            reason: read_reason(entry),
             completed: WallTime {
                 secs: entry.attr("st_date").and_then(|secs| secs.parse().ok()).unwrap_or_default(),
                 nanos: entry.attr("st_date_nsec").and_then(|nanos| nanos.parse().ok()).unwrap_or_default(),

@@ -11,7 +11,8 @@ use messages::fencer::{HistoryEntry, OpState};
 
 /// One line, with all details. `full`: one of all there are, not the last of its kind.
 fn line(entry: &HistoryEntry, full: bool, later: Option<&str>) -> String {
-    describe(entry, Telling { full, details: true }, later)
+    let reason = entry.reason.as_ref().map(|reason| format!(", reason='{reason}'")).unwrap_or_default();
+    describe(entry, Telling { full, details: true }, later) + &reason
 }
 
 /// What is remembered: all of it, or only the last success.
@@ -60,7 +61,8 @@ impl Message for Shown {
     fn entry(&self) -> Option<Entry> {
         let shown: Vec<&HistoryEntry> =
             if self.all { self.history.iter().collect() } else { self.last().into_iter().collect() };
-        Some(list_entry("Fencing history", shown.into_iter().map(event_entry)))
+        let event = |entry: &HistoryEntry| event_entry(entry).attr_opt("reason", entry.reason.as_deref());
+        Some(list_entry("Fencing history", shown.into_iter().map(event)))
     }
 }
 
@@ -80,10 +82,17 @@ mod tests {
             origin: "n1".into(),
             delegate: delegate.map(str::to_owned),
             client_name: Some("stonith_admin.7".into()),
+            reason: None,
             completed: WallTime { secs, nanos: 5_000 },
             state,
             result: if state == OpState::Failed { failed } else { ActionResult::ok() },
         }
+    }
+
+    #[test]
+    fn a_reason_follows_the_line() {
+        let pending = HistoryEntry { reason: Some("it is lost".into()), ..entry(OpState::Exec, 0, None) };
+        assert!(line(&pending, true, None).ends_with("origin=n1, reason='it is lost'"));
     }
 
     #[test]

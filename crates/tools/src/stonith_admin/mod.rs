@@ -176,6 +176,10 @@ fn show_history(
     }
     let mut history = session.history(target, 0)?;
     fencing::sort(&mut history);
+    if !options.reasons {
+        // Without the option, the output is Pacemaker's.
+        history.iter_mut().for_each(|entry| entry.reason = None);
+    }
     out.say(&history::Shown {
         history,
         all: options.common.verbose > 0 && !(out.is_quiet() && out.is_text()),

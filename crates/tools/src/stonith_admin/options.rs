@@ -80,6 +80,9 @@ pub(super) struct Options {
     /// Broadcast wherever appropriate
     #[arg(short = 'b', long, help_heading = "Additional Options")]
     pub broadcast: bool,
+    /// With --history, add why the DC had each node fenced
+    #[arg(long, requires = "history", help_heading = "Additional Options")]
+    pub reasons: bool,
     /// The agent to use (for example, fence_xvm; with --register, --metadata, --validate)
     #[arg(short = 'a', long, value_name = "AGENT", help_heading = "Additional Options")]
     agent: Option<String>,

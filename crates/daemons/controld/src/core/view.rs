@@ -2,7 +2,7 @@
 //! The controller's knowledge of itself and the cluster. Most handlers only read it.
 
 use super::Config;
-use super::liveness::{Event, Expected, Fields, KnownOff, Peers};
+use super::liveness::{Entry, Event, Expected, Fields, KnownOff, Peer, Peers};
 use super::options::Options;
 use super::remote::RemoteTable;
 use super::state::StateName;
@@ -110,11 +110,15 @@ impl View {
             return self.remote_nodes.node_state(name, fields.member, self.has_state_timestamps(), origin);
         }
         let peer = self.peers.by_name(name)?;
-        let entry = peer.entry(self.peers.is_quorate())?.only(fields);
+        Some(self.peer_state(peer, peer.entry(self.peers.is_quorate())?.only(fields), origin))
+    }
+
+    /// Returns a cluster node's `<node_state>` with these attributes.
+    pub fn peer_state(&self, peer: &Peer, entry: Entry, origin: &str) -> Element {
         let mut state =
             Element::new("node_state").with_attr("id", peer.id()).with_attr("uname", &**peer.name());
         entry.write(&mut state, self.has_state_timestamps());
-        Some(state.with_attr("crm-debug-origin", origin))
+        state.with_attr("crm-debug-origin", origin)
     }
 
     /// Applies a liveness event to a node, and logs a change of its expected state.

@@ -58,6 +58,7 @@ impl Fencer {
         query.origin = Some(operation.origin.clone());
         query.relay_of.clone_from(&operation.relay_of);
         query.planned_with = operation.planned_with;
+        query.reason.clone_from(&operation.reason);
         let timeout_s = operation.base_timeout_s;
         let text = format!(
             "Requesting peer fencing ({}) targeting {} | id={} state=querying base_timeout={timeout_s}s",

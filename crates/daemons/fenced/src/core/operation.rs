@@ -36,6 +36,7 @@ pub(super) struct Operation {
     pub delay_s: i32,
     pub relay_of: Option<String>,
     pub planned_with: Option<ConfigVersion>,
+    pub reason: Option<String>,
     pub state: OpState,
     pub delegate: Option<String>,
     created: Instant,
@@ -94,6 +95,7 @@ impl Operation {
             delay_s: 0,
             relay_of: None,
             planned_with: command.planned_with,
+            reason: command.reason.clone(),
             state: OpState::Query,
             delegate: None,
             created: now.instant,
@@ -123,6 +125,7 @@ impl Operation {
         let client = ClientStamp { id: None, name: entry.client_name, node: None };
         let none = Command { client, ..Command::new(messages::fencer::Request::TimeoutUpdate, 0, 0, 0) };
         Operation {
+            reason: entry.reason,
             state: entry.state,
             delegate: entry.delegate,
             completed: entry.completed,
@@ -140,6 +143,7 @@ impl Operation {
             origin: self.origin.clone(),
             delegate: self.delegate.clone(),
             client_name: self.client.name.clone(),
+            reason: self.reason.clone(),
             completed: self.completed,
             state: self.state,
             result: self.result.clone(),

@@ -4,7 +4,7 @@
 use super::Purpose;
 use crate::core::context::CibClient;
 use crate::core::executor::quotable;
-use crate::core::liveness::{Expected, Fields, JoinPhase, NodeId, Peer, cluster_node};
+use crate::core::liveness::{Fields, NodeId, Peer, cluster_node};
 use messages::core::{ClusterNode, Level};
 use xml::Element;
 
@@ -17,13 +17,7 @@ impl CibClient<'_> {
         let nodes = peers.iter().filter(|peer| peers.is_listed(peer)).map(node);
         self.modify("nodes", Element::new("nodes").with_children(nodes), Purpose::NodeUpdate);
         let state = |peer: &Peer| {
-            let mut state = view.node_state(peer.name(), fields, origin)?;
-            // A node that has requested shutdown still has its resources. With `expected=down` the scheduler would treat it as
-            // booting, and promote a second instance.
-            if peer.join() > JoinPhase::None {
-                state.set_attr("expected", Expected::Member.as_str());
-            }
-            Some(state)
+            Some(view.peer_state(peer, peer.refreshed_entry(peers.is_quorate())?.only(fields), origin))
         };
         self.modify(
             "status",

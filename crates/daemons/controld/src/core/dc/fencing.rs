@@ -4,7 +4,7 @@
 use super::Dc;
 use crate::core::Context;
 use crate::core::daemons::{Attribute, FenceCall, describe};
-use crate::core::liveness::JoinPhase;
+use crate::core::liveness::{JoinPhase, NodeId};
 use crate::core::timer::FENCER_TIMEOUT_MARGIN;
 use graph::Action;
 use graph::walk::{ActionId, Next};
@@ -28,16 +28,21 @@ impl Dc {
             node.name
         );
         cx.io.log(Level::Notice, text);
+        let reason = self.fence_reasons.get(&NodeId::from(&*node.id)).filter(|_| operation != "on");
+        if let Some(reason) = reason {
+            cx.io.log(Level::Notice, format!("Node {} needs fencing because {reason}", node.name));
+        }
         let is_alone = cx.view.peers.count(JoinPhase::Confirmed) == 1;
         let flags = options::TIMEOUT_UPDATES | if is_alone { options::ALLOW_SELF_FENCING } else { 0 };
         let fence =
             Fence { target: node.name.clone(), action: operation.to_owned(), delay_s, ..Fence::default() };
-        let command = Command::new(
+        let mut command = Command::new(
             Request::Fence(fence),
             cx.io.next_call(),
             flags,
             u32::try_from(timeout_s).unwrap_or(u32::MAX),
         );
+        command.reason = reason.map(ToString::to_string);
         // Only a backstop. The fencer's real timeout depends on its devices and levels, and it may report a longer one.
         let limit_s = timeout_s.saturating_mul(3).saturating_add(u64::try_from(delay_s).unwrap_or(0));
         let now = cx.io.now.instant;

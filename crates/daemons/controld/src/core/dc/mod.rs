@@ -24,6 +24,7 @@ pub(super) use handover::{Absence, Candidacy};
 use join::Join;
 use messages::core::Level;
 use model::Instant;
+use scheduler_input::FenceReasons;
 pub(super) use scheduling::Scheduling;
 use std::collections::BTreeSet;
 pub(super) use transition_uuid::TransitionUuid;
@@ -85,6 +86,8 @@ pub(super) struct Dc {
     walk_source: String,
     /// The scheduler's `recheck-by`, in seconds since the epoch.
     recheck_by: Option<i64>,
+    /// The verdicts against nodes in the last scheduler input, by node ID.
+    fence_reasons: FenceReasons,
     pub backoff: Backoff,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
@@ -101,6 +104,7 @@ impl Dc {
             walk: None,
             walk_source: String::new(),
             recheck_by: None,
+            fence_reasons: FenceReasons::new(),
             backoff: Backoff::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),

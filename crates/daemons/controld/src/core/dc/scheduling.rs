@@ -60,10 +60,15 @@ impl Dc {
             return cx.io.raise(Signal::Error(format!("Could not retrieve the CIB: {}", reply.rc.text())));
         };
         reconcile(cx, &mut cib);
-        if scheduler_input::prepare(&mut cx.io, &cx.view, &mut cib).is_none() {
+        let Some(reasons) = scheduler_input::fence_reasons(&cx.view, &cib) else {
             self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
             return;
+        };
+        for update in scheduler_input::reason_updates(&cib, &reasons) {
+            cx.cib().modify("status", update, Purpose::Unimportant);
         }
+        scheduler_input::prepare(&cx.view, &reasons, cx.io.now.wall, &mut cib);
+        self.fence_reasons = reasons;
         let request = cx.io.request("pe_calc", "pengine", "tengine").with_payload(cib);
         cx.io.call(Service::Schedulerd, true, request.to_xml("pe_calc", cx.view.feature_set()));
         let text = format!(

@@ -534,6 +534,17 @@ impl Peer {
         })
     }
 
+    /// Returns the entry for the DC's write of all nodes. A node that has requested shutdown still has its resources while it
+    /// takes part in the join; with `expected=down` the scheduler would treat it as booting, and promote a second instance.
+    pub fn refreshed_entry(&self, quorate: bool) -> Option<Entry> {
+        let entry = self.entry(quorate)?;
+        Some(if self.join > JoinPhase::None {
+            Entry { expected: Some(Expected::Member), ..entry }
+        } else {
+            entry
+        })
+    }
+
     pub(super) fn check_invariants(&self) -> Result<(), String> {
         let broken = if self.has_controller() && self.controller_seen.is_none() {
             "has a controller that was never seen"

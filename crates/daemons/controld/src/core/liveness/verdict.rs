@@ -85,7 +85,7 @@ pub struct Situation {
 /// Decides about a node, given its entry in the status section (`None` if it has none).
 ///
 /// Apart from the grace periods and the two cases of `overrules`, this is Pacemaker's table of node states ("Pacemaker
-/// Explained", "Node State"). `tests/verdict.rs` holds it equal to the scheduler's for every entry.
+/// Explained", "Node State"). A test of `dc::scheduler_input` holds it equal to the scheduler's for every entry.
 pub fn verdict(peer: &Peer, recorded: Option<&Recorded>, situation: Situation) -> Verdict {
     if let Some(reason) = situation.grace {
         return Verdict::Wait(reason);

@@ -31,7 +31,7 @@ impl Controld {
         }
         if matches!(self.state, State::Dc(_)) {
             cx.cib().write_dc_version();
-            cx.cib().write_nodes(Fields::PRESENCE, "follow_level");
+            cx.cib().write_nodes(Fields { join: false, ..Fields::ALL }, "follow_level");
         }
     }
 }

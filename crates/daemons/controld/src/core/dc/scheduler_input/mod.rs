@@ -7,51 +7,84 @@
 mod uncounted;
 mod unresolved;
 
-use crate::core::liveness::{Entry, Expected, FenceReason, Join, Peer, Recorded, Since, Verdict, WaitReason};
-use crate::core::{Io, View};
-use messages::core::Level;
+use crate::core::View;
+use crate::core::liveness::{
+    Entry, Expected, FenceReason, Join, NodeId, Peer, Recorded, Since, Verdict, WaitReason,
+};
+use model::WallTime;
+use model::status::FENCE_REASON;
+use std::collections::BTreeMap;
 use xml::Element;
 
-/// Adjusts the copy. Returns `None` if a grace period has begun since the query, and the scheduler must not run yet.
-pub(super) fn prepare(io: &mut Io, view: &View, cib: &mut Element) -> Option<()> {
+/// The nodes whose verdict is to fence them.
+pub(super) type FenceReasons = BTreeMap<NodeId, FenceReason>;
+
+/// Takes the verdict on every node. Returns `None` if one is in a grace period, and the scheduler must not run yet.
+pub(super) fn fence_reasons(view: &View, cib: &Element) -> Option<FenceReasons> {
+    let mut reasons = FenceReasons::new();
     for peer in view.peers.iter() {
-        apply_verdict(io, view, peer, cib)?;
+        let recorded = cib.child("status").and_then(|status| Recorded::find(status, peer.id()));
+        match view.peers.verdict(peer, recorded.as_ref(), view.options.startup_fencing) {
+            Verdict::Clean | Verdict::Wait(WaitReason::Join) => {}
+            Verdict::Wait(WaitReason::Startup | WaitReason::ControllerRestart) => return None,
+            Verdict::Fence(reason) => drop(reasons.insert(peer.id().clone(), reason)),
+        }
     }
-    unresolved::keep_failures_current(cib, io.now.wall);
-    unresolved::show_unfinished_as_active(cib);
-    uncounted::keep_failures_current(cib, io.now.wall);
+    Some(reasons)
+}
+
+/// Returns the updates that make the CIB's reasons current, for `systole explain`. An update cannot remove an attribute at every
+/// compatibility level, so an outdated reason becomes empty.
+pub(super) fn reason_updates(cib: &Element, reasons: &FenceReasons) -> Vec<Element> {
+    let update = |state: &Element| {
+        let reason = reasons.get(&state.id()?.into()).map(ToString::to_string).unwrap_or_default();
+        let is_outdated = state.attr(FENCE_REASON).unwrap_or_default() != reason;
+        is_outdated.then_some(
+            Element::new("node_state").with_attr("id", state.id()?).with_attr(FENCE_REASON, reason),
+        )
+    };
+    cib.child("status")
+        .into_iter()
+        .flat_map(|status| status.elements_named("node_state"))
+        .filter_map(update)
+        .collect()
+}
+
+/// Adjusts the copy.
+pub(super) fn prepare(view: &View, reasons: &FenceReasons, now: WallTime, cib: &mut Element) {
     let peers = &view.peers;
+    // `node-pending-timeout` needs the time of membership, for which the status format of older levels has no room.
+    let needs_times = view.options.has_pending_timeout && !view.has_state_timestamps();
+    for peer in peers.iter() {
+        let Some(state) = state_mut(cib, &peer.id().to_string()) else { continue };
+        apply_verdict(view, peer, reasons.get(peer.id()).copied(), state);
+        if needs_times && peer.member_since() != Since::No && state.attr("in_ccm") == Some("true") {
+            state.set_attr("in_ccm", peer.member_since().as_number());
+        }
+    }
+    unresolved::keep_failures_current(cib, now);
+    unresolved::show_unfinished_as_active(cib);
+    uncounted::keep_failures_current(cib, now);
     cib.set_attr("dc-uuid", view.local_id());
     cib.set_attr("have-quorum", peers.is_quorate());
     force_have_watchdog(cib, view.config.have_watchdog);
     if peers.was_ever_quorate() && !peers.is_quorate() {
         cib.set_attr("no-quorum-panic", 1);
     }
-    Some(())
 }
 
-/// Makes a node's entry say what its verdict is.
-fn apply_verdict(io: &mut Io, view: &View, peer: &Peer, cib: &mut Element) -> Option<()> {
-    let state = state_mut(cib, &peer.id().to_string());
-    let recorded = state.as_deref().map(Recorded::read);
-    let verdict = view.peers.verdict(peer, recorded.as_ref(), view.options.startup_fencing);
-    if matches!(verdict, Verdict::Wait(WaitReason::Startup | WaitReason::ControllerRestart)) {
-        return None;
+/// Makes a node's entry read as its verdict: unclean if there is a reason to fence it.
+fn apply_verdict(view: &View, peer: &Peer, reason: Option<FenceReason>, state: &mut Element) {
+    let overrules = matches!(reason, Some(FenceReason::Unobserved | FenceReason::EarlierController));
+    if overrules {
+        let member = Some(peer.member_since());
+        Entry { member, controller: Some(Since::No), join: None, expected: Some(Expected::Member) }
+            .write(state, view.has_state_timestamps());
     }
-    let Some(state) = state else { return Some(()) };
-    if let Verdict::Fence(reason @ (FenceReason::Unobserved | FenceReason::EarlierController)) = verdict {
-        io.log(Level::Notice, format!("Node {} is unclean: {reason}", peer.name()));
-        state.set_attr("expected", Expected::Member.as_str());
-    }
-    if peer.has_stale_attributes(&Recorded::read(state)) {
+    if overrules || peer.has_stale_attributes(&Recorded::read(state)) {
         state.remove_elements(|element| element.name() == "transient_attributes");
     }
-    // `node-pending-timeout` needs the time of membership, for which the status format of older levels has no room.
-    let needs_time = view.options.has_pending_timeout && !view.has_state_timestamps();
-    if needs_time && peer.member_since() != Since::No && state.attr("in_ccm") == Some("true") {
-        state.set_attr("in_ccm", peer.member_since().as_number());
-    }
-    Some(())
+    state.set_attr_opt(FENCE_REASON, reason);
 }
 
 /// Sets `have-watchdog` to this node's value, whatever the configuration says.
@@ -101,3 +134,6 @@ fn has_failure_timeout(cib: &Element) -> bool {
     let mut pairs = cib.child("configuration").into_iter().flat_map(Element::descendants);
     pairs.any(|pair| pair.attr("name") == Some("failure-timeout"))
 }
+
+#[cfg(test)]
+mod tests;
