@@ -5,11 +5,13 @@
 
 mod world;
 
-use stateright::{Checker, Model, Property};
+use model::{Flaw, flaw};
+use stateright::{Checker, HasDiscoveries, Model, Path, Property};
 use world::{Action, World};
 
 struct Liveness {
     faults: u8,
+    boots: u8,
 }
 
 impl Model for Liveness {
@@ -18,7 +20,7 @@ impl Model for Liveness {
 
     fn init_states(&self) -> Vec<World> {
         // The resource runs on the DC, or on another node.
-        [0, 1].map(|host| World::settled(host, self.faults)).into()
+        [0, 1].map(|host| World::settled(host, self.faults, self.boots)).into()
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
@@ -39,19 +41,10 @@ impl Model for Liveness {
     }
 }
 
-/// Returns the first violated property with its shortest path, and the number of states.
-fn check(faults: u8) -> (Option<String>, usize) {
-    let checker = Liveness { faults }
-        .checker()
-        .threads(1)
-        .finish_when(stateright::HasDiscoveries::Any)
-        .spawn_bfs()
-        .join();
-    let found = checker.discoveries().into_iter().next();
-    (
-        found.map(|(property, path)| format!("{property}: {:?}", path.into_actions())),
-        checker.unique_state_count(),
-    )
+/// Returns the shortest path to a violation, and the number of states.
+fn check(model: Liveness) -> (Option<Path<World, Action>>, usize) {
+    let checker = model.checker().threads(1).finish_when(HasDiscoveries::Any).spawn_bfs().join();
+    (checker.discoveries().into_values().next(), checker.unique_state_count())
 }
 
 /// One test, because a mutant affects the whole process.
@@ -59,14 +52,18 @@ fn check(faults: u8) -> (Option<String>, usize) {
 fn no_verdict_overlooks_a_running_resource() {
     let faults = std::env::var("SYSTOLE_MODEL_FAULTS").map_or(2, |text| text.parse().unwrap());
     let began = std::time::Instant::now();
-    let (violation, states) = check(faults);
+    let (violation, states) = check(Liveness { faults, boots: faults });
     println!("liveness, {faults} faults: {states} states in {:.1?}", began.elapsed());
-    assert_eq!(violation, None);
-    assert!(states > 100, "the model is stuck");
-    for mutant in [model::Flaw::NeverSeenIsDown, model::Flaw::LostWithDc] {
-        model::flaw::put_back(Some(mutant));
-        let (violation, states) = check(3);
-        println!("{}: after {states} states, {violation:?}", mutant.name());
-        assert!(violation.is_some(), "{} is not caught", mutant.name());
+    assert_eq!(violation.map(Path::into_actions), None);
+    assert!(states > 1_000, "the model is stuck");
+    for mutant in [Flaw::NeverSeenIsDown, Flaw::LostWithDc] {
+        flaw::put_back(Some(mutant));
+        let (violation, states) = check(Liveness { faults: 3, boots: 1 });
+        let path = violation.unwrap_or_else(|| panic!("{} is not caught", mutant.name()));
+        let (mut world, actions) = (path.clone().into_states().remove(0), path.into_actions());
+        println!("{}: after {states} states, {actions:?}", mutant.name());
+        flaw::put_back(None);
+        actions.into_iter().for_each(|action| world.apply(action));
+        assert!(!world.overlooks_a_resource(), "the path to {} fails without it as well", mutant.name());
     }
 }

@@ -110,8 +110,8 @@ fn id(node: usize) -> u32 {
 }
 
 impl World {
-    /// Returns an idle cluster with node 0 as DC, and budgets of `faults` faults and as many boots.
-    pub fn settled(host: usize, faults: u8) -> World {
+    /// Returns an idle cluster with node 0 as DC, and budgets for faults and boots.
+    pub fn settled(host: usize, faults: u8, boots: u8) -> World {
         use Action::{Boot, Confirm, Elect, Probe, Start, StartController, Sync};
         let mut world = World { boots: 3, ..World::default() };
         let start = [
@@ -121,7 +121,7 @@ impl World {
             ALL.map(|node| Probe(0, node)),
         ];
         start.into_iter().flatten().chain([Start(0, host)]).for_each(|action| world.apply(action));
-        World { faults, boots: faults, ..world }
+        World { faults, boots, ..world }
     }
 
     /// The safety property: a DC that may start the resource has a verdict that hides a running instance from the scheduler.
