@@ -63,6 +63,22 @@ impl CibLink {
         self.calls.values().map(|call| call.deadline).min()
     }
 
+    /// Whether this call is pending, and is the last one of a write of this attribute.
+    pub fn is_writing(&self, call: i32, attribute: &str) -> bool {
+        self.calls
+            .get(&call)
+            .is_some_and(|call| matches!(&call.purpose, Purpose::Write(name) if name == attribute))
+    }
+
+    pub fn check_invariants(&self) -> Result<(), String> {
+        match self.calls.values().next() {
+            Some(call) if !self.is_up => {
+                Err(format!("{:?} is pending without a CIB connection", call.purpose))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn take_late(&mut self, now: Instant) -> Vec<(i32, Purpose)> {
         let late: Vec<i32> =
             self.calls.iter().filter(|(_, call)| call.deadline <= now).map(|(number, _)| *number).collect();

@@ -16,6 +16,7 @@ mod cib;
 mod clients;
 mod handover;
 mod ids;
+mod invariants;
 mod journal;
 mod notifications;
 mod peers;
@@ -298,6 +299,10 @@ impl Core for Attrd {
             | Input::ServiceEvent { .. } => {}
         }
         self.flush_journal();
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.check_state()
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {

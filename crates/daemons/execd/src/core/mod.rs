@@ -8,6 +8,7 @@
 
 mod alerts;
 mod fencing;
+mod invariants;
 mod occupied;
 mod operation;
 mod output;
@@ -489,6 +490,10 @@ impl Core for Executor {
         }
         self.fire_timers(now);
         self.run_queues(now);
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.check_state()
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {

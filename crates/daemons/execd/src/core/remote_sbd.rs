@@ -75,6 +75,17 @@ impl RemoteSbd {
         self.subscribers.retain(|known| *known != client);
     }
 
+    /// Checks that only connected controllers subscribe, and that requests wait only for a starting SBD.
+    pub fn check_invariants(&self, is_connected: impl Fn(ClientId) -> bool) -> Result<(), String> {
+        if let Some(client) = self.subscribers.iter().find(|client| !is_connected(**client)) {
+            return Err(format!("SBD subscriber {client:?} is not connected"));
+        }
+        if !matches!(self.hold, Hold::None) && self.state != SbdState::Starting {
+            return Err(format!("requests wait for an SBD in state {}", self.state));
+        }
+        Ok(())
+    }
+
     /// Returns the notification of the current state.
     pub fn notification(&self) -> Element {
         Element::new("lrmd_notify")

@@ -426,6 +426,18 @@ impl Core for Remoted {
         self.drain();
     }
 
+    fn check_invariants(&self) -> Result<(), String> {
+        self.executor.check_invariants()?;
+        self.sbd.check_invariants(|client| self.links.contains_key(&client))?;
+        if let Some(provider) = self.providers.iter().find(|provider| !self.links.contains_key(provider)) {
+            return Err(format!("IPC provider {provider:?} is not connected"));
+        }
+        match self.sessions.values().find(|session| !self.providers.contains(&session.provider)) {
+            Some(session) => Err(format!("proxied session {} has outlived its provider", session.name)),
+            None => Ok(()),
+        }
+    }
+
     fn poll(&mut self) -> Option<Output<Effect>> {
         self.outputs.pop_front()
     }

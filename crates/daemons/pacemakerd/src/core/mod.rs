@@ -13,6 +13,7 @@
 //! it is back.
 
 mod child;
+mod invariants;
 mod looking;
 mod requests;
 mod sbd;
@@ -558,6 +559,10 @@ impl Core for Pacemakerd {
             | Input::ClusterMessage { .. }
             | Input::ClusterLost => {}
         }
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.check_state()
     }
 
     fn poll(&mut self) -> Option<Output<Effect>> {

@@ -353,6 +353,23 @@ impl Core for Schedulerd {
         }
     }
 
+    fn check_invariants(&self) -> Result<(), String> {
+        if self.transition < 0 || self.told.len() > TOLD_MAX {
+            return Err(format!("transition {}, {} one-time messages", self.transition, self.told.len()));
+        }
+        // A repeated input is answered with the last file, so that must be the latest of its series.
+        let Some(file) = &self.last_file else { return Ok(()) };
+        let is_latest = |(series, next): (&Series, &u32)| {
+            let number = file.rsplit_once(series.name()).and_then(|(_, rest)| rest.strip_prefix('-'));
+            let number = number.and_then(|rest| rest.strip_suffix(".bz2")?.parse::<u32>().ok());
+            number.is_some_and(|number| *next == 0 || *next == number.wrapping_add(1))
+        };
+        if !self.config.numbers.iter().any(is_latest) {
+            return Err(format!("{file} is not the latest input of a series: {:?}", self.config.numbers));
+        }
+        Ok(())
+    }
+
     fn poll(&mut self) -> Option<Output<Effect>> {
         self.outputs.pop_front()
     }
