@@ -19,8 +19,9 @@ impl CachedAge {
     pub fn get(&mut self, now: Now) -> Duration {
         let age = match self.cached {
             Some((used_at, age)) if now.instant.since(used_at) <= CACHE_LIFETIME => age,
-            // Votes carry microseconds. With a finer value, two equal nodes would each be the older one.
-            _ => Duration::from_micros(u64::try_from(now.cpu.as_micros()).unwrap_or(u64::MAX)),
+            // Votes carry microseconds: with a finer value, two equal nodes would each be the older one. Zero is
+            // reserved for ineligible nodes (rule E4).
+            _ => Duration::from_micros(u64::try_from(now.cpu.as_micros()).unwrap_or(u64::MAX).max(1)),
         };
         self.cached = Some((now.instant, age));
         age

@@ -6,9 +6,10 @@ use crate::storm::StormDetector;
 use crate::{ElectionState, Output, Vote, VoteKind};
 use messages::controller::{Envelope, References};
 use messages::core::{ClusterNode, Level};
-use model::{FeatureSet, Instant, Now};
+use model::{FeatureSet, Flaw, Instant, Now, flaw};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,7 +32,10 @@ enum State {
     },
     InProgress(Round),
     Won,
-    Lost,
+    Lost {
+        /// The key of the peer whose vote was conceded to last, unless that loss is final (rule E3).
+        rival: Option<String>,
+    },
 }
 
 /// The local node's open round.
@@ -43,6 +47,8 @@ struct Round {
     deadline: Instant,
     /// Keys of the peers that have conceded, and of the local node once its own vote has been delivered.
     supporters: BTreeSet<String>,
+    /// The local vote has not been delivered yet, so all nodes receive it after the message that is being handled.
+    is_vote_in_flight: bool,
 }
 
 /// The criterion that decided a comparison, in Pacemaker's words.
@@ -85,6 +91,41 @@ pub struct Election {
     outputs: VecDeque<Output>,
 }
 
+/// Covers everything that decides the election's behaviour, so that a model checker can tell states apart.
+impl Hash for Election {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let Election {
+            system: _,
+            storm: _,
+            references: _,
+            outputs: _,
+            local,
+            feature_set,
+            timeout,
+            is_ineligible,
+            members,
+            round,
+            state,
+            unanswered_since,
+            last_loss,
+            age,
+        } = self;
+        (
+            local.id,
+            feature_set,
+            timeout,
+            is_ineligible,
+            members,
+            round,
+            state,
+            unanswered_since,
+            last_loss,
+            age,
+        )
+            .hash(hasher);
+    }
+}
+
 /// Node names are compared without regard to case.
 fn key(name: &str) -> String {
     name.to_ascii_lowercase()
@@ -118,7 +159,7 @@ impl Election {
             State::Challenged { .. } => ElectionState::Challenged,
             State::InProgress(_) => ElectionState::InProgress,
             State::Won => ElectionState::Won,
-            State::Lost => ElectionState::Lost,
+            State::Lost { .. } => ElectionState::Lost,
         }
     }
 
@@ -167,9 +208,15 @@ impl Election {
             return self.log(Level::Debug, "Cannot vote yet: local node not connected to cluster".into());
         }
         let deadline = self.deadline().unwrap_or(now.instant + self.timeout);
-        self.state =
-            State::InProgress(Round { started_at: now.instant, deadline, supporters: BTreeSet::new() });
+        self.state = State::InProgress(Round {
+            started_at: now.instant,
+            deadline,
+            supporters: BTreeSet::new(),
+            is_vote_in_flight: true,
+        });
         self.round += 1;
+        // A candidate does not expect another node to win (rule E2).
+        self.last_loss.take_if(|_| !flaw::has(Flaw::MutualLoss));
         for name in &self.members {
             self.unanswered_since.entry(name.clone()).or_insert(now.instant);
         }
@@ -240,6 +287,9 @@ impl Election {
             return Err(format!("election: state {:?} without a vote", self.state()));
         }
         let State::InProgress(round) = &self.state else { return Ok(()) };
+        if round.is_vote_in_flight && round.supporters.contains(&key(&self.local.name)) {
+            return Err("election: the local vote is counted before its delivery".into());
+        }
         if let Some(name) = round.supporters.difference(&self.members).next() {
             return Err(format!("election: the vote of {name} is counted, but it is not a member"));
         }
@@ -282,22 +332,25 @@ impl Election {
     /// Concedes to a peer's vote, or challenges it.
     fn on_rival_vote(&mut self, now: Now, from: &str, vote: &Vote) {
         let (is_better, criterion) = self.compare(now, from, vote);
-        if !is_better {
+        if !is_better && (criterion == Criterion::Version || flaw::has(Flaw::MutualLoss)) {
+            // Final: a DC with our feature set could not admit that peer.
             return self.concede(now, vote, from, criterion.name());
         }
-        if let Some(warning) = self.storm.count_win(now.instant, self.members.len()) {
+        if is_better && let Some(warning) = self.storm.count_win(now.instant, self.members.len()) {
             self.log(Level::Warning, warning);
         }
-        if self.is_vote_in_flight() {
-            // The peer receives our vote after its own, and answers that. Another vote for each late one would multiply them.
+        if matches!(&self.state, State::InProgress(round) if round.is_vote_in_flight) {
+            // The peer receives our vote after its own, and either concedes or votes again (rule E2).
             self.log_processed(vote, from, "We have just voted");
-        } else if self.last_loss.is_some_and(|at| now.instant.since(at) <= LOSS_DAMPENING) {
+        } else if !is_better {
+            self.concede_revocably(now, vote, from, criterion);
+        } else if self.is_dampened(now, vote) {
             let (Vote { round, owner, .. }, seconds) = (vote, LOSS_DAMPENING.as_secs());
             let text = format!(
                 "Ignoring election round {round} (started by node ID {owner}) pass vs {from} because we lost less than {seconds}s ago"
             );
             self.log(Level::Info, text);
-            self.concede(now, vote, from, criterion.name());
+            self.concede_revocably(now, vote, from, criterion);
         } else {
             self.log_result("pass", vote, from, criterion.name());
             self.challenge();
@@ -306,12 +359,23 @@ impl Election {
 
     /// Counts a no-vote, or the local node's own vote, for its latest round.
     fn on_support(&mut self, vote: &Vote, from: &str) {
-        let State::InProgress(round) = &mut self.state else {
-            return self.log_processed(vote, from, "No election in progress");
-        };
-        round.supporters.insert(key(from));
-        self.log_processed(vote, from, "Recorded");
-        self.win_if_unanimous();
+        match &mut self.state {
+            State::InProgress(round) => {
+                round.is_vote_in_flight &= vote.kind != VoteKind::Vote;
+                round.supporters.insert(key(from));
+                self.log_processed(vote, from, "Recorded");
+                self.win_if_unanimous();
+            }
+            // The peer sent this after the vote that we conceded to, so it is no longer a candidate (rule E3).
+            State::Lost { rival: Some(rival) } if *rival == key(from) && !flaw::has(Flaw::MutualLoss) => {
+                self.log(
+                    Level::Info,
+                    format!("Voting again because {from} and the local node conceded to each other"),
+                );
+                self.challenge();
+            }
+            _ => self.log_processed(vote, from, "No election in progress"),
+        }
     }
 
     /// Returns whether the local node is a better leader than the voter, and by which criterion.
@@ -325,16 +389,18 @@ impl Election {
         }
     }
 
-    /// Whether the local node's vote has not been delivered yet. All nodes then receive it after the current message.
-    fn is_vote_in_flight(&self) -> bool {
-        matches!(&self.state, State::InProgress(round) if !round.supporters.contains(&key(&self.local.name)))
+    /// Whether to leave a worse vote to the node that has just won. A vote of age zero may be from that very node, which
+    /// has become ineligible (rule E4).
+    fn is_dampened(&self, now: Now, vote: &Vote) -> bool {
+        self.last_loss.is_some_and(|at| now.instant.since(at) <= LOSS_DAMPENING)
+            && (vote.age != Some(Duration::ZERO) || flaw::has(Flaw::MutualLoss))
     }
 
     fn deadline(&self) -> Option<Instant> {
         match &self.state {
             State::Challenged { deadline } => *deadline,
             State::InProgress(round) => Some(round.deadline),
-            State::Idle | State::Won | State::Lost => None,
+            State::Idle | State::Won | State::Lost { .. } => None,
         }
     }
 
@@ -364,7 +430,7 @@ impl Election {
     fn concede(&mut self, now: Now, vote: &Vote, from: &str, reason: &str) {
         self.log_result("lost", vote, from, reason);
         self.last_loss = Some(now.instant);
-        self.state = State::Lost;
+        self.state = State::Lost { rival: None };
         let to: Arc<str> = Arc::from(from);
         if !self.is_local(from) {
             let message = self
@@ -375,6 +441,11 @@ impl Election {
             self.outputs.push_back(Output::Send { to: Arc::clone(&to), message });
         }
         self.outputs.push_back(Output::Lost { to });
+    }
+
+    fn concede_revocably(&mut self, now: Now, vote: &Vote, from: &str, criterion: Criterion) {
+        self.concede(now, vote, from, criterion.name());
+        self.state = State::Lost { rival: Some(key(from)) };
     }
 
     fn request(&mut self, now: Now, kind: VoteKind) -> Envelope {
