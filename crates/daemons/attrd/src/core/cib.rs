@@ -145,7 +145,7 @@ impl Attrd {
         if !std::mem::replace(&mut self.cib.is_up, false) {
             return;
         }
-        self.miss_cib(now);
+        self.begin_cib_outage(now);
         if !self.is_shutting_down {
             self.log(
                 Level::Warning,

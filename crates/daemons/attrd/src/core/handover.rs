@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who has no CIB manager leaves the writing to another node.
+//! A node without a CIB manager is ineligible as the writer (rule E4).
 //!
-//! Pacemaker's attribute manager ends with its CIB manager, and so makes room. This one waits for the next, and keeps the values;
-//! but if none comes, no node's failures would be counted, and no node could ask to be shut down.
+//! Pacemaker's attribute manager exits with its CIB manager. This one keeps its values and waits for the respawn. But if it
+//! stayed the writer for good, no node's failures would be counted, and no node could request shutdown.
 
 use super::Attrd;
 use election::ElectionState;
@@ -10,49 +10,54 @@ use messages::core::Level;
 use model::{Instant, Now};
 use std::time::Duration;
 
-/// A CIB manager that is started anew answers sooner than this.
-const ABSENCE: Duration = Duration::from_secs(10);
+/// A respawned CIB manager answers sooner than this.
+const RESPAWN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The CIB manager is gone, or has not been there yet, and none has answered since.
+/// The time from the start, or from the loss of the CIB manager, until one answers.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Missed {
-    /// When to see to it that another node writes.
-    pub by: Instant,
+pub(super) struct CibOutage {
+    /// The time at which to make sure that another node writes.
+    pub yield_at: Instant,
     has_yielded: bool,
 }
 
 impl Attrd {
-    pub(super) fn miss_cib(&mut self, now: Now) {
+    pub(super) fn begin_cib_outage(&mut self, now: Now) {
         if !self.config.stand_alone && !self.cib.is_up() {
-            self.missed.get_or_insert(Missed { by: now.instant + ABSENCE, has_yielded: false });
+            self.cib_outage
+                .get_or_insert(CibOutage { yield_at: now.instant + RESPAWN_TIMEOUT, has_yielded: false });
         }
     }
 
-    /// Again and again: those who have just lost an election do not stand for the next.
+    /// Repeats while the outage lasts: a Pacemaker node that has just lost an election does not stand in the next.
     pub(super) fn yield_if_due(&mut self, now: Now) {
-        let Some(missed) = self.missed.as_mut().filter(|missed| missed.by <= now.instant) else { return };
-        *missed = Missed { by: now.instant + ABSENCE, has_yielded: true };
+        let Some(outage) = self.cib_outage.as_mut().filter(|outage| outage.yield_at <= now.instant) else {
+            return;
+        };
+        *outage = CibOutage { yield_at: now.instant + RESPAWN_TIMEOUT, has_yielded: true };
         if self.is_writer() {
             self.log(
                 Level::Warning,
                 "Letting another node write attributes, as there is no CIB manager here".into(),
             );
         }
-        self.vote_if_vacant(now, true);
+        self.set_ineligible(now, true);
     }
 
-    /// A connection is not enough: there is one for a moment to a manager that dies whenever it is started.
+    /// Ends the outage. A connection is not enough: a CIB manager that crashes at each start accepts one for a moment.
     pub(super) fn cib_has_answered(&mut self, now: Now) {
-        if self.missed.take().is_some_and(|missed| missed.has_yielded) {
-            self.vote_if_vacant(now, false);
+        if self.cib_outage.take().is_some_and(|outage| outage.has_yielded) {
+            self.set_ineligible(now, false);
         }
     }
 
-    /// Calls for an election unless another node writes.
-    fn vote_if_vacant(&mut self, now: Now, is_reluctant: bool) {
-        let is_vacant = self.writer.as_ref().is_none_or(|writer| self.is_local(writer));
+    /// Changes the eligibility, and calls an election unless another node writes.
+    fn set_ineligible(&mut self, now: Now, is_ineligible: bool) {
+        // A writer that is only presumed may be ineligible itself.
+        let is_unconfirmed = !is_ineligible && self.presumed_until.is_some();
+        let is_vacant = is_unconfirmed || self.writer.as_ref().is_none_or(|writer| self.is_local(writer));
         let Some(election) = &mut self.election else { return };
-        election.set_ineligible(is_reluctant);
+        election.set_ineligible(is_ineligible);
         if is_vacant || matches!(election.state(), ElectionState::InProgress | ElectionState::Won) {
             election.start(now);
             self.drain_election(now);

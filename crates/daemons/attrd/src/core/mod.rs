@@ -47,9 +47,9 @@ use xml::Element;
 /// Clients that speak before the cluster has been joined wait; no more of their requests than this.
 const HELD_MAX: usize = 1000;
 
-/// How long votes for a writer are waited for. A member that stands still never votes, and as long as nobody writes, no failure
-/// counts; should two write at once, they write the same.
-const PATIENCE_WITH_VOTERS: Duration = Duration::from_secs(10);
+/// How long a candidate for writer waits for no-votes. An unresponsive member never answers, and without a writer no failure
+/// is counted. Two writers do no harm: they write the same values.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What an attribute manager needs to know before it starts.
 #[derive(Clone, Copy, Debug, Default)]
@@ -108,7 +108,7 @@ pub struct Attrd {
     election: Option<Election>,
     /// Who writes to the CIB, as far as this node knows.
     writer: Option<String>,
-    /// This node has only lost to that one: it has until then to say that it writes.
+    /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
     presumed_until: Option<Instant>,
     /// Nodes whose attributes were dropped here and must be erased from the CIB by whoever becomes the writer.
     removed: BTreeMap<String, String>,
@@ -116,7 +116,7 @@ pub struct Attrd {
     journal: journal::Journal,
     acl: acl::AclChecks,
     cib: CibLink,
-    missed: Option<handover::Missed>,
+    cib_outage: Option<handover::CibOutage>,
     alerts: AlertLink,
     clients: BTreeMap<ClientId, Credentials>,
     held: VecDeque<Held>,
@@ -144,7 +144,7 @@ impl Attrd {
             journal: journal::Journal::default(),
             acl: acl::AclChecks::default(),
             cib: CibLink::default(),
-            missed: None,
+            cib_outage: None,
             alerts: AlertLink::default(),
             clients: BTreeMap::new(),
             held: VecDeque::new(),
@@ -177,11 +177,11 @@ impl Attrd {
         self.log(Level::Info, "Cluster connection active".into());
         self.ids.learn(&local.name, &local.id.to_string());
         let mut election = Election::new("attrd", local.clone(), self.config.compat.level().feature_set());
-        election.set_timeout(PATIENCE_WITH_VOTERS);
+        election.set_timeout(ELECTION_TIMEOUT);
         self.election = Some(election);
         self.local = Some(local.clone());
         self.open_session(now, &local);
-        self.miss_cib(now);
+        self.begin_cib_outage(now);
         self.start_if_ready(now);
     }
 
@@ -223,7 +223,7 @@ impl Attrd {
             election.tick(now);
         }
         self.drain_election(now);
-        self.doubt_the_writer(now);
+        self.expire_presumed_writer(now);
         self.yield_if_due(now);
         self.cib_timeouts(now);
         self.expire_absences(now);
@@ -312,8 +312,8 @@ impl Core for Attrd {
     fn next_timeout(&self) -> Option<Instant> {
         let writes = self.attributes.values().filter_map(|attribute| attribute.write_at).min();
         let election = self.election.as_ref().and_then(Election::next_timeout);
-        let missed = self.missed.map(|missed| missed.by);
-        [writes, election, missed, self.presumed_until, self.cib.next_timeout(), self.waiting.next_timeout()]
+        let outage = self.cib_outage.map(|outage| outage.yield_at);
+        [writes, election, outage, self.presumed_until, self.cib.next_timeout(), self.waiting.next_timeout()]
             .into_iter()
             .chain([self.sessions.next_timeout()])
             .flatten()

@@ -532,10 +532,10 @@ fn who_does_not_vote_holds_up_no_writes_for_long() {
 }
 
 #[test]
-fn who_was_lost_to_and_never_wins_is_not_the_writer_for_ever() {
+fn a_presumed_writer_that_never_wins_is_replaced() {
     let mut world = World::new(2);
     world.pass(Duration::from_secs(600));
-    assert!(!world.logged("has not said that it writes"), "{:#?}", world.logs);
+    assert!(!world.logged("has not announced itself"), "{:#?}", world.logs);
     // A vote that node2 has given up since.
     let vote = messages::controller::Envelope::request("vote", "r".into(), "attrd", "attrd")
         .with_extra("election-owner", 2)
@@ -548,6 +548,37 @@ fn who_was_lost_to_and_never_wins_is_not_the_writer_for_ever() {
     world.pass(Duration::from_secs(120));
     assert_eq!(world.written("node2"), pairs(&[]));
     world.pass(Duration::from_secs(15));
+    assert_eq!(world.written("node2"), pairs(&[("ping", "7")]), "{:#?}", world.logs);
+}
+
+#[test]
+fn the_loss_of_the_last_candidate_starts_an_election() {
+    let mut world = World::new(3);
+    // Node1 concedes first to a vote that node2 has given up since, then to one of node3, which fails before it has won.
+    for index in [1, 2] {
+        let vote = messages::controller::Envelope::request("vote", "r".into(), "attrd", "attrd")
+            .with_extra("election-owner", node(index).id)
+            .with_extra("election-id", 99)
+            .with_extra("election-age-sec", 1000)
+            .with_extra("election-age-nano-sec", 0);
+        let message = vote.to_xml("election_vote", CompatLevel::NEWEST.feature_set());
+        world.feed(0, Input::ClusterMessage { from: node(index), message });
+    }
+    world.kill(2);
+    world.update(1, Update::set("ping", "7"));
+    assert_eq!(world.written("node2"), pairs(&[("ping", "7")]), "{:#?}", world.logs);
+}
+
+#[test]
+fn a_node_whose_cib_manager_returns_does_not_wait_for_an_ineligible_one() {
+    let mut world = World::new(2);
+    world.feed(0, Input::ServiceDown { service: Service::Based });
+    world.pass(Duration::from_secs(5));
+    world.feed(1, Input::ServiceDown { service: Service::Based });
+    world.pass(Duration::from_secs(31));
+    world.feed(0, Input::ServiceUp { service: Service::Based });
+    world.run();
+    world.update(1, Update::set("ping", "7"));
     assert_eq!(world.written("node2"), pairs(&[("ping", "7")]), "{:#?}", world.logs);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The writer: who it is, and when a new one must be found.
+//! The election of the writer: when to call one, and which node is the writer meanwhile (rule E5).
 
 use super::Attrd;
 use super::write::Scope;
@@ -11,15 +11,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use xml::Element;
 
-/// What peers are told of the state of the election ([`ElectionState`] in numbers of the wire); this one is the writer's.
+/// The value of `attr_writer` in the writer's messages: Pacemaker's `election_won`.
 pub(super) const WRITER: i32 = 3;
 
-/// How long a node that this one has lost to may take to win. Pacemaker's waits two minutes for votes, anew after each call for an
-/// election (`ELECTION_TIMEOUT_MS` and `election_vote` in its `lib/cluster/election.c`): calling sooner could keep it from winning.
-const PRESUMPTION: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
+/// How long the presumed writer may take to announce its win. Pacemaker waits two minutes for votes, and starts over at each
+/// call for an election (`ELECTION_TIMEOUT_MS` and `election_vote()` in `lib/cluster/election.c`), so calling sooner could keep
+/// it from winning.
+const ANNOUNCEMENT_TIMEOUT: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
 
 impl Attrd {
-    /// This node writes to the CIB.
+    /// Whether this node writes to the CIB.
     pub(super) fn is_writer(&self) -> bool {
         self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Won)
     }
@@ -33,7 +34,7 @@ impl Attrd {
         }
     }
 
-    /// Sees to it that there is a writer or will be one.
+    /// Calls an election unless there is a writer or an election in progress.
     pub(super) fn elect_if_needed(&mut self, now: Now) {
         let Some(election) = &mut self.election else { return };
         if self.writer.is_some() || self.is_shutting_down || election.state() == ElectionState::InProgress {
@@ -46,7 +47,6 @@ impl Attrd {
 
     pub(super) fn election_message(&mut self, now: Now, from: &ClusterNode, message: &Element) {
         let Some(election) = &mut self.election else { return };
-        let before = election.state();
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,
             Err(error) => {
@@ -54,30 +54,24 @@ impl Attrd {
                 return;
             }
         };
-        let state = election.on_message(now, &from.name, &envelope, !self.is_shutting_down);
-        // Whoever we lost to may lose to another yet; until the writer says it is, this stops us from asking again.
-        if state == ElectionState::Lost && (self.writer.is_none() || before != ElectionState::Lost) {
-            self.log(Level::Debug, format!("Election lost, presuming {} is writer for now", from.name));
-            self.writer = Some(from.name.to_string());
-            self.presumed_until = Some(now.instant + PRESUMPTION);
-        }
+        election.on_message(now, &from.name, &envelope, !self.is_shutting_down);
         self.drain_election(now);
     }
 
-    /// Where votes cross, two nodes can each lose to the other. Neither would ever write, and neither would miss a writer.
-    pub(super) fn doubt_the_writer(&mut self, now: Now) {
+    /// Calls an election if the presumed writer has not announced itself: two Pacemaker nodes can each lose to the other.
+    pub(super) fn expire_presumed_writer(&mut self, now: Now) {
         let is_over = self.presumed_until.take_if(|until| *until <= now.instant).is_some();
         let has_lost = self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Lost);
         if !is_over || !has_lost {
             return;
         }
         if let Some(writer) = self.writer.take() {
-            self.log(Level::Warning, format!("Node {writer} has not said that it writes attributes"));
+            self.log(Level::Warning, format!("Node {writer} has not announced itself as attribute writer"));
         }
         self.elect_if_needed(now);
     }
 
-    /// Does what the election wants done.
+    /// Carries out the election's outputs.
     pub(super) fn drain_election(&mut self, now: Now) {
         let version = self.config.compat.level().feature_set();
         while let Some(output) = self.election.as_mut().and_then(election::Election::poll) {
@@ -97,13 +91,20 @@ impl Attrd {
                     }
                 }
                 election::Output::Won => self.won(now),
-                election::Output::Lost { .. } => {}
+                election::Output::Lost { to } => self.presume_writer(now, &to),
                 election::Output::Log { level, text } => self.log(level, text),
             }
         }
     }
 
-    /// This node is the writer now: all hear what it knows, and the CIB gets it.
+    /// Treats the latest candidate as the writer until a writer announces itself, so that its loss starts an election.
+    fn presume_writer(&mut self, now: Now, candidate: &str) {
+        self.log(Level::Debug, format!("Election lost, presuming {candidate} is writer for now"));
+        self.writer = Some(candidate.to_owned());
+        self.presumed_until.get_or_insert(now.instant + ANNOUNCEMENT_TIMEOUT);
+    }
+
+    /// Takes over as the writer: sends all values to the peers, and writes them to the CIB.
     fn won(&mut self, now: Now) {
         let Some(name) = self.local.as_ref().map(|local| local.name.to_string()) else { return };
         let before = self.writer.replace(name);
@@ -115,7 +116,7 @@ impl Attrd {
         self.write_all(now, Scope::All, false);
     }
 
-    /// A peer says that it is the writer.
+    /// Handles a writer's announcement.
     pub(super) fn peer_is_writer(&mut self, now: Now, peer: &str) {
         self.presumed_until = None;
         if self.is_writer() && !self.is_local(peer) {
@@ -132,8 +133,8 @@ impl Attrd {
         }
     }
 
-    /// The peers have changed. When the writer is among the lost, every node asks for an election: better one too many
-    /// than updates that nobody writes.
+    /// Handles a change of the peers. If the writer is lost, every node calls an election: a redundant one costs less than
+    /// unwritten updates.
     pub(super) fn voters_changed(&mut self, now: Now, lost: &[Arc<str>]) {
         let members: Vec<ClusterNode> = self.peers.values().map(|peer| peer.node.clone()).collect();
         if let Some(election) = &mut self.election {
