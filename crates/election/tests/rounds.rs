@@ -333,3 +333,34 @@ fn nobody_leads_at_once_if_the_ineligible_node_has_the_lowest_feature_set() {
     world.run(&[0, 1]);
     assert_eq!(world.states(), [ElectionState::Lost, ElectionState::Won]);
 }
+
+/// The model check has nodes of one feature set only.
+#[test]
+fn a_crossing_vote_is_ignored_unless_its_feature_set_is_lower() {
+    for (version, expected) in [(NEW, ElectionState::InProgress), (OLD, ElectionState::Lost)] {
+        let mut world = World::new(&[("a", version, 9), ("b", NEW, 1)]);
+        world.start(0);
+        world.start(1);
+        let vote = Envelope::from_xml(&world.wire[0].2).unwrap();
+        let now = world.now(1);
+        assert_eq!(world.peers[1].election.on_message(now, "a", &vote, true), expected);
+    }
+}
+
+#[test]
+fn a_no_vote_from_the_rival_voids_a_loss_unless_its_feature_set_is_lower() {
+    for (version, expected) in [(NEW, ElectionState::Challenged), (OLD, ElectionState::Lost)] {
+        let mut world = World::new(&[("a", version, 9), ("b", NEW, 1)]);
+        world.start(1);
+        world.start(0);
+        world.run(&[1]);
+        assert_eq!(world.states()[1], ElectionState::Lost);
+        // A dampened Pacemaker node concedes although its own vote is in flight.
+        let no_vote = Envelope::request("no-vote", "r".into(), "crmd", "crmd")
+            .with_extra("election-owner", 2)
+            .with_extra("election-id", 1);
+        let no_vote = Envelope::from_xml(&no_vote.to_xml("test", version)).unwrap();
+        let now = world.now(1);
+        assert_eq!(world.peers[1].election.on_message(now, "a", &no_vote, true), expected);
+    }
+}
