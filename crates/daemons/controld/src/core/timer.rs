@@ -31,8 +31,9 @@ pub(super) const CONTROLLER_RESTART_GRACE: Duration = Duration::from_secs(3);
 pub(super) const CONTROLLER_RESTART_INTERVAL_MIN: Duration = Duration::from_secs(10);
 /// The time that a DC goes without a daemon that it needs. A crashed daemon is back in a second or two.
 pub(super) const DAEMON_ABSENCE_TIMEOUT: Duration = Duration::from_secs(20);
-/// The least time between two resignations for the same daemon. The other nodes may lack it as well.
-pub(super) const RESIGNATION_INTERVAL: Duration = Duration::from_secs(300);
+/// The longest backoff between two resignations for the same daemon. It doubles from twice [`DAEMON_ABSENCE_TIMEOUT`]: if the
+/// other nodes lack the daemon as well, each resignation leaves the cluster without a DC for a while (rule E6).
+pub(super) const RESIGNATION_BACKOFF_MAX: Duration = Duration::from_secs(300);
 /// The least timeout of a CIB call, as in Pacemaker.
 pub(super) const CIB_TIMEOUT_MIN: Duration = Duration::from_secs(30);
 /// The timeout of a CIB call for each active node and one more, as in Pacemaker.

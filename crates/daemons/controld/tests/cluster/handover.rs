@@ -117,3 +117,35 @@ fn the_oldest_version_lets_another_lead_though_it_wins_elections() {
     assert_eq!(world.fenced, ["n1"], "{:#?}", world.tail());
     assert_eq!(world.running.iter().cloned().collect::<Vec<_>>(), [("web".into(), "n2".into())]);
 }
+
+#[test]
+fn a_node_without_a_fencer_stays_ineligible_when_other_daemons_respawn() {
+    let mut world = World::new(&["n1", "n2", "n3", "n4", "n5"], Box::new(for_one_resource));
+    world.boot_all();
+    world.run_for(Duration::from_secs(30));
+    world.input(0, Input::ServiceDown { service: Service::Fenced });
+    world.kill(4);
+    world.run_for(Duration::from_secs(30));
+    assert_eq!((world.dc(), world.fenced.len()), (Some(1), 1), "{:#?}", world.tail());
+    for service in [SCHEDULER, Service::Attrd] {
+        world.input(0, Input::ServiceDown { service });
+        world.input(0, Input::ServiceUp { service });
+    }
+    world.kill(1);
+    let took = until(&mut world, |world| world.fenced.len() == 2);
+    assert!(took <= 5, "fenced after {took} s");
+}
+
+#[test]
+fn a_dc_of_last_resort_soon_yields_again() {
+    let mut world = idle_cluster();
+    for node in 0..2 {
+        world.input(node, Input::ServiceDown { service: Service::Fenced });
+    }
+    world.kill(2);
+    until(&mut world, |world| world.dc() == Some(1));
+    until(&mut world, |world| world.dc() == Some(0));
+    world.input(1, Input::ServiceUp { service: Service::Fenced });
+    let took = until(&mut world, |world| !world.fenced.is_empty());
+    assert!(took <= 30, "fenced after {took} s");
+}

@@ -31,6 +31,7 @@ impl Controld {
             }
             Service::Attrd => {
                 self.cx.attrd().connect();
+                self.cx.attrd.absence.reconnected();
                 self.daemon_returned();
             }
             Service::Schedulerd => self.scheduler_up(),

@@ -4,8 +4,8 @@
 
 use crate::core::Controld;
 use crate::core::options::Options;
-use crate::core::state::Signal;
-use crate::core::timer::{DAEMON_ABSENCE_TIMEOUT, RESIGNATION_INTERVAL};
+use crate::core::state::{Signal, State};
+use crate::core::timer::{DAEMON_ABSENCE_TIMEOUT, RESIGNATION_BACKOFF_MAX};
 use messages::core::Level;
 use model::{Flaw, Instant, flaw};
 use std::time::Duration;
@@ -14,14 +14,21 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::core) struct Absence {
     deadline: Option<Instant>,
-    /// When this node last resigned for lack of the daemon.
-    resigned_at: Option<Instant>,
+    /// The time at which this node last resigned for lack of the daemon, and the backoff until it may do so again.
+    resignation: Option<(Instant, Duration)>,
+    /// This node has resigned, and the daemon has not connected since (rule E6).
+    blocks_eligibility: bool,
 }
 
 impl Absence {
     /// Starts the wait, unless it has begun.
     pub fn begin(&mut self, now: Instant) {
         self.deadline.get_or_insert(now + DAEMON_ABSENCE_TIMEOUT);
+    }
+
+    /// Records a connection to a daemon that has yet to answer.
+    pub fn reconnected(&mut self) {
+        self.blocks_eligibility = false;
     }
 
     pub fn end(&mut self) {
@@ -38,12 +45,14 @@ impl Absence {
         if !is_dc {
             return false;
         }
-        let earliest = self.resigned_at.map_or(now, |at| at + RESIGNATION_INTERVAL);
+        let earliest = self.resignation.map_or(now, |(at, backoff)| at + backoff);
         if !can_resign || earliest > now {
             self.deadline = Some(earliest.max(now + DAEMON_ABSENCE_TIMEOUT));
             return false;
         }
-        self.resigned_at = Some(now);
+        let backoff = self.resignation.map_or(DAEMON_ABSENCE_TIMEOUT, |(_, backoff)| backoff) * 2;
+        self.resignation = Some((now, backoff.min(RESIGNATION_BACKOFF_MAX)));
+        self.blocks_eligibility = true;
         true
     }
 }
@@ -142,6 +151,10 @@ impl Controld {
                 self.resign("scheduler");
             } else {
                 self.set_eligible(false);
+                // A candidate has to withdraw its vote (rule E5).
+                if matches!(self.state, State::Election { .. }) {
+                    self.cx.io.raise(Signal::Election);
+                }
             }
         } else if is_dc && self.cx.view.shutting_down {
             self.cx.io.log(Level::Error, "Cannot shut down gracefully without the scheduler");
@@ -180,7 +193,9 @@ impl Controld {
     }
 
     pub(in crate::core) fn daemon_returned(&mut self) {
-        if self.cx.candidacy.has_scheduler() {
+        let is_blocked =
+            self.cx.fencer.absence.blocks_eligibility || self.cx.attrd.absence.blocks_eligibility;
+        if self.cx.candidacy.has_scheduler() && !is_blocked {
             self.set_eligible(true);
         }
     }
