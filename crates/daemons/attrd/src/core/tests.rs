@@ -136,6 +136,7 @@ impl World {
     fn feed(&mut self, index: usize, input: Input<Event>) {
         let now = self.now(index);
         self.nodes[index].handle(now, input);
+        self.nodes[index].check_invariants().unwrap();
         while let Some(output) = self.nodes[index].poll() {
             match output {
                 Output::Send { to, message, .. } => self.in_flight.push_back((index, to, message)),

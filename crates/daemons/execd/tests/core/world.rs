@@ -60,6 +60,7 @@ impl World {
 
     pub fn feed(&mut self, input: Input<Event>) -> Vec<Reply> {
         self.core.handle(self.now, input);
+        self.core.check_invariants().unwrap();
         let mut replies = Vec::new();
         while let Some(output) = self.core.poll() {
             match output {

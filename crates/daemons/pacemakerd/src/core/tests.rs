@@ -111,6 +111,7 @@ impl Machine {
 
     fn feed(&mut self, effect: EffectId, event: Event) {
         self.core.handle(self.now, Input::Done { effect, event });
+        self.core.check_invariants().unwrap();
     }
 
     fn end(&mut self, service: Service, ending: Ending) {

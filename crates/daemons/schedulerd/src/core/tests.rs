@@ -25,6 +25,7 @@ fn request(task: &str, payload: Option<Element>) -> Element {
 fn ask(core: &mut Schedulerd, message: Element) -> Vec<Output<Effect>> {
     let now = Now { wall: WallTime::from_secs(1_700_000_000), ..Now::default() };
     core.handle(now, Input::ClientMessage { client: CLIENT, request: 7, wants_response: true, message });
+    core.check_invariants().unwrap();
     std::iter::from_fn(|| core.poll()).collect()
 }
 
