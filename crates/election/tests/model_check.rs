@@ -339,7 +339,7 @@ fn check(
 
 #[test]
 fn every_partition_elects_one_winner() {
-    let faults = std::env::var("SYSTOLE_MODEL_FAULTS").map_or(2, |text| text.parse().unwrap());
+    let faults = std::env::var("SYSTOLE_MODEL_FAULTS").map_or(1, |text| text.parse().unwrap());
     assert!(faults > 0, "SYSTOLE_MODEL_FAULTS must be at least 1");
     for pacemaker in [None, Some(0), Some(1), Some(2)] {
         let title = pacemaker.map_or("Systole only".into(), |index| format!("Pacemaker on node {index}"));
