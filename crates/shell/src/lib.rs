@@ -21,6 +21,7 @@ mod syslog;
 mod traced;
 
 pub use command_line::{answer, command_line, flag};
+pub use core_clock::CoreClock;
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use local_time::utc_offsets;
 pub use log::Log;

@@ -7,20 +7,19 @@
 
 use super::envelope::{Envelope, Party, seal};
 use super::map::Map;
-use super::names::Names;
 use super::packet::{self, GroupEvent, Packet, Part};
 use super::pieces::Assembly;
-use super::view::View;
+use super::tracker::{QUORUM_LATE, Tracker};
 use super::{CONNECT_TIMEOUT, call, connect};
 use crate::{ClusterEvent, JoinError};
 use ipc::{Heard, Link};
 use messages::core::ClusterNode;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 /// The group of those who act for the whole cluster, and have to know whether they may.
 const DECIDING_GROUP: &str = "crmd";
@@ -53,8 +52,9 @@ pub struct Engine {
     quorum: Link,
     map: Map,
     local: ClusterNode,
-    names: Names,
-    view: View,
+    tracker: Tracker,
+    /// When the wait for the current ring's quorum is logged; `None` once it has been.
+    quorum_late_at: Option<Instant>,
     assembly: Assembly,
     events: mpsc::Sender<ClusterEvent>,
     orders: mpsc::UnboundedReceiver<Order>,
@@ -78,19 +78,17 @@ impl Engine {
         events: mpsc::Sender<ClusterEvent>,
         unsent: Arc<AtomicUsize>,
     ) -> Result<Engine, JoinError> {
-        let mut names = Names::default();
         let mut map = Map::open().await?;
         map.track_nodes().await?;
         let list = map.nodes().await?;
         let cluster_name = map.get("totem.cluster_name").await?.filter(|name| !name.is_empty());
         let has_list = !list.is_empty();
-        let doubles = names.set_list(list);
-        names.resolve(&BTreeSet::new(), &BTreeSet::new());
         let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
         let answer = call(&mut group, &packet::local_node()).await?;
         let id = Packet::new(&answer).node_id().ok_or_else(|| misunderstood("cpg"))?;
+        let (mut tracker, doubles) = Tracker::new(id, list);
         let refused = |reason: String| Err(JoinError::Misconfigured { reason });
-        if has_list && !names.is_listed(id) {
+        if has_list && !tracker.names().is_listed(id) {
             return refused(format!(
                 "this node (id {id}) is not in the nodelist of /etc/corosync/corosync.conf"
             ));
@@ -101,7 +99,7 @@ impl Engine {
             }
             tracing::error!("{double}");
         }
-        let name = match names.of(id).cloned().map_or_else(|| names.learn(id, node), Ok) {
+        let name = match tracker.name_of(id).cloned().map_or_else(|| tracker.learn(id, node), Ok) {
             Ok(name) => name,
             Err(other) => {
                 let reason = "has no name in /etc/corosync/corosync.conf, and its own";
@@ -116,14 +114,13 @@ impl Engine {
                           /etc/corosync/corosync.conf";
             return refused(reason.to_owned());
         }
-        let mut view = View::new(id);
         if has_quorum {
             let answer = call(&mut quorum, &packet::track_quorum()).await?;
             if Packet::new(&answer).error() != Some(packet::OK) {
                 return Err(misunderstood("quorum"));
             }
         } else {
-            view.quorum(u64::MAX, false);
+            tracker.quorum(u64::MAX, false);
         }
         group.be_patient();
         let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
@@ -141,9 +138,9 @@ impl Engine {
             group,
             quorum,
             map,
-            view,
             local,
-            names,
+            tracker,
+            quorum_late_at: None,
             assembly: Assembly::default(),
             events,
             orders,
@@ -162,8 +159,14 @@ impl Engine {
             if let Err(reason) = self.send_what_can_be() {
                 break reason;
             }
-            let waits = self.view.waits_for_quorum();
+            let waits = self.tracker.waits_for_quorum();
+            let late_at = self.quorum_late_at.filter(|_| waits);
             let happened = tokio::select! {
+                () = sleep_until(late_at.unwrap_or_else(Instant::now)), if late_at.is_some() => {
+                    self.quorum_late_at = None;
+                    self.tracker.quorum_is_late().inspect(|text| tracing::info!("{text}"));
+                    Ok(())
+                },
                 heard = self.group.receive(), if !waits => match heard {
                     Ok(Heard::Event(bytes)) => self.event(&bytes).await,
                     Ok(Heard::Response(bytes)) => self.piece_answered(&bytes),
@@ -204,7 +207,7 @@ impl Engine {
                 let number = self.next_number;
                 self.next_number = number.wrapping_add(1);
                 let name = to.as_deref().unwrap_or_default();
-                let to = Party { id: self.names.id_of(name).unwrap_or(0), name };
+                let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
                 match seal(number, to, &self.local.name, &text) {
                     Some(bytes) => self.to_send.push_back(Letter { number, bytes, sent: 0 }),
                     None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
@@ -326,12 +329,13 @@ impl Engine {
                 for process in &left {
                     self.assembly.forget((process.node, process.pid));
                 }
-                self.view.processes(&members, &left, &joined);
+                self.tracker.processes(&members, &left, &joined);
                 self.tell().await
             }
             Some(GroupEvent::Ring { ring, nodes }) => {
-                self.view.ring(ring, &nodes);
-                if self.view.waits_for_quorum() {
+                self.tracker.ring(ring, &nodes);
+                if self.tracker.waits_for_quorum() {
+                    self.quorum_late_at = Some(Instant::now() + QUORUM_LATE);
                     self.deliver(ClusterEvent::QuorumUnknown).await?;
                 }
                 self.tell().await
@@ -359,16 +363,15 @@ impl Engine {
 
     async fn read_list(&mut self) -> Result<(), String> {
         let list = self.map.nodes().await.map_err(|error| error.to_string())?;
-        for double in self.names.set_list(list) {
+        for double in self.tracker.reload(list) {
             tracing::error!("{double}");
         }
-        if let Some(name) = self.names.pending(self.local.id) {
+        if let Some(name) = self.tracker.names().pending(self.local.id) {
             let old = &self.local.name;
             tracing::warn!(
                 "Node {old} is named {name} in corosync.conf now: restart Pacemaker here to rename it"
             );
         }
-        self.view.retell();
         Ok(())
     }
 
@@ -387,8 +390,8 @@ impl Engine {
         if envelope.from.id != 0 && envelope.from.id != node {
             return ignored("it says that another node has sent it");
         }
-        let known = self.names.of(node).cloned();
-        let name = match self.names.learn(node, envelope.from.name) {
+        let known = self.tracker.name_of(node).cloned();
+        let name = match self.tracker.learn(node, envelope.from.name) {
             Ok(name) if name.is_empty() => return ignored("its node has no name"),
             Ok(name) => name,
             Err(other) => {
@@ -397,7 +400,6 @@ impl Engine {
             }
         };
         if known.as_ref() != Some(&name) {
-            self.view.retell();
             self.tell().await?;
         }
         if !envelope.is_for(self.local.id, &self.local.name) {
@@ -418,7 +420,7 @@ impl Engine {
 
     async fn quorum_event(&mut self, bytes: &[u8]) -> Result<(), String> {
         if let Some((ring, quorate)) = Packet::new(bytes).quorum_event() {
-            self.view.quorum(ring, quorate);
+            self.tracker.quorum(ring, quorate);
             if self.piece_is_out {
                 // The link stops polling for a response after a while, and the ring may have taken longer to form.
                 self.group.response_is_there();
@@ -430,18 +432,14 @@ impl Engine {
     }
 
     async fn tell(&mut self) -> Result<(), String> {
-        if self.view.is_forming() {
+        if self.tracker.is_forming() {
             return Ok(());
         }
         // The list comes by another connection: a node must not appear under a name from before the reload that let it in.
         if self.map.take_changes().await.map_err(|error| error.to_string())? {
             self.read_list().await?;
         }
-        let (members, running) = self.view.present();
-        if self.names.resolve(&members, &running) {
-            self.view.retell();
-        }
-        for membership in self.view.tell(&self.names) {
+        for membership in self.tracker.take_memberships() {
             self.deliver(ClusterEvent::Membership(membership)).await?;
         }
         Ok(())

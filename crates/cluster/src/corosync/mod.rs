@@ -3,7 +3,7 @@
 //!
 //! Each daemon is in one closed process group (`cpg`) with its like on other nodes, in Pacemaker's groups and envelopes, so
 //! that C daemons are peers. Names come from the configuration map (`cmap`), quorum from its own service. What decides is
-//! pure (`view`, `names`, `envelope`, `packet`); `engine` does the talking, in a thread of its own: a daemon that is
+//! pure (`tracker` with `view` and `names`, `envelope`, `packet`); `engine` does the talking, in a thread of its own: a daemon that is
 //! busy for a while must not hold up the ring.
 
 mod engine;
@@ -14,11 +14,16 @@ mod names;
 mod packet;
 mod pieces;
 mod shutdown;
+mod tracker;
 mod view;
 
 pub use link::Group;
 pub use map::Map;
+pub use names::{Double, Listed};
+pub use packet::Process;
 pub use shutdown::Shutdown;
+pub use tracker::{QUORUM_LATE, Tracker};
+pub use view::{NODE_DOWN, NODE_UP};
 
 use crate::JoinError;
 use ipc::{ConnectError, Link, RequestError};

@@ -46,6 +46,7 @@ pub struct Names {
 /// A node to which the list gives another one's name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Double {
+    /// The ID of the node.
     pub id: u32,
     other: u32,
     name: Arc<str>,

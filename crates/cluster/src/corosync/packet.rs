@@ -327,7 +327,9 @@ impl<'a> Packet<'a> {
 /// A process in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Process {
+    /// The ID of its node.
     pub node: u32,
+    /// Its process ID.
     pub pid: u32,
     /// Why it came or went.
     pub reason: u32,

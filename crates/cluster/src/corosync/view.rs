@@ -16,9 +16,10 @@ use messages::core::{Member, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Reasons of a process' coming and going that mean its whole node.
-const NODE_DOWN: u32 = 3;
-const NODE_UP: u32 = 4;
+/// The reason of a process that has left together with its node.
+pub const NODE_DOWN: u32 = 3;
+/// The reason of a process that has joined together with its node.
+pub const NODE_UP: u32 = 4;
 
 /// What is there at one place in the order of messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -106,6 +107,11 @@ impl View {
     pub fn present(&self) -> (BTreeSet<u32>, BTreeSet<u32>) {
         let members = self.now.nodes.iter().copied().chain([self.local]);
         (members.collect(), self.now.processes.keys().copied().chain([self.local]).collect())
+    }
+
+    /// The number of the last ring that Corosync has reported.
+    pub fn current_ring(&self) -> Option<u64> {
+        self.ring
     }
 
     /// Nothing more of the group is to be taken in until quorum is known.
