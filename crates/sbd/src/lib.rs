@@ -6,7 +6,7 @@
 
 pub mod agent;
 mod command;
-mod core;
+pub mod core;
 mod device;
 mod machine;
 mod role;

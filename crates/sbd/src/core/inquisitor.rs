@@ -6,6 +6,7 @@
 //! with disks, most of them have to be readable (of two, one), or else Pacemaker and the cluster layer have to be well;
 //! without disks, those two, as soon as they have once been. The watchdog is armed when all is well for the first time.
 
+use super::settings::Settings;
 use messages::fencer::SbdState;
 use model::{Instant, Level};
 use std::time::Duration;
@@ -55,6 +56,26 @@ pub struct Terms {
     pub restart_interval: Duration,
     /// How often within that it is started; zero for as often as it ends.
     pub restarts_max: u32,
+}
+
+impl Terms {
+    /// Derives the terms from the settings.
+    pub fn of(settings: &Settings) -> Terms {
+        let span = |seconds: u32| Duration::from_secs(seconds.into());
+        let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
+        subjects.extend(settings.checks_pacemaker.then_some(Subject::Pacemaker));
+        subjects.extend(settings.checks_cluster.then_some(Subject::Cluster));
+        Terms {
+            subjects,
+            disks_decide: settings.disks_decide,
+            has_watchdog: settings.watchdog.is_some(),
+            watchdog: span(settings.timeouts.watchdog),
+            warn: settings.warn_after(),
+            patience: span(settings.timeouts.every) + span(settings.io_s),
+            restart_interval: span(settings.restart_s),
+            restarts_max: settings.restarts,
+        }
+    }
 }
 
 /// How this machine is to end.
@@ -235,6 +256,31 @@ impl Inquisitor {
             Some(_) if self.is_unknown_node => SbdState::UnknownNode,
             Some(_) => SbdState::Starting,
         }
+    }
+
+    /// Checks the relations between the fields, after an event at `now`. The simulator calls this; the daemon does not.
+    ///
+    /// # Errors
+    /// The first invariant that does not hold.
+    pub fn check_invariants(&self, now: Instant) -> Result<(), String> {
+        if self.is_over {
+            return Ok(());
+        }
+        if now.since(self.fed_at) > self.terms.watchdog {
+            return Err("the watchdog has expired, and the inquisitor goes on".to_owned());
+        }
+        if self.has_cluster && !self.is_armed {
+            return Err("the cluster was healthy, and the watchdog is not armed".to_owned());
+        }
+        for (servant, subject) in self.servants.iter().zip(&self.terms.subjects) {
+            if servant.is_fresh && !servant.well_at.is_some_and(|at| now.since(at) < self.terms.patience) {
+                return Err(format!("servant {} counts as healthy without a recent report", subject.name()));
+            }
+            if servant.runs == servant.is_blocked {
+                return Err(format!("servant {} is neither running nor blocked, or both", subject.name()));
+            }
+        }
+        Ok(())
     }
 
     /// Whether the node has lost the cluster while armed. It cannot withdraw its announcement then.

@@ -4,4 +4,5 @@
 pub mod disk;
 pub mod health;
 pub mod inquisitor;
+pub mod servants;
 pub mod settings;

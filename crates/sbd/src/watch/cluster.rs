@@ -4,7 +4,8 @@
 
 use super::voice::Voice;
 use crate::Context;
-use crate::core::health::{self, Health, Layer};
+use crate::core::health::{Health, Layer};
+use crate::core::servants::{ClusterServant, REPLY_TIMEOUT};
 use cluster::corosync::Map;
 use cluster::{Address, Cluster, ClusterEvent};
 use model::Level;
@@ -15,13 +16,12 @@ use tokio::time::{Instant, timeout, timeout_at};
 const GROUP: &str = "sbd:cluster";
 /// What the kernel keeps of `pacemaker-remoted`.
 const REMOTED: &str = "pacemaker-remot";
-/// How long Corosync may take to answer.
-const ANSWER: Duration = Duration::from_secs(2);
 /// Corosync's own value of `quorum.device.sync_timeout`, see votequorum.h.
 const DEVICE_MS: u32 = 30_000;
 
 /// Watches for ever. `saw_both`: a predecessor has seen more than one member.
-pub fn watch(context: &Context, voice: &Voice<'_>, mut saw_both: bool) -> ! {
+pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
+    let mut core = ClusterServant::new(saw_both);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let Ok(runtime) = runtime else { voice.end(crate::core::inquisitor::Ending::Failed) };
     loop {
@@ -29,7 +29,8 @@ pub fn watch(context: &Context, voice: &Voice<'_>, mut saw_both: bool) -> ! {
             match cluster::join(&context.cluster, &context.node, GROUP).await {
                 Ok(group) => {
                     context.log.write("sbd", Level::Notice, "Monitoring the cluster layer");
-                    attend(context, voice, group, &mut saw_both).await;
+                    attend(context, voice, group, &mut core).await;
+                    core.disconnected();
                     context.log.write("sbd", Level::Error, "Cluster connection terminated");
                     voice.tell(Health::Unwell);
                 }
@@ -48,18 +49,20 @@ pub fn watch(context: &Context, voice: &Voice<'_>, mut saw_both: bool) -> ! {
 }
 
 /// Until the connection is lost.
-async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster>, saw_both: &mut bool) {
+async fn attend(
+    context: &Context,
+    voice: &Voice<'_>,
+    mut group: Box<dyn Cluster>,
+    core: &mut ClusterServant,
+) {
     let times = context.settings.timeouts;
-    let (mut map, mut members, mut last) = (None, None, "");
+    let (mut map, mut last) = (None, "");
     loop {
         let next = Instant::now() + Duration::from_secs(times.every.into());
         while let Ok(event) = timeout_at(next, group.next()).await {
             match event {
                 ClusterEvent::Membership(membership) => {
-                    let count = membership.peers().count();
-                    members = Some(count);
-                    if count > 1 {
-                        *saw_both = true;
+                    if core.membership(membership.peers().count()) {
                         voice.formed();
                     }
                 }
@@ -71,15 +74,14 @@ async fn attend(context: &Context, voice: &Voice<'_>, mut group: Box<dyn Cluster
             }
         }
         let layer = match context.cluster {
-            Address::Corosync => timeout(ANSWER, read(&mut map)).await.ok().flatten(),
+            Address::Corosync => timeout(REPLY_TIMEOUT, read(&mut map)).await.ok().flatten(),
             _ => Some(Layer::default()),
         };
         // Leaving the group over a stall would make the other node of two believe that it is alone.
-        let Some((members, layer)) = members.zip(layer) else {
+        let Some((members, (health, why))) = core.opinion(layer, times.watchdog) else {
             voice.tell(Health::Open);
             continue;
         };
-        let (health, why) = health::of_layer(layer, members, *saw_both, times.watchdog);
         if std::mem::replace(&mut last, why) != why {
             let level = if health == Health::Unwell { Level::Warning } else { Level::Notice };
             context.log.write("sbd", level, &format!("Cluster layer ({members} members): {why}"));

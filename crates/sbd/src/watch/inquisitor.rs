@@ -60,10 +60,7 @@ pub fn run(mut context: Context) -> bool {
     };
     let (events, incoming) = channel();
     listen(signals, events.clone());
-    let settings = &context.settings;
-    let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
-    subjects.extend(settings.checks_pacemaker.then_some(Subject::Pacemaker));
-    subjects.extend(settings.checks_cluster.then_some(Subject::Cluster));
+    let subjects = Terms::of(&context.settings).subjects;
     let servants = vec![None; subjects.len()];
     Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
 }
@@ -118,18 +115,8 @@ fn find_times(context: &mut Context) -> Result<(), String> {
 impl Process {
     fn watch(mut self, incoming: &Receiver<Event>) -> bool {
         let settings = &self.context.settings;
-        let span = |seconds: u32| Duration::from_secs(seconds.into());
-        let every = span(settings.timeouts.every);
-        let terms = Terms {
-            subjects: self.subjects.clone(),
-            disks_decide: settings.disks_decide,
-            has_watchdog: settings.watchdog.is_some(),
-            watchdog: span(settings.timeouts.watchdog),
-            warn: settings.warn_after(),
-            patience: every + span(settings.io_s),
-            restart_interval: span(settings.restart_s),
-            restarts_max: settings.restarts,
-        };
+        let every = Duration::from_secs(settings.timeouts.every.into());
+        let terms = Terms::of(settings);
         let clock = shell::Clock::default();
         let mut core = Inquisitor::new(terms, clock.now().instant);
         let (mut event, mut published) = (Event::Tick, None);

@@ -4,20 +4,17 @@
 use super::cluster::{is_remoted, remoted};
 use super::voice::Voice;
 use crate::Context;
-use crate::core::health::{self, Health, Past};
+use crate::core::health::Health;
 use crate::core::inquisitor::Ending;
+use crate::core::servants::{CLIENT_NAME, PacemakerServant, PacemakerTerms, REPLY_TIMEOUT, Stack};
 use ipc::blocking::Client;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::controller::{Envelope, References};
-use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM, State};
+use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM};
 use model::{CompatLevel, Level};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// Pacemakerd starts the other daemons when somebody of this name pings it, and stops when it has heard that they have stopped.
-const NAME: &str = "sbd:pcmk";
-/// How long one question may take.
-const ANSWER: Duration = Duration::from_secs(2);
 /// How long the query for the whole CIB may take.
 const WHOLE_CIB: Duration = Duration::from_secs(10);
 
@@ -35,98 +32,98 @@ struct Servant<'c> {
     /// On a remote node, which has no pacemakerd: the process that there is instead, or was.
     remoted: Option<u32>,
     references: References,
-    /// When pacemakerd last said that its daemons are well.
-    good_at: Option<Instant>,
     source: Option<Source>,
-    past: Past,
-    stopped_cleanly: bool,
-    opinion: health::Opinion,
+    core: PacemakerServant,
+    clock: shell::Clock,
 }
 
 /// Watches until Pacemaker has stopped in an orderly way, or for ever. `had_quorum`: a predecessor has seen quorum.
 pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
     context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
+    let settings = &context.settings;
+    let terms = PacemakerTerms {
+        node: context.node.clone(),
+        has_disks: !settings.disks.is_empty(),
+        syncs_startup: settings.syncs_startup,
+        watchdog: Duration::from_secs(settings.timeouts.watchdog.into()),
+    };
     let mut servant = Servant {
         context,
         daemon: None,
         remoted: None,
         references: References::default(),
-        good_at: None,
         source: None,
-        past: Past { had_quorum, stops: false },
-        stopped_cleanly: false,
-        opinion: (Health::Open, "not connected yet"),
+        core: PacemakerServant::new(terms, had_quorum),
+        clock: shell::Clock::default(),
     };
-    let every = Duration::from_secs(context.settings.timeouts.every.into());
-    let patience = Duration::from_secs(context.settings.timeouts.watchdog.into());
+    let every = Duration::from_secs(settings.timeouts.every.into());
     loop {
         let next = Instant::now() + every;
-        if servant.ping() == Some(State::ShutdownComplete) {
+        if servant.ping().is_some_and(|reply| servant.core.pinged(servant.clock.now(), &reply)) {
             voice.end(Ending::CleanStop);
         }
         servant.follow_cib(next, voice);
-        let waits_for_daemon = context.settings.syncs_startup && servant.remoted.is_none();
-        if servant.source.is_none() && servant.stopped_cleanly && !waits_for_daemon {
+        let stack = servant.stack();
+        if servant.source.is_none() && servant.core.disconnect_is_clean(stack) {
             voice.end(Ending::CleanStop);
         }
-        let is_good = servant.good_at.is_some_and(|at| at.elapsed() < patience);
-        let lives = (is_good || servant.remoted.is_some_and(is_remoted)) && servant.cib_answers();
-        voice.tell(if lives { servant.opinion.0 } else { Health::Open });
+        let now = servant.clock.now().instant;
+        // The query can block, so it is made only if its reply can change the report or the connection.
+        let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Open;
+        let has_replied = matters && servant.cib_answers(stack);
+        voice.tell(servant.core.health(now, stack, has_replied));
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
 }
 
 impl Servant<'_> {
-    /// Asks pacemakerd how it is; where none answers, this may be a remote node.
-    fn ping(&mut self) -> Option<State> {
+    fn stack(&self) -> Stack {
+        self.remoted.map_or(Stack::Cluster, |pid| Stack::Remote { is_running: is_remoted(pid) })
+    }
+
+    /// Pings pacemakerd; where none answers, this may be a remote node.
+    fn ping(&mut self) -> Option<PingResponse> {
         if self.remoted.is_some_and(is_remoted) {
             return None;
         }
-        let state = self.ask_daemon();
-        if state.is_none() {
+        let reply = self.ask_daemon();
+        if reply.is_none() {
             self.remoted = remoted().or(self.remoted);
         }
-        state
+        reply
     }
 
-    fn ask_daemon(&mut self) -> Option<State> {
+    fn ask_daemon(&mut self) -> Option<PingResponse> {
         if self.daemon.is_none() {
             self.daemon = Client::connect(SUBSYSTEM, &self.context.client_options).ok();
         }
         let client = self.daemon.as_mut()?;
-        let from = format!("{}_{NAME}", std::process::id());
+        let from = format!("{}_{CLIENT_NAME}", std::process::id());
         let reference = self.references.next(Request::Ping.task(), &from, self.context.now().wall);
         let request = Envelope::request(Request::Ping.task(), reference.clone(), SUBSYSTEM, &from);
-        let asked = client.request(&request.to_xml(NAME, CompatLevel::NEWEST.feature_set()), Some(ANSWER));
+        let asked = client
+            .request(&request.to_xml(CLIENT_NAME, CompatLevel::NEWEST.feature_set()), Some(REPLY_TIMEOUT));
         let answer = asked.ok().and_then(|_ack| {
             loop {
-                let reply = Envelope::from_xml(&client.next_event(Some(ANSWER)).ok()??).ok()?;
+                let reply = Envelope::from_xml(&client.next_event(Some(REPLY_TIMEOUT)).ok()??).ok()?;
                 if reply.reference == reference {
                     break PingResponse::from_xml(&reply.payload?).ok();
                 }
             }
         });
-        let Some(answer) = answer else {
+        if answer.is_none() {
             self.daemon = None;
-            return None;
-        };
-        let age = self.context.now().wall.secs.saturating_sub(answer.last_good.secs);
-        if matches!(answer.state, State::Running | State::ShuttingDown) && answer.last_good.secs > 0 {
-            self.good_at = u64::try_from(age.max(0))
-                .ok()
-                .and_then(|age| Instant::now().checked_sub(Duration::from_secs(age)));
         }
-        Some(answer.state)
+        answer
     }
 
-    /// Checks that the CIB manager answers. A connection without notifications may as well be a dead one.
-    fn cib_answers(&mut self) -> bool {
+    /// Checks that the CIB manager answers.
+    fn cib_answers(&mut self, stack: Stack) -> bool {
         let Some(source) = &mut self.source else { return false };
-        let answers = query(&mut source.client, option::NO_CHILDREN, ANSWER).is_some();
+        let answers = query(&mut source.client, option::NO_CHILDREN, REPLY_TIMEOUT).is_some();
         if !answers {
             self.context.log.write("sbd", Level::Warning, "The CIB manager does not answer");
-            // A new connection goes through the cluster node that has taken the remote connection over, if any has.
-            if self.remoted.is_some() && !self.stopped_cleanly {
+            if self.core.reconnects_after_timeout(stack) {
                 self.source = None;
             }
         }
@@ -153,18 +150,15 @@ impl Servant<'_> {
     }
 
     fn judge(&mut self, cib: &Element, voice: &Voice<'_>) {
-        let (cluster, _) = scheduler::unpack(cib, self.context.now().wall);
-        let (node, has_disks) = (&self.context.node, !self.context.settings.disks.is_empty());
-        let opinion = health::of_node(&cluster, node, has_disks, &mut self.past);
-        self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
-        if self.past.had_quorum {
+        let findings = self.core.judge(cib, self.context.now().wall);
+        if findings.is_formed {
             voice.formed();
         }
-        if opinion == health::UNKNOWN_NODE {
+        if findings.is_unknown_node {
             voice.unknown_node();
         }
-        voice.active(cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()));
-        if std::mem::replace(&mut self.opinion, opinion) != opinion {
+        voice.active(findings.is_active);
+        if let Some(opinion) = findings.new_opinion {
             let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
             self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
         }
@@ -174,8 +168,8 @@ impl Servant<'_> {
 impl Source {
     fn open(options: &ipc::ClientOptions) -> Option<Source> {
         let mut client = Client::connect("cib_ro", options).ok()?;
-        client.request(&cib::register(NAME, 1), Some(ANSWER)).ok()?;
-        client.request(&cib::subscribe(DIFF_NOTIFY, true), Some(ANSWER)).ok()?;
+        client.request(&cib::register(CLIENT_NAME, 1), Some(REPLY_TIMEOUT)).ok()?;
+        client.request(&cib::subscribe(DIFF_NOTIFY, true), Some(REPLY_TIMEOUT)).ok()?;
         let cib = query(&mut client, option::NONE, WHOLE_CIB)?;
         Some(Source { client, cib, is_new: true })
     }

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The memory and the decisions of the servants that monitor Pacemaker and the cluster layer. Their processes (`watch`) and the
+//! simulator do the asking.
+
+use super::health::{self, Health, Layer, Opinion, Past};
+use messages::pacemakerd::{PingResponse, State};
+use model::{Flaw, Instant, Now, WallTime, flaw};
+use std::time::Duration;
+use xml::Element;
+
+/// How long a servant waits for a reply.
+pub const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The name under which the Pacemaker servant connects. Pacemakerd starts the other daemons at a ping from it, and exits when it has
+/// reported their stop to it.
+pub const CLIENT_NAME: &str = "sbd:pcmk";
+
+/// The settings of the Pacemaker servant.
+#[derive(Clone, Debug)]
+pub struct PacemakerTerms {
+    /// This node's name in the CIB.
+    pub node: String,
+    /// Other nodes can fence this one through a disk.
+    pub has_disks: bool,
+    /// `SBD_SYNC_RESOURCE_STARTUP`.
+    pub syncs_startup: bool,
+    /// The watchdog's timeout.
+    pub watchdog: Duration,
+}
+
+/// The daemon through which the node is part of the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stack {
+    /// `pacemakerd`.
+    Cluster,
+    /// `pacemaker-remoted`.
+    Remote {
+        /// Its process exists.
+        is_running: bool,
+    },
+}
+
+/// The conclusions from one version of the CIB.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Findings {
+    /// The node has had quorum.
+    pub is_formed: bool,
+    /// The CIB has no node with this name.
+    pub is_unknown_node: bool,
+    /// Resources are active on the node.
+    pub is_active: bool,
+    /// The opinion of the node, if it has changed.
+    pub new_opinion: Option<Opinion>,
+}
+
+/// The servant that monitors Pacemaker.
+#[derive(Clone, Debug)]
+pub struct PacemakerServant {
+    terms: PacemakerTerms,
+    /// Until when pacemakerd's last report counts as evidence that its daemons work.
+    good_until: Option<Instant>,
+    past: Past,
+    stopped_cleanly: bool,
+    opinion: Opinion,
+}
+
+impl PacemakerServant {
+    /// Starts unconnected. `had_quorum`: a predecessor has seen quorum.
+    pub fn new(terms: PacemakerTerms, had_quorum: bool) -> PacemakerServant {
+        PacemakerServant {
+            terms,
+            good_until: None,
+            past: Past { had_quorum, stops: false },
+            stopped_cleanly: false,
+            opinion: (Health::Open, "not connected yet"),
+        }
+    }
+
+    /// Takes in pacemakerd's reply to a ping. Returns whether it reports a clean stop, which ends the servant.
+    pub fn pinged(&mut self, now: Now, reply: &PingResponse) -> bool {
+        if matches!(reply.state, State::Running | State::ShuttingDown) && reply.last_good.secs > 0 {
+            let age_s = u64::try_from(now.wall.secs.saturating_sub(reply.last_good.secs)).unwrap_or(0);
+            self.good_until =
+                Some(now.instant + self.terms.watchdog.saturating_sub(Duration::from_secs(age_s)));
+        }
+        reply.state == State::ShutdownComplete
+    }
+
+    /// Takes in a new version of the CIB.
+    pub fn judge(&mut self, cib: &Element, now: WallTime) -> Findings {
+        let (cluster, _) = scheduler::unpack(cib, now);
+        let node = &self.terms.node;
+        let opinion = health::of_node(&cluster, node, self.terms.has_disks, &mut self.past);
+        self.stopped_cleanly = health::has_stopped_cleanly(&cluster, node, self.past);
+        Findings {
+            is_formed: self.past.had_quorum,
+            is_unknown_node: opinion == health::UNKNOWN_NODE,
+            is_active: cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()),
+            new_opinion: (std::mem::replace(&mut self.opinion, opinion) != opinion).then_some(opinion),
+        }
+    }
+
+    /// Whether having no connection to the CIB manager is a clean stop, which ends the servant.
+    pub fn disconnect_is_clean(&self, stack: Stack) -> bool {
+        self.stopped_cleanly && !(self.terms.syncs_startup && stack == Stack::Cluster)
+    }
+
+    /// Whether to drop a CIB connection that does not reply. A new one goes through the cluster node that has taken the remote
+    /// connection over, if any has.
+    pub fn reconnects_after_timeout(&self, stack: Stack) -> bool {
+        stack != Stack::Cluster && !self.stopped_cleanly
+    }
+
+    /// Returns the report of one loop. A connection without notifications may be a dead one, so health needs a reply from the CIB
+    /// manager in this loop (rule F5).
+    pub fn health(&self, now: Instant, stack: Stack, cib_has_replied: bool) -> Health {
+        let is_remote_running = stack == Stack::Remote { is_running: true };
+        let daemons_work = is_remote_running || self.good_until.is_some_and(|until| now < until);
+        let is_in_touch = cib_has_replied || (is_remote_running && flaw::has(Flaw::RemoteSilenceIsHealth));
+        if daemons_work && is_in_touch { self.opinion.0 } else { Health::Open }
+    }
+}
+
+/// The servant that monitors the cluster layer.
+#[derive(Clone, Copy, Debug)]
+pub struct ClusterServant {
+    /// The size of the group; `None` until the current connection has reported it.
+    members: Option<usize>,
+    /// The group has had more than one member. Outlives connections and servants (rule F5).
+    saw_peers: bool,
+}
+
+impl ClusterServant {
+    /// Starts unconnected. `saw_peers`: a predecessor has seen more than one member.
+    pub fn new(saw_peers: bool) -> ClusterServant {
+        ClusterServant { members: None, saw_peers: saw_peers && !flaw::has(Flaw::SbdForgetsPeers) }
+    }
+
+    /// Takes in the loss of the connection to Corosync.
+    pub fn disconnected(&mut self) {
+        *self = ClusterServant::new(self.saw_peers);
+    }
+
+    /// Takes in the size of the group. Returns whether the cluster has formed, which the inquisitor has to know.
+    pub fn membership(&mut self, members: usize) -> bool {
+        self.members = Some(members);
+        self.saw_peers |= members > 1;
+        members > 1
+    }
+
+    /// Returns the size of the group and the opinion of one loop. `layer` is `None` if Corosync has not replied; there is no
+    /// opinion then.
+    pub fn opinion(&self, layer: Option<Layer>, watchdog_s: u32) -> Option<(usize, Opinion)> {
+        let (members, layer) = self.members.zip(layer)?;
+        Some((members, health::of_layer(layer, members, self.saw_peers, watchdog_s)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reconnect_does_not_forget_the_other_node() {
+        let layer = Some(Layer { two_node: true, device_s: None });
+        let mut servant = ClusterServant::new(false);
+        assert!(servant.membership(2));
+        servant.disconnected();
+        assert_eq!(servant.opinion(layer, 5), None);
+        assert!(!servant.membership(1));
+        assert_eq!(servant.opinion(layer, 5).map(|(_, opinion)| opinion.0), Some(Health::Unwell));
+    }
+
+    #[test]
+    fn health_needs_a_reply_and_a_recent_report_of_pacemakerd() {
+        let watchdog = Duration::from_secs(5);
+        let terms = PacemakerTerms { node: "n1".into(), has_disks: false, syncs_startup: true, watchdog };
+        let mut servant = PacemakerServant::new(terms, false);
+        servant.opinion = (Health::Well, "online");
+        let now = Now { wall: WallTime::from_secs(100), ..Now::default() };
+        let last_good = WallTime::from_secs(98);
+        assert!(
+            !servant
+                .pinged(now, &PingResponse { subsystem: String::new(), state: State::Running, last_good })
+        );
+        let health = |after_s, stack, replied| {
+            servant.health(now.instant + Duration::from_secs(after_s), stack, replied)
+        };
+        assert_eq!(health(2, Stack::Cluster, true), Health::Well);
+        assert_eq!(health(3, Stack::Cluster, true), Health::Open);
+        assert_eq!(health(9, Stack::Remote { is_running: true }, true), Health::Well);
+        assert_eq!(health(0, Stack::Remote { is_running: true }, false), Health::Open);
+    }
+}
