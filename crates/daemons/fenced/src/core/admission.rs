@@ -42,6 +42,13 @@ struct Waiting {
 #[derive(Debug, Default)]
 pub(super) struct Admission(BTreeMap<u64, Waiting>);
 
+impl Admission {
+    /// Returns the numbers of the requests, which are those of their timers.
+    pub fn numbers(&self) -> impl Iterator<Item = u64> {
+        self.0.keys().copied()
+    }
+}
+
 /// Returns the node whose state a request changes; `*` for all.
 fn affected_node(command: &Command) -> Option<&str> {
     match &command.request {

@@ -7,7 +7,7 @@ use super::timers::Timer;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::core::{Level, Output, Service};
 use messages::fencer::ConfigVersion;
-use model::Now;
+use model::{Flaw, Now, flaw};
 use std::time::Duration;
 use xml::Element;
 
@@ -44,6 +44,7 @@ impl Link {
     /// Whether the configuration in use is as new as the plan's, or without a plan, as the last known change.
     pub fn is_current(&self, planned_with: Option<ConfigVersion>) -> bool {
         match planned_with {
+            _ if flaw::has(Flaw::StaleFencerConfig) => true,
             Some(_) => self.version >= planned_with,
             None => !self.up || (self.read.is_none() && !self.has_changed),
         }

@@ -20,6 +20,7 @@ mod device;
 mod devices;
 mod fencing;
 mod history;
+mod invariants;
 mod job;
 mod jobs;
 mod operation;
@@ -328,6 +329,10 @@ impl Core for Fencer {
 
     fn next_timeout(&self) -> Option<Instant> {
         self.timers.next()
+    }
+
+    fn check_invariants(&self) -> Result<(), String> {
+        self.validate()
     }
 
     fn states(&self) -> Vec<MachineState> {

@@ -56,6 +56,10 @@ impl Timers {
         self.0.contains_key(timer)
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = &Timer> {
+        self.0.keys()
+    }
+
     pub fn next(&self) -> Option<Instant> {
         self.0.values().min().copied()
     }

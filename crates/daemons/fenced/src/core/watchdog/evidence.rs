@@ -2,6 +2,7 @@
 //! The last announcement of every node's SBD state, and the rule for when a timeout counts as fencing.
 
 use messages::fencer::{Announcement, SbdState};
+use model::{Flaw, flaw};
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -80,7 +81,8 @@ impl Evidence {
     ///
     /// The reason why no wait is long enough.
     pub fn wait_s(&self, node: &str, timeout: Timeout, requester: Requester) -> Result<u32, &'static str> {
-        let Some(last) = self.get(node) else { return Ok(timeout.seconds) };
+        let last = self.get(node).filter(|_| !flaw::has(Flaw::WatchdogWithoutEvidence));
+        let Some(last) = last else { return Ok(timeout.seconds) };
         match last.state {
             SbdState::Unannounced => Ok(timeout.seconds),
             SbdState::Armed { timeout_s } => {
