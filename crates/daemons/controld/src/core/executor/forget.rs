@@ -8,7 +8,7 @@ use crate::core::daemons::Purpose;
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, Command, OpResult, Request};
-use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
+use model::{ExecStatus, Flaw, Interval, LegacyRc, OcfCode, WallTime, flaw};
 use xml::Element;
 
 /// The call id of a failure on a remote node without a connection, as in Pacemaker. The CIB may hold any call id of that node. The
@@ -31,7 +31,9 @@ impl Operations<'_> {
 
     /// Forgetting a remote connection never ends it: only its history goes, and the next probe finds it running.
     fn must_stay_registered(&self, id: &str) -> bool {
-        !self.executor.site.is_remote() && self.remotes.is_connection_in_use(id)
+        !self.executor.site.is_remote()
+            && self.remotes.is_connection_in_use(id)
+            && !flaw::has(Flaw::RefreshDropsConnections)
     }
 
     fn unregister(&mut self, id: &str, request: Option<Requested>) {

@@ -16,7 +16,7 @@ use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
 use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request};
 use messages::fencer::{RemoteReport, SbdState};
-use model::{ExecStatus, Instant, Interval, LegacyRc, OcfCode, WallTime};
+use model::{ExecStatus, Flaw, Instant, Interval, LegacyRc, OcfCode, WallTime, flaw};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -413,7 +413,7 @@ impl Connections<'_> {
             self.start_failed(name, reason, is_hopeless);
         } else if agent.is_taken_over() {
             self.disconnect(name);
-        } else if agent.is_in_maintenance {
+        } else if agent.is_in_maintenance && !flaw::has(Flaw::RemoteRestartIsFailure) {
             self.io
                 .log(Level::Notice, format!("Unmanaged Pacemaker Remote node {name} disconnected: {reason}"));
             // Recorded as a stop. Otherwise the scheduler would assume a live connection when maintenance ends, find it failed,
