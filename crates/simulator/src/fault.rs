@@ -97,6 +97,32 @@ pub enum Fault {
     Online(String),
     /// Somebody on the first node has the second one fenced.
     Fence(String, String),
+    /// The history of all resources is erased on all nodes, and they are probed again.
+    Refresh,
+    /// The quorum device takes so long to vote in each new ring.
+    SlowQuorumDevice(Duration),
+    /// All nodes lose power. These start again, without Corosync's ring number.
+    LoseRings(Vec<String>),
+    /// A node is stopped, and then removed from the node list and the CIB.
+    RemoveNode(String),
+    /// A node that was removed is added again, with a blank disk.
+    AddNode(String),
+    /// A node is stopped, renamed in the node list, and started.
+    RenameNode(String),
+    /// A node loses its network and its path to the SBD disk.
+    Unplug(String),
+    /// A node loses its path to the SBD disk.
+    LoseSbdDisk(String),
+    /// The servants of a node's SBD that monitor Pacemaker and Corosync die.
+    KillServants(String),
+    /// The fabric device is added in one change with its fencing levels and a resource that needs it.
+    AddFabric,
+    /// The ticket is granted, or revoked.
+    Ticket(bool),
+    /// `pacemaker_remote` is restarted on the remote node.
+    RestartRemote,
+    /// The remote node gets the transient attribute that one of its resources needs.
+    SetAttribute,
 }
 
 impl fmt::Display for Fault {
@@ -154,6 +180,20 @@ impl fmt::Display for Fault {
             Fault::Standby(node) => write!(f, "standby {node}"),
             Fault::Online(node) => write!(f, "online {node}"),
             Fault::Fence(by, node) => write!(f, "fence {by} {node}"),
+            Fault::Refresh => write!(f, "refresh"),
+            Fault::SlowQuorumDevice(takes) => write!(f, "slow-qdevice {}", Seconds(*takes)),
+            Fault::LoseRings(nodes) => write!(f, "lose-rings {}", nodes.join(" ")),
+            Fault::RemoveNode(node) => write!(f, "remove-node {node}"),
+            Fault::AddNode(node) => write!(f, "add-node {node}"),
+            Fault::RenameNode(node) => write!(f, "rename-node {node}"),
+            Fault::Unplug(node) => write!(f, "unplug {node}"),
+            Fault::LoseSbdDisk(node) => write!(f, "lose-sbd-disk {node}"),
+            Fault::KillServants(node) => write!(f, "kill-servants {node}"),
+            Fault::AddFabric => write!(f, "add-fabric"),
+            Fault::Ticket(true) => write!(f, "grant"),
+            Fault::Ticket(false) => write!(f, "revoke"),
+            Fault::RestartRemote => write!(f, "restart-remote"),
+            Fault::SetAttribute => write!(f, "set-attribute"),
         }
     }
 }
@@ -213,6 +253,22 @@ impl FromStr for Fault {
             ["standby", node] => Fault::Standby(own(node)),
             ["online", node] => Fault::Online(own(node)),
             ["fence", by, node] => Fault::Fence(own(by), own(node)),
+            ["refresh"] => Fault::Refresh,
+            ["slow-qdevice", takes] => Fault::SlowQuorumDevice(span(takes)?),
+            ["lose-rings", nodes @ ..] if !nodes.is_empty() => {
+                Fault::LoseRings(nodes.iter().map(own).collect())
+            }
+            ["remove-node", node] => Fault::RemoveNode(own(node)),
+            ["add-node", node] => Fault::AddNode(own(node)),
+            ["rename-node", node] => Fault::RenameNode(own(node)),
+            ["unplug", node] => Fault::Unplug(own(node)),
+            ["lose-sbd-disk", node] => Fault::LoseSbdDisk(own(node)),
+            ["kill-servants", node] => Fault::KillServants(own(node)),
+            ["add-fabric"] => Fault::AddFabric,
+            ["grant"] => Fault::Ticket(true),
+            ["revoke"] => Fault::Ticket(false),
+            ["restart-remote"] => Fault::RestartRemote,
+            ["set-attribute"] => Fault::SetAttribute,
             _ => return Err(format!("'{text}' is no fault, or has too few or too many words")),
         })
     }

@@ -9,8 +9,10 @@
 //! [`World`] is time and messages, [`machines`] what is true, [`checks`] what must be; [`Scenario`] is a plan of faults as
 //! text, and [`run`](run::run) carries it out.
 
+mod additions;
 mod chance;
 pub mod checks;
+mod corosync;
 mod coverage;
 mod digest;
 mod erased;
@@ -23,6 +25,7 @@ pub mod run;
 pub mod scenario;
 mod shrink;
 pub mod timeline;
+pub mod topology;
 mod vary;
 pub mod workload;
 pub mod world;
@@ -34,5 +37,6 @@ pub use fault::Fault;
 pub use run::{Outcome, digest, keep_inputs, run, watch};
 pub use scenario::Scenario;
 pub use shrink::shrink;
+pub use topology::{Feature, Topology};
 pub use vary::vary;
-pub use world::{Physics, World};
+pub use world::World;

@@ -57,6 +57,9 @@ struct Options {
     /// Their compatibility level
     #[arg(long, value_name = "RELEASE", default_value_t = model::CompatLevel::NEWEST)]
     level: model::CompatLevel,
+    /// Their topology: default, all (drawn from all features), plain, or features such as watchdog,remote
+    #[arg(long, value_name = "NAMES", default_value = "default")]
+    topology: generate::Choice,
     /// Instead of plans without a model, have seeds make variations of those in a file, or in the scenarios of a folder
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
@@ -91,7 +94,7 @@ impl Options {
             return vary(known, seed);
         }
         let nodes = usize::try_from(self.nodes).unwrap_or(5);
-        Scenario { level: self.level, ..generate::scenario(seed, nodes, self.faults) }
+        Scenario { level: self.level, ..generate::scenario_in(&self.topology, seed, nodes, self.faults) }
     }
 }
 

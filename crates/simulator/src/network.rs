@@ -6,7 +6,7 @@ use messages::core::{ClusterNode, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One daemon's place in its group: the group, and the node it is on.
-type Seat = (&'static str, u32);
+pub(crate) type Seat = (&'static str, u32);
 
 /// The cluster layer of all nodes.
 #[derive(Debug, Default)]
@@ -88,6 +88,23 @@ impl Network {
     pub fn can_hear(&self, from: u32, to: u32) -> bool {
         let apart = from != to && (self.unseen.contains(&from) || self.unseen.contains(&to));
         !apart && self.partition.get(&from) == self.partition.get(&to)
+    }
+
+    pub fn is_up(&self, node: u32) -> bool {
+        self.up.contains(&node)
+    }
+
+    pub fn is_unseen(&self, node: u32) -> bool {
+        self.unseen.contains(&node)
+    }
+
+    /// The nodes that are up and that this one hears.
+    pub fn members_with(&self, node: u32) -> BTreeSet<u32> {
+        self.up.iter().copied().filter(|other| self.can_hear(*other, node)).collect()
+    }
+
+    pub fn process(&self, seat: Seat) -> Option<u32> {
+        self.processes.get(&seat).copied()
     }
 
     pub fn has_votes(&self) -> bool {

@@ -3,9 +3,11 @@
 
 use crate::World;
 use crate::checks::{Change, Testimony};
-use crate::machines::{Disk, Machines};
+use crate::machines::Disk;
+use crate::topology::REMOTE;
+use crate::workload::{REMOTE_ATTRIBUTE, TICKET};
 use messages::attrd::{self, Body, ClearFailure, Update};
-use messages::cib::{Command, Reply, option, register};
+use messages::cib::{Command, Reply, option, register, transaction};
 use messages::controller::Envelope;
 use messages::core::Service;
 use messages::fencer;
@@ -49,7 +51,7 @@ impl Operator {
     }
 
     /// Puts something into the configuration that can be found again.
-    pub fn change(&mut self, world: &mut World<Machines>, by: &str, majority: &[String]) {
+    pub fn change(&mut self, world: &mut World, by: &str, majority: &[String]) {
         self.asked += 1;
         let id = format!("change-{}", self.asked);
         let entry = pair(&id, &id, by);
@@ -62,46 +64,43 @@ impl Operator {
     }
 
     /// Has a node fenced, as `stonith_admin --reboot` does.
-    pub fn fence(&mut self, world: &mut World<Machines>, by: &str, node: &str) {
+    pub fn fence(&mut self, world: &mut World, by: &str, node: &str) {
+        let target = world.uname(node);
         let mut tell = |request: fencer::Request, options: u32| {
             self.asked += 1;
             let call = i32::try_from(self.asked).unwrap_or(0);
             world.tell(by, Service::Fenced, fencer::Command::new(request, call, options, 60).to_xml());
         };
         tell(fencer::Request::Register { client_name: "stonith_admin".to_owned() }, 0);
-        let fence = fencer::Fence {
-            target: node.to_owned(),
-            action: "reboot".to_owned(),
-            ..fencer::Fence::default()
-        };
+        let fence = fencer::Fence { target, action: "reboot".to_owned(), ..fencer::Fence::default() };
         tell(fencer::Request::Fence(fence), fencer::options::TIMEOUT_UPDATES);
     }
 
     /// Tells a node to run nothing, or that it may again.
-    pub fn standby(&mut self, world: &mut World<Machines>, by: &str, node: &str, on: bool) {
+    pub fn standby(&mut self, world: &mut World, by: &str, node: &str, on: bool) {
         let number = node.trim_start_matches('n');
         let entry = pair(&format!("standby-{number}"), "standby", if on { "on" } else { "off" });
         let id = format!("nodes-{number}");
         let set = Element::new("instance_attributes").with_attr("id", id).with_child(entry);
-        let node_entry = Element::new("node").with_attr("id", number).with_attr("uname", node);
+        let node_entry = Element::new("node").with_attr("id", number).with_attr("uname", world.uname(node));
         if modify(world, by, "nodes", node_entry.with_child(set)).is_some() && on {
             self.standby.insert(node.to_owned());
         }
     }
 
     /// Says that a resource is to run on a node, or is not to, as `crm_resource --move` and `--ban` do.
-    pub fn place(&mut self, world: &mut World<Machines>, resource: &str, node: &str, is_wanted: bool) {
+    pub fn place(&mut self, world: &mut World, resource: &str, node: &str, is_wanted: bool) {
         let [prefer, ban] = constraints(resource);
         let (id, score) = if is_wanted { (prefer, "INFINITY") } else { (ban, "-INFINITY") };
         let constraint = Element::new("rsc_location").with_attr("id", id).with_attr("rsc", resource);
-        let constraint = constraint.with_attr("node", node).with_attr("score", score);
+        let constraint = constraint.with_attr("node", world.uname(node)).with_attr("score", score);
         if modify(world, node, "constraints", constraint).is_some() {
             self.placed.insert(resource.to_owned());
         }
     }
 
     /// Takes that back.
-    pub fn clear(&mut self, world: &mut World<Machines>, by: &str, resource: &str) {
+    pub fn clear(&mut self, world: &mut World, by: &str, resource: &str) {
         for id in constraints(resource) {
             let constraint = Element::new("rsc_location").with_attr("id", id);
             let command = Command::new("cib_delete", 1, option::SYNC).section("constraints").data(constraint);
@@ -110,10 +109,10 @@ impl Operator {
     }
 
     /// Has what is known of a resource on a node forgotten, as `crm_resource --refresh` does.
-    pub fn clean_up(&mut self, world: &mut World<Machines>, resource: &str, node: &str) {
+    pub fn clean_up(&mut self, world: &mut World, resource: &str, node: &str) {
         let failures = ClearFailure {
             resource: Some(resource.to_owned()),
-            host: Some(node.to_owned()),
+            host: Some(world.uname(node)),
             ..ClearFailure::default()
         };
         let message = attrd::Message::new("operator", Body::ClearFailure(failures)).to_xml("operator");
@@ -128,17 +127,18 @@ impl Operator {
         let attributes = Element::new("attributes").with_attr("crm_feature_set", feature_set);
         let request = Element::new("rsc_op")
             .with_attr("transition-key", "0:1:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx")
-            .with_attr("on_node", node)
+            .with_attr("on_node", world.uname(node))
             .with_child(primitive)
             .with_child(attributes);
         self.asked += 1;
         let reference = format!("clean-up-{}", self.asked);
-        let forget = Envelope::request("lrm_delete", reference, "crmd", "operator").to_host(node);
+        let forget =
+            Envelope::request("lrm_delete", reference, "crmd", "operator").to_host(&world.uname(node));
         world.tell(node, Service::Controld, forget.with_payload(request).to_xml("operator", feature_set));
     }
 
     /// Sets an attribute of a node, as `attrd_updater` does; says whether that node's CIB has it a moment later.
-    pub fn set_attribute(&mut self, world: &mut World<Machines>, node: &str, name: &str) -> bool {
+    pub fn set_attribute(&mut self, world: &mut World, node: &str, name: &str) -> bool {
         let body = Body::Update(vec![Update::set(name, "1")]);
         world.tell(node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
         world.run_for(ANSWER);
@@ -147,13 +147,13 @@ impl Operator {
     }
 
     /// Tells the cluster to start and stop nothing, or that it may again.
-    pub fn maintain(&mut self, world: &mut World<Machines>, by: &str, on: bool) {
+    pub fn maintain(&mut self, world: &mut World, by: &str, on: bool) {
         let entry = pair("maintenance", "maintenance-mode", if on { "true" } else { "false" });
         self.is_in_maintenance |= set_options(world, by, [entry]) && on;
     }
 
     /// Has the cluster ignore it when a resource's monitor fails, or heed it again.
-    pub fn ignore_monitor(&mut self, world: &mut World<Machines>, by: &str, resource: &str, on: bool) {
+    pub fn ignore_monitor(&mut self, world: &mut World, by: &str, resource: &str, on: bool) {
         // What is said of the monitor of a promoted instance holds for its demotion, too, which nobody means.
         let id = format!("{resource}-{}", if resource.starts_with('p') { "u" } else { "m" });
         let operation = Element::new("op").with_attr("id", &id);
@@ -166,7 +166,7 @@ impl Operator {
     }
 
     /// Gives a resource five minutes to start.
-    pub fn allow_long_start(&mut self, world: &mut World<Machines>, by: &str, resource: &str) {
+    pub fn allow_long_start(&mut self, world: &mut World, by: &str, resource: &str) {
         let start =
             Element::new("op").with_attr("id", format!("{resource}-start")).with_attr("name", "start");
         let start = start.with_attr("interval", 0).with_attr("timeout", "5min");
@@ -176,13 +176,79 @@ impl Operator {
     }
 
     /// Lets resources wait for a node that is shut down under them.
-    pub fn lock_on_shutdown(&mut self, world: &mut World<Machines>, by: &str) {
+    pub fn lock_on_shutdown(&mut self, world: &mut World, by: &str) {
         let limit = pair("lock-limit", "shutdown-lock-limit", "3min");
         set_options(world, by, [pair("lock", "shutdown-lock", "true"), limit]);
     }
 
+    /// Has all resources probed again on all nodes, as `crm_resource --refresh` does.
+    pub fn refresh(&mut self, world: &mut World, by: &str) {
+        let message = attrd::Message::new("operator", Body::ClearFailure(ClearFailure::default()));
+        world.tell(by, Service::Attrd, message.to_xml("operator"));
+        let request = self.request("probe_again", "crmd").with_payload(Element::new("data_for_probe_again"));
+        world.tell(by, Service::Controld, request.to_xml("operator", CompatLevel::NEWEST.feature_set()));
+    }
+
+    fn request(&mut self, task: &str, to: &str) -> Envelope {
+        self.asked += 1;
+        Envelope::request(task, format!("{task}-{}", self.asked), to, "operator")
+    }
+
+    /// Removes a node from the daemons' caches and the CIB, as `crm_node --remove` does.
+    pub fn purge(&mut self, world: &mut World, by: &str, node: &str) {
+        let (name, feature_set) = (world.uname(node), CompatLevel::NEWEST.feature_set());
+        let mut request = |to: &str| {
+            self.request("rm_node_cache", to).with_extra("uname", &name).to_xml("operator", feature_set)
+        };
+        world.tell(by, Service::Controld, request("crmd"));
+        let body = Body::PeerRemove { host: Some(name.clone()), host_id: None, reap: Some(true) };
+        world.tell(by, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
+        world.tell(
+            by,
+            Service::Fenced,
+            request("stonith-ng").with_attr("t", "stonith-ng").with_attr("st_op", "rm_node_cache"),
+        );
+        world.run_for(ANSWER);
+        let deletions = [("nodes", "node"), ("status", "node_state")].map(|(section, entry)| {
+            Command::new("cib_delete", 0, option::NONE)
+                .section(section)
+                .data(Element::new(entry).with_attr("uname", &name))
+        });
+        command_to(
+            world,
+            by,
+            &Command::new("cib_commit_transact", 1, option::SYNC).data(transaction(deletions)),
+        );
+    }
+
+    /// Merges parts into the configuration, in one change.
+    pub fn configure(&mut self, world: &mut World, by: &str, parts: Element) {
+        command_to(
+            world,
+            by,
+            &Command::new("cib_modify", 1, option::SYNC).section("configuration").data(parts),
+        );
+    }
+
+    /// Grants the ticket or revokes it, as `crm_ticket` does.
+    pub fn set_ticket(&mut self, world: &mut World, by: &str, is_granted: bool) {
+        let state = Element::new("ticket_state").with_attr("id", TICKET).with_attr("granted", is_granted);
+        modify(world, by, "status", Element::new("tickets").with_child(state));
+    }
+
+    /// Sets the remote node's attribute, as `attrd_updater --node` does.
+    pub fn set_remote_attribute(&mut self, world: &mut World, by: &str) {
+        let update =
+            Update { host: Some(REMOTE.to_owned()), is_remote: true, ..Update::set(REMOTE_ATTRIBUTE, "1") };
+        world.tell(
+            by,
+            Service::Attrd,
+            attrd::Message::new("operator", Body::Update(vec![update])).to_xml("operator"),
+        );
+    }
+
     /// Takes back all that was said. Whoever was not answered says it again.
-    pub fn take_back(&mut self, world: &mut World<Machines>, nodes: &[String]) {
+    pub fn take_back(&mut self, world: &mut World, nodes: &[String]) {
         for node in nodes.iter().filter(|node| self.standby.contains(*node)).cloned().collect::<Vec<_>>() {
             self.standby(world, &node, &node, false);
         }
@@ -199,7 +265,7 @@ impl Operator {
     }
 
     /// Takes answers in. What a node without quorum was asked for may be lost, and what was before there was no quorum at all.
-    pub fn listen(&mut self, world: &mut World<Machines>, majority: &[String]) {
+    pub fn listen(&mut self, world: &mut World, majority: &[String]) {
         for wish in self.waiting.values_mut() {
             wish.had_quorum &= majority.contains(&wish.by);
         }
@@ -227,14 +293,15 @@ impl Operator {
     }
 
     /// Asks every node for its CIB and for the state of its controller.
-    pub fn question(&mut self, world: &mut World<Machines>, nodes: &[String]) -> Vec<Testimony> {
+    pub fn question(&mut self, world: &mut World, nodes: &[String]) -> Vec<Testimony> {
         world.take_heard();
         let query = Command::new("cib_query", 1, option::SYNC | option::SCOPE_LOCAL).to_xml();
         let mut requests = Vec::new();
         for node in nodes {
             world.tell(node, Service::Based, register("operator", 0));
             requests.push(world.tell(node, Service::Based, query.clone()));
-            let ping = Envelope::request("ping", format!("ping-{node}"), "crmd", "operator").to_host(node);
+            let ping = Envelope::request("ping", format!("ping-{node}"), "crmd", "operator")
+                .to_host(&world.uname(node));
             let ping = ping.to_xml("operator", CompatLevel::NEWEST.feature_set());
             world.tell(node, Service::Controld, ping);
         }
@@ -264,19 +331,19 @@ fn constraints(resource: &str) -> [String; 2] {
 }
 
 /// Sets options of the cluster; says whether anybody was there to be told.
-fn set_options<const N: usize>(world: &mut World<Machines>, by: &str, entries: [Element; N]) -> bool {
+fn set_options<const N: usize>(world: &mut World, by: &str, entries: [Element; N]) -> bool {
     let set = Element::new("cluster_property_set").with_attr("id", "options").with_children(entries);
     modify(world, by, "crm_config", set).is_some()
 }
 
-fn modify(world: &mut World<Machines>, by: &str, section: &str, entry: Element) -> Option<i32> {
+fn modify(world: &mut World, by: &str, section: &str, entry: Element) -> Option<i32> {
     let data = Element::new(section.to_owned()).with_child(entry);
     let command =
         Command::new("cib_modify", 1, option::SYNC | option::CAN_CREATE).section(section).data(data);
     command_to(world, by, &command)
 }
 
-fn command_to(world: &mut World<Machines>, by: &str, command: &Command) -> Option<i32> {
+fn command_to(world: &mut World, by: &str, command: &Command) -> Option<i32> {
     // Each has a number of its own, or answers would be taken for those to others.
     let call = world.tell(by, Service::Based, register("operator", 0))?;
     world.tell(by, Service::Based, command.to_xml().with_attr("cib_callid", call))

@@ -14,6 +14,7 @@
 //! those that are `absent`; what is done to them follows, each with its second.
 
 use crate::fault::{Fault, Seconds, span};
+use crate::topology::{Feature, Topology};
 use model::CompatLevel;
 use std::fmt;
 use std::str::FromStr;
@@ -42,6 +43,8 @@ pub struct Scenario {
     pub seed: u64,
     /// The cluster's compatibility level.
     pub level: CompatLevel,
+    /// The set-up beyond nodes and a power switch.
+    pub topology: Topology,
     /// Nodes that do not start by themselves.
     pub absent: Vec<String>,
     /// How long starts, stops, promotions and demotions take when nothing is wrong, if not just a moment.
@@ -62,6 +65,9 @@ impl fmt::Display for Scenario {
         writeln!(f, "# {}\nnodes {}\nseed {}", self.guards, self.nodes, self.seed)?;
         if self.level != CompatLevel::NEWEST {
             writeln!(f, "level {}", self.level)?;
+        }
+        if !self.topology.is_plain() {
+            writeln!(f, "topology {}", self.topology)?;
         }
         if !self.absent.is_empty() {
             writeln!(f, "absent {}", self.absent.join(" "))?;
@@ -88,6 +94,7 @@ impl FromStr for Scenario {
             nodes: 3,
             seed: 0,
             level: CompatLevel::NEWEST,
+            topology: Topology::default(),
             absent: Vec::new(),
             agents_take: None,
             faults: Vec::new(),
@@ -97,6 +104,9 @@ impl FromStr for Scenario {
             if !said.is_empty() {
                 scenario.read(said).map_err(|problem| format!("line {number}: {problem}"))?;
             }
+        }
+        if scenario.topology.has(Feature::TwoNode) && scenario.nodes != 2 {
+            return Err(format!("topology 'two-node' needs 'nodes 2', not {}", scenario.nodes));
         }
         scenario.faults.sort_by_key(|moment| moment.at);
         Ok(scenario)
@@ -115,6 +125,7 @@ impl Scenario {
                 self.seed = rest.trim().parse().map_err(|_| format!("'{rest}' is no seed (a number)"))?;
             }
             "level" => self.level = rest.trim().parse().map_err(|unknown| format!("{unknown}"))?,
+            "topology" => self.topology = rest.parse()?,
             "absent" => self.absent = rest.split_whitespace().map(str::to_owned).collect(),
             "agents-take" => self.agents_take = Some(span(rest.trim())?),
             at => self.faults.push(Moment { at: span(at)?, fault: rest.parse()? }),
@@ -131,6 +142,7 @@ mod tests {
 # Nobody starts what a node that stands still may have.
 nodes 5
 seed 17
+topology levels,remote
 absent n3 n4
 agents-take 2.500
      0.250 kill pacemaker-controld n1 1.000

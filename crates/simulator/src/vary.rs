@@ -41,7 +41,9 @@ fn pause(dice: &mut Dice) -> Duration {
 fn add(scenario: &mut Scenario, other: &Scenario, dice: &mut Dice) {
     let last = |faults: &[Moment]| faults.last().map_or(Duration::ZERO, |moment| moment.at);
     let later = if dice.one_in(2) { last(&scenario.faults) } else { Duration::ZERO } + pause(dice);
-    scenario.nodes = scenario.nodes.max(other.nodes);
+    if !scenario.topology.has(crate::Feature::TwoNode) {
+        scenario.nodes = scenario.nodes.max(other.nodes);
+    }
     let added = other.faults.iter().map(|moment| Moment { at: moment.at + later, ..moment.clone() });
     scenario.faults.extend(added);
     scenario.faults.sort_by_key(|moment| moment.at);

@@ -4,8 +4,23 @@
 
 use crate::chance::Dice;
 use crate::machines::Allowed;
-use std::collections::BTreeMap;
+use crate::scenario::Scenario;
+use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICAS, Topology};
+use crate::world::WATCHDOG_S;
+use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
+
+/// The devices of the second fencing level.
+pub(crate) const STRIPS: [&str; 2] = ["strip-a", "strip-b"];
+/// The agent of the device that unfences.
+pub(crate) const FABRIC_AGENT: &str = "fence_fabric";
+/// The resource that is added with that device, and needs it.
+pub(crate) const ON_FABRIC: &str = "data";
+/// The ticket, and the resource that depends on it.
+pub(crate) const TICKET: &str = "site";
+pub(crate) const WITH_TICKET: &str = "t1";
+/// The transient attribute of the remote node that a resource needs.
+pub(crate) const REMOTE_ATTRIBUTE: &str = "link";
 
 /// A configuration and what has to come of it.
 #[derive(Clone, Debug)]
@@ -16,6 +31,10 @@ pub struct Workload {
     pub wanted: BTreeMap<String, Allowed>,
     /// Nothing may be started without quorum.
     pub needs_quorum: bool,
+    /// Clones that are ordered after nothing: no event elsewhere is a reason to stop an instance.
+    pub independent: BTreeSet<String>,
+    /// The parts of `configuration` that add the fabric device; `None` in a topology without it.
+    pub fabric: Option<Element>,
 }
 
 #[derive(Default)]
@@ -25,45 +44,81 @@ struct Draft {
     wanted: BTreeMap<String, Allowed>,
     /// What constraints may speak of, and whether it is in one place only.
     parts: Vec<(String, bool)>,
+    independent: BTreeSet<String>,
 }
 
 impl Workload {
-    /// One of so many nodes.
-    pub fn new(nodes: &[String], seed: u64) -> Workload {
+    /// That of a scenario.
+    pub fn of(scenario: &Scenario) -> Workload {
+        Workload::new(&scenario.names(), scenario.seed, &scenario.topology)
+    }
+
+    fn new(nodes: &[String], seed: u64, topology: &Topology) -> Workload {
         let mut dice = Dice::new(seed ^ 0x00C0_FFEE);
+        let copies = nodes.len()
+            + [Feature::Remote, Feature::Guest].iter().filter(|node| topology.has(**node)).count();
+        let renamed =
+            nodes.iter().filter(|_| topology.has(Feature::NodeList)).map(|node| format!("{node}{RENAMED}"));
+        let unames: Vec<String> = nodes.iter().cloned().chain(renamed).collect();
         let mut draft = Draft::default();
         for number in 1..=2 + dice.roll(4) {
             match dice.roll(6) {
                 0..=2 => draft.primitive(number),
                 3 => draft.group(number, 2 + dice.roll(2)),
-                4 => draft.clone(number, nodes.len()),
-                _ => draft.promotable(number, nodes),
+                4 => draft.clone(number, copies),
+                _ => draft.promotable(number, copies, &unames),
             }
         }
         draft.constrain(nodes, &mut dice);
+        draft.extend(topology, copies);
+        let targets: Vec<&str> = unames
+            .iter()
+            .map(String::as_str)
+            .chain(topology.has(Feature::Remote).then_some(REMOTE))
+            .collect();
+        let fencing = Fencing { topology, targets: targets.join(" ") };
         let list: String =
             (1..).zip(nodes).map(|(id, name)| format!("<node id='{id}' uname='{name}'/>")).collect();
         let policy = dice.pick(&["stop", "stop", "freeze", "suicide"]).copied().unwrap_or("stop");
         let stickiness = dice.roll(3) * 50;
         let text = format!(
             "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration>\
-             <crm_config><cluster_property_set id='options'>{}{}{}</cluster_property_set></crm_config>\
-             <nodes>{list}</nodes><resources><primitive id='power' class='stonith' type='fence_lab'>\
-             <instance_attributes id='power-params'>{}</instance_attributes></primitive>{}</resources>\
+             <crm_config><cluster_property_set id='options'>{}{}{}{}</cluster_property_set></crm_config>\
+             <nodes>{list}</nodes><resources>{}{}</resources>\
              <constraints>{}</constraints><rsc_defaults><meta_attributes id='defaults'>{}{}</meta_attributes></rsc_defaults>\
-             </configuration><status/></cib>",
+             {}</configuration><status/></cib>",
             pair("dc-deadtime", "2s"),
             pair("no-quorum-policy", policy),
             pair("cluster-recheck-interval", "2min"),
-            pair("pcmk_host_list", &nodes.join(" ")),
+            fencing.options(),
+            fencing.devices(),
             draft.resources,
             draft.constraints,
             pair("resource-stickiness", &stickiness.to_string()),
             pair("failure-timeout", "60s"),
+            if topology.has(Feature::Levels) { fencing.levels("") } else { String::new() },
         );
-        // The text is made here: only a mistake in this file makes it unreadable, and every test would show that.
-        let cib = xml::parse(&text).unwrap_or_else(|error| unreachable!("{error}: {text}"));
-        Workload { cib, wanted: draft.wanted, needs_quorum: policy != "freeze" }
+        let fabric = topology.has(Feature::Unfencing).then(|| {
+            draft.resources = device("san", FABRIC_AGENT, &fencing.targets);
+            draft.agent(ON_FABRIC, Allowed::ONE);
+            // A guest has no access of its own.
+            let ban = format!(
+                "<rsc_location id='data-not-in-guest' rsc='{ON_FABRIC}' node='{}' score='-INFINITY'/>",
+                GUEST.1
+            );
+            parse(&format!(
+                "<configuration><resources>{}</resources><constraints>{ban}</constraints>{}</configuration>",
+                draft.resources,
+                fencing.levels("san,")
+            ))
+        });
+        Workload {
+            cib: parse(&text),
+            wanted: draft.wanted,
+            needs_quorum: policy != "freeze",
+            independent: draft.independent,
+            fabric,
+        }
     }
 
     /// The resources' names.
@@ -72,7 +127,116 @@ impl Workload {
     }
 }
 
+/// The fencing of a topology.
+struct Fencing<'a> {
+    topology: &'a Topology,
+    /// `pcmk_host_list` of all devices.
+    targets: String,
+}
+
+impl Fencing<'_> {
+    fn options(&self) -> String {
+        // The name that every compatibility level reads.
+        let timeout = || pair("stonith-watchdog-timeout", &format!("{}s", 2 * WATCHDOG_S));
+        self.topology.has(Feature::Watchdog).then(timeout).unwrap_or_default()
+    }
+
+    fn devices(&self) -> String {
+        if self.topology.has(Feature::Watchdog) {
+            return String::new();
+        }
+        if self.topology.has(Feature::SbdDisk) {
+            return device("disk", "fence_disks", &self.targets);
+        }
+        let strips = STRIPS.into_iter().filter(|_| self.topology.has(Feature::Levels));
+        ["power"].into_iter().chain(strips).map(|id| device(id, "fence_lab", &self.targets)).collect()
+    }
+
+    /// Returns the levels, each with the devices of `prefix` first.
+    fn levels(&self, prefix: &str) -> String {
+        let second = self.topology.has(Feature::Levels).then(|| STRIPS.join(","));
+        let level = |(index, devices): (u8, String)| {
+            format!(
+                "<fencing-level id='level-{index}' target-pattern='^(n|far)' index='{index}' devices='{prefix}{devices}'/>"
+            )
+        };
+        let levels: String = (1..).zip(["power".to_owned()].into_iter().chain(second)).map(level).collect();
+        format!("<fencing-topology>{levels}</fencing-topology>")
+    }
+}
+
+fn device(id: &str, agent: &str, targets: &str) -> String {
+    let list_id = if id == "power" { "pcmk_host_list".to_owned() } else { format!("{id}-list") };
+    let provides = (agent == FABRIC_AGENT).then(|| meta(id, "provides", "unfencing")).unwrap_or_default();
+    format!(
+        "<primitive id='{id}' class='stonith' type='{agent}'><instance_attributes id='{id}-params'>\
+         <nvpair id='{list_id}' name='pcmk_host_list' value='{targets}'/></instance_attributes>{provides}</primitive>"
+    )
+}
+
+fn meta(id: &str, name: &str, value: &str) -> String {
+    format!(
+        "<meta_attributes id='{id}-meta'><nvpair id='{id}-{name}' name='{name}' value='{value}'/></meta_attributes>"
+    )
+}
+
+/// Parses a text of this file: only a bug here makes it unreadable, and every test would show that.
+fn parse(text: &str) -> Element {
+    xml::parse(text).unwrap_or_else(|error| unreachable!("{error}: {text}"))
+}
+
 impl Draft {
+    /// Adds the resources of a topology. Clones have so many `copies`.
+    fn extend(&mut self, topology: &Topology, copies: usize) {
+        if !topology.is_plain() {
+            self.clone(9, copies);
+        }
+        if topology.has(Feature::Migration) {
+            self.dummy_with("vm", "allow-migrate", "true");
+        }
+        if topology.has(Feature::Tickets) {
+            self.agent(WITH_TICKET, Allowed::ONE);
+            self.constraints += &format!(
+                "<rsc_ticket id='needs-ticket' rsc='{WITH_TICKET}' ticket='{TICKET}' loss-policy='stop'/>"
+            );
+        }
+        if topology.has(Feature::Remote) {
+            self.resources += &format!(
+                "<primitive id='{REMOTE}' class='ocf' provider='pacemaker' type='remote'><operations>\
+                 <op id='{REMOTE}-m' name='monitor' interval='10s' timeout='20s'/></operations></primitive>"
+            );
+            self.agent("app", Allowed::ONE);
+            self.agent("edge", Allowed::ONE);
+            self.constraints += &format!(
+                "<rsc_location id='app-needs-attribute' rsc='app'><rule id='app-rule' score='-INFINITY'>\
+                 <expression id='app-expression' attribute='{REMOTE_ATTRIBUTE}' operation='not_defined'/></rule></rsc_location>\
+                 <rsc_location id='edge-likes' rsc='edge' node='{REMOTE}' score='1000'/>"
+            );
+        }
+        if topology.has(Feature::Guest) {
+            self.dummy_with(GUEST.0, "remote-node", GUEST.1);
+        }
+        if topology.has(Feature::Bundle) {
+            let copies = REPLICAS.len();
+            self.resources += &format!(
+                "<bundle id='b'><podman image='box' replicas='{copies}'/><network control-port='3121'/>"
+            );
+            self.agent("b-r", Allowed { copies, promoted: 0 });
+            self.resources += "</bundle>";
+            self.wanted.extend(REPLICAS.map(|(container, _)| (container.to_owned(), Allowed::ONE)));
+        }
+    }
+
+    /// Adds a primitive with one meta-attribute.
+    fn dummy_with(&mut self, id: &str, name: &str, value: &str) {
+        self.wanted.insert(id.to_owned(), Allowed::ONE);
+        self.resources += &format!(
+            "<primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'>{}<operations>\
+             <op id='{id}-m' name='monitor' interval='10s'/></operations></primitive>",
+            meta(id, name, value)
+        );
+    }
+
     fn agent(&mut self, id: &str, wanted: Allowed) {
         self.wanted.insert(id.to_owned(), wanted);
         let monitors = if wanted.promoted > 0 {
@@ -112,14 +276,15 @@ impl Draft {
         self.agent(&format!("c{number}-r"), Allowed { copies: nodes, promoted: 0 });
         self.resources += "</clone>";
         self.parts.push((format!("c{number}"), false));
+        self.independent.insert(format!("c{number}-r"));
     }
 
-    fn promotable(&mut self, number: u64, nodes: &[String]) {
+    fn promotable(&mut self, number: u64, copies: usize, nodes: &[String]) {
         self.resources += &format!(
             "<clone id='p{number}'><meta_attributes id='p{number}-meta'><nvpair id='p{number}-promotable' \
              name='promotable' value='true'/></meta_attributes>"
         );
-        self.agent(&format!("p{number}-r"), Allowed { copies: nodes.len(), promoted: 1 });
+        self.agent(&format!("p{number}-r"), Allowed { copies, promoted: 1 });
         self.resources += "</clone>";
         for (score, node) in (1..).zip(nodes) {
             self.constraints += &format!(
@@ -134,6 +299,7 @@ impl Draft {
         for (index, pair) in self.parts.windows(2).enumerate() {
             let [(first, _), (then, then_is_one)] = pair else { continue };
             if dice.one_in(3) {
+                self.independent.remove(&format!("{then}-r"));
                 self.constraints += &format!("<rsc_order id='order-{index}' first='{first}' then='{then}'/>");
             }
             if *then_is_one && dice.one_in(3) {
@@ -167,8 +333,9 @@ mod tests {
     #[test]
     fn seeds_make_different_configurations_the_same_every_time() {
         let nodes = ["n1".to_owned(), "n2".to_owned()];
-        let texts: Vec<String> = (0..50).map(|seed| Workload::new(&nodes, seed).cib.to_string()).collect();
-        assert_eq!(texts[7], Workload::new(&nodes, 7).cib.to_string());
+        let texts: Vec<String> =
+            (0..50).map(|seed| Workload::new(&nodes, seed, &Topology::default()).cib.to_string()).collect();
+        assert_eq!(texts[7], Workload::new(&nodes, 7, &Topology::default()).cib.to_string());
         for part in [
             "<group",
             "<clone",

@@ -6,11 +6,15 @@
 
 mod agreement;
 mod coordinator;
+mod explained;
 mod fencing;
 mod kept;
 mod quorum;
 mod serving;
 mod twice;
+mod unfencing;
+
+pub(crate) use explained::Causes;
 
 use crate::machines::{Allowed, Fact};
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,7 +102,7 @@ pub trait Check {
 }
 
 /// What must hold at every moment.
-const ALWAYS: [&dyn Check; 3] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum];
+const ALWAYS: [&dyn Check; 4] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum, &unfencing::Unfencing];
 /// What must hold when the faults are over and the cluster has had its time.
 const SETTLED: [&dyn Check; 4] =
     [&serving::Serving, &coordinator::Coordinator, &agreement::Agreement, &kept::Kept];

@@ -52,7 +52,10 @@ impl Check for Twice {
                 | What::Confirmed
                 | What::Booted
                 | What::Outvoted
-                | What::Quorate => {}
+                | What::Quorate
+                | What::Fenced
+                | What::Unfenced
+                | What::Detached => {}
             }
         }
         wrong

@@ -89,7 +89,7 @@ impl Machines {
         run: &Run,
         limit: Duration,
     ) -> Vec<(Duration, AnyEvent)> {
-        if run.action == "start" || run.action == "promote" {
+        if matches!(run.action.as_str(), "start" | "promote" | "migrate_from") {
             self.agent(now.instant, node, &run.resource, &run.action, limit);
         }
         vec![(limit, exited(words::verdict(&self.finder, run, Did::Late)))]
@@ -117,6 +117,12 @@ impl Machines {
         let here = self.running.get(resource).and_then(|nodes| nodes.get(node)).copied();
         let job = (resource.to_owned(), node.to_owned());
         let name = || resource.to_owned();
+        // As `ocf:pacemaker:Dummy` migrates.
+        let action = match action {
+            "migrate_to" => "stop",
+            "migrate_from" => "start",
+            other => other,
+        };
         match (action, here) {
             ("start", _) if self.start_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
             ("stop", Some(_)) if self.stop_fails.contains(&job) => OcfCode::UNKNOWN_ERROR,
@@ -156,6 +162,7 @@ impl Machines {
         if !self.running.get(resource).is_some_and(|nodes| nodes.contains_key(node)) {
             self.become_role(resource, node, Role::Started);
             self.fact(at, node, What::Started(resource.to_owned()));
+            self.container_started(node, resource);
         }
     }
 
@@ -165,6 +172,7 @@ impl Machines {
 
     pub(super) fn stopped(&mut self, at: Instant, node: &str, resource: String) {
         let ran = self.running.get_mut(&resource).is_some_and(|nodes| nodes.remove(node).is_some());
+        self.container_ended(node, &resource);
         self.fact(at, node, if ran { What::Stopped(resource) } else { What::Absent(resource) });
     }
 

@@ -25,6 +25,7 @@ impl Machines {
     /// Gives a node a new disk: a blank one, or with the CIB that all had at the beginning.
     pub fn replace_disk(&mut self, node: &str, is_blank: bool) {
         self.disks.remove(node);
+        self.saved_watchdogs.remove(node);
         self.blank.remove(node);
         self.blank.extend(is_blank.then(|| node.to_owned()));
     }

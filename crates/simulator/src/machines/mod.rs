@@ -3,22 +3,26 @@
 //!
 //! It sees what agents are told to do and keeps the truth of it, apart from what the cluster believes, as facts in the order
 //! in which they happened. Whether they may have happened is for `checks` to say. What agents do is in `agents`, what
-//! they say in `words`, the power switch in `power`, disks in `disks`, the daemons' programs in `programs`.
+//! they say in `words`, fence devices in `power`, SBD in `sbd`, containers in `guests`, disks in `disks`, the daemons' programs in `programs`.
 
 mod agents;
 mod changes;
 mod disks;
+mod guests;
 mod power;
 mod programs;
+mod sbd;
 mod words;
 
 pub use disks::Disk;
 pub use programs::boot;
 
 use crate::checks;
+use crate::topology::Topology;
 use ::agents::Finder;
 use cib::store::Notes;
 use execd::core::Orphan;
+use messages::fencer::{Announcement, SbdState};
 use model::{Instant, Role};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -62,6 +66,12 @@ pub enum What {
     Outvoted,
     /// It was told that there is.
     Quorate,
+    /// The cluster cuts the node's power, or the node resets itself.
+    Fenced,
+    /// The fabric device has given the node access to the storage.
+    Unfenced,
+    /// The node was fenced with the fabric device, and has no access to the storage.
+    Detached,
 }
 
 /// In how many places a resource may be.
@@ -89,6 +99,7 @@ enum Due {
     Note { node: String, notes: Notes },
     PowerCut { node: String, back_after: Option<Duration> },
     Confirm { node: String },
+    Outlet { node: String, strip: String },
 }
 
 impl Due {
@@ -101,7 +112,7 @@ impl Due {
             | Due::Demote { node, .. }
             | Due::Note { node, .. }
             | Due::Write { node, .. } => Some(node),
-            Due::PowerCut { .. } | Due::Confirm { .. } => None,
+            Due::PowerCut { .. } | Due::Confirm { .. } | Due::Outlet { .. } => None,
         }
     }
 }
@@ -109,6 +120,26 @@ impl Due {
 /// Machines and what runs on them.
 #[derive(Debug, Default)]
 pub struct Machines {
+    /// The cluster's set-up.
+    pub topology: Topology,
+    /// Machines that have another name in the node list, with that name.
+    pub unames: BTreeMap<String, String>,
+    /// Guest nodes whose container runs, with its host.
+    guest_hosts: BTreeMap<String, String>,
+    /// Machines that get power, and after which time.
+    switched_on: Vec<(String, Duration)>,
+    /// Outlets that are off: node and power strip.
+    outlets_off: BTreeSet<(String, String)>,
+    /// Nodes that the fabric device has cut off.
+    detached: BTreeSet<String>,
+    /// The content of each node's `sbd.state`.
+    sbd_states: BTreeMap<String, SbdState>,
+    /// The content of each node's `watchdogs.xml`.
+    saved_watchdogs: BTreeMap<String, Vec<Announcement>>,
+    /// Nodes whose slot on the SBD disk tells them to reset.
+    pub poisoned: BTreeSet<String>,
+    /// Nodes that cannot reach the SBD disk.
+    pub without_sbd_disk: BTreeSet<String>,
     /// Resources, the nodes they run on, and as what.
     running: BTreeMap<String, BTreeMap<String, Role>>,
     now: Instant,
@@ -204,6 +235,7 @@ impl Machines {
         let at = self.now;
         for node in self.running.remove(resource).unwrap_or_default().into_keys() {
             self.fact(at, &node, What::Failed(resource.to_owned()));
+            self.container_ended(&node, resource);
             if let Some(away) = back_after {
                 self.later(at + away, Due::Return { node, resource: resource.to_owned() });
             }
@@ -230,6 +262,38 @@ impl Machines {
         self.lying_switch.clear();
         self.slow_disks.clear();
         self.full_disks.clear();
+        self.without_sbd_disk.clear();
+    }
+
+    /// Whether agents and disks do what they should.
+    pub fn is_mended(&self) -> bool {
+        let sets = [&self.moody, &self.not_started, &self.full_disks, &self.without_sbd_disk];
+        sets.iter().all(|set| set.is_empty())
+            && self.slow.is_empty()
+            && self.unkillable.is_empty()
+            && self.start_fails.is_empty()
+            && self.stop_fails.is_empty()
+            && self.slow_disks.is_empty()
+    }
+
+    /// The name by which the cluster knows a machine.
+    pub fn uname(&self, node: &str) -> String {
+        self.unames.get(node).map_or(node, String::as_str).to_owned()
+    }
+
+    /// Whether a machine has not lost its power since it last booted.
+    pub fn has_power(&self, node: &str) -> bool {
+        !self.dead.contains(node)
+    }
+
+    /// Records an administrator's word that a node runs nothing.
+    pub fn confirm(&mut self, node: &str) {
+        self.fact(self.now, node, What::Confirmed);
+    }
+
+    /// Records that the cluster takes a node's power.
+    pub(crate) fn fenced(&mut self, at: Instant, node: &str) {
+        self.fact(at, node, What::Fenced);
     }
 
     /// Time goes on: what was begun comes to its end.
@@ -254,7 +318,11 @@ impl Machines {
                         disk.notes.learn_of_nodes(notes);
                     }
                 }
-                Due::PowerCut { node, back_after } => self.switched_off.push((node, back_after)),
+                Due::PowerCut { node, back_after } => {
+                    self.fenced(at, &node);
+                    self.switched_off.push((node, back_after));
+                }
+                Due::Outlet { node, strip } => self.outlet_off(at, node, strip),
                 Due::Confirm { node } => self.fact(at, &node, What::Confirmed),
             }
         }
@@ -275,6 +343,15 @@ impl Machines {
         self.agents.retain(|_, (_, here, _)| here != node);
         self.dead.insert(node.to_owned());
         self.fact(at, node, What::Dead);
+        self.sbd_states.remove(node);
+        if self.detached.contains(node) {
+            self.fact(at, node, What::Detached);
+        }
+        // No device reports on these: being off in time is all that the cluster can rely on.
+        if self.has_sbd(node) || self.is_guest(node) {
+            self.fact(at, node, What::Confirmed);
+        }
+        self.host_died(node);
     }
 
     fn fact(&mut self, at: Instant, node: &str, what: What) {
@@ -284,5 +361,5 @@ impl Machines {
 
 /// Whether an agent's action makes a resource something else.
 pub(crate) fn changes_role(action: &str) -> bool {
-    matches!(action, "start" | "stop" | "promote" | "demote")
+    matches!(action, "start" | "stop" | "promote" | "demote" | "migrate_to" | "migrate_from")
 }

@@ -1,38 +1,111 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The power switch, and the fence agent that speaks with it.
+//! Fence devices and their agents: the power switch, two power strips, a storage fabric, and the disk of SBD.
 
 use super::agents::AGENT;
-use super::{Due, Machines};
+use super::{Due, Machines, What};
 use crate::AnyEvent;
+use crate::topology::RENAMED;
+use crate::workload::{FABRIC_AGENT, STRIPS};
+use crate::world::WATCHDOG_S;
 use ::agents::{Description, End, Outcome, fence, fence_lab};
 use fenced::core::{Capabilities, Effect, Event, Run};
-use messages::fencer::{ActionResult, SbdState};
+use messages::fencer::{ActionResult, Announcement};
 use model::{ExecStatus, Instant, Now};
 use std::time::Duration;
 
 /// How long the power switch takes.
 const SWITCH: Duration = Duration::from_millis(500);
 
+/// `msgwait` of the SBD disk.
+const MSGWAIT: Duration = Duration::from_secs(2 * WATCHDOG_S as u64);
+
+/// As with `fence_scsi`, a node is unfenced automatically, and by itself.
+const FABRIC_METADATA: &str = r#"<resource-agent name="fence_fabric"><parameters><parameter name="plug"/></parameters><actions>
+<action name="on" automatic="1" on_target="1"/><action name="off"/><action name="monitor"/></actions></resource-agent>"#;
+
 impl Machines {
-    pub(super) fn fence_agent(&mut self, now: Now, effect: Effect) -> Vec<(Duration, AnyEvent)> {
+    pub(super) fn fence_agent(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
         match effect {
-            Effect::Describe { .. } => {
-                let described = Description::parse(fence_lab::METADATA).map_err(|error| error.to_string());
+            Effect::Describe { agent } => {
+                let metadata = if agent == FABRIC_AGENT { FABRIC_METADATA } else { fence_lab::METADATA };
+                let described = Description::parse(metadata).map_err(|error| error.to_string());
                 let known = described.map(|description| Capabilities::from(&description));
                 vec![(AGENT, Box::new(Event::Described(known)))]
             }
-            Effect::Run(run) => self.switch(now.instant, &run),
-            // Simulated machines have no SBD.
-            Effect::InspectSbd => vec![(AGENT, Box::new(Event::SbdInspected(SbdState::Absent)))],
-            Effect::SaveWatchdogs(_) => vec![(AGENT, Box::new(Event::WatchdogsSaved(Ok(()))))],
+            Effect::Run(run) => self.run_device(now.instant, node, &run),
+            Effect::InspectSbd => vec![(AGENT, Box::new(Event::SbdInspected(self.sbd_state(node))))],
+            Effect::SaveWatchdogs(list) => {
+                let saved = if self.full_disks.contains(node) {
+                    Err("No space left on device".to_owned())
+                } else {
+                    self.saved_watchdogs.insert(node.to_owned(), Announcement::list_from_xml(&list));
+                    Ok(())
+                };
+                vec![(AGENT, Box::new(Event::WatchdogsSaved(saved)))]
+            }
         }
     }
 
-    fn switch(&mut self, now: Instant, run: &Run) -> Vec<(Duration, AnyEvent)> {
-        let cuts = matches!(run.action.as_str(), "off" | "reboot");
-        let target = run.target.as_deref().unwrap_or_default();
-        let takes = self.slow_switch.get(target).copied().filter(|_| cuts).unwrap_or(SWITCH);
-        let is_done = !cuts || self.cut_power(now, target, takes, run.action == "reboot");
+    /// Begins a device's action on `node`. Returns how long it takes, and whether it succeeds.
+    fn operate(&mut self, now: Instant, node: &str, run: &Run) -> (Duration, bool) {
+        let target = run.target.as_deref().unwrap_or_default().trim_end_matches(RENAMED);
+        let is_strip = STRIPS.contains(&run.device.as_str());
+        match (run.agent.as_str(), run.action.as_str()) {
+            ("fence_disks", _) if !self.reaches_sbd_disk(node) => return (SWITCH, false),
+            ("fence_disks", "off" | "reboot") => {
+                self.poisoned.insert(target.to_owned());
+                return (MSGWAIT, true);
+            }
+            (FABRIC_AGENT, "off") => _ = self.detached.insert(target.to_owned()),
+            (FABRIC_AGENT, "on") if target == node => {
+                self.detached.remove(target);
+                self.fact(now, target, What::Unfenced);
+            }
+            (FABRIC_AGENT, "on") => return (SWITCH, false),
+            (_, "off") if is_strip => {
+                self.later(
+                    now + SWITCH / 2,
+                    Due::Outlet { node: target.to_owned(), strip: run.device.clone() },
+                );
+            }
+            // The other strip keeps the node running.
+            (_, "reboot") if is_strip => {}
+            (_, "off" | "reboot") => {
+                let takes = self.slow_switch.get(target).copied().unwrap_or(SWITCH);
+                return (takes, self.cut_power(now, target, takes, run.action == "reboot"));
+            }
+            (_, "on") => {
+                self.outlets_off.remove(&(target.to_owned(), run.device.clone()));
+                let reboot = self.reboot_takes.filter(|_| !self.has_power(target));
+                self.switched_on.extend(reboot.map(|takes| (target.to_owned(), takes)));
+            }
+            _ => {}
+        }
+        (SWITCH, true)
+    }
+
+    /// A node has a power supply at each strip, and runs until both are off.
+    pub(super) fn outlet_off(&mut self, at: Instant, node: String, strip: String) {
+        self.outlets_off.insert((node.clone(), strip));
+        if self.has_no_outlet(&node) {
+            self.later(at, Due::PowerCut { node: node.clone(), back_after: None });
+            self.later(at + SWITCH / 2, Due::Confirm { node });
+        }
+    }
+
+    fn has_no_outlet(&self, node: &str) -> bool {
+        self.outlets_off.iter().filter(|(off, _)| off == node).count() == STRIPS.len()
+    }
+
+    /// An administrator who starts a node switches its outlets on, if it has none.
+    pub(super) fn restore_power(&mut self, node: &str) {
+        if self.has_no_outlet(node) {
+            self.outlets_off.retain(|(off, _)| off != node);
+        }
+    }
+
+    fn run_device(&mut self, now: Instant, node: &str, run: &Run) -> Vec<(Duration, AnyEvent)> {
+        let (takes, is_done) = self.operate(now, node, run);
         let limit = Duration::from_secs(u64::from(run.timeout_s));
         let is_late = !limit.is_zero() && takes > limit;
         let (end, stderr) = match (is_late, is_done) {

@@ -3,7 +3,8 @@
 
 use super::disks::DISK;
 use super::{Disk, Machines, What};
-use crate::{AnyCore, AnyEffect, AnyEvent, Physics, World, erase};
+use crate::world::WATCHDOG_S;
+use crate::{AnyCore, AnyEffect, AnyEvent, World, erase};
 use cib::store::Notes;
 use messages::core::Service;
 use model::{CompatLevel, Instant, Now};
@@ -11,12 +12,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
-impl Physics for Machines {
-    fn pass(&mut self, now: Now) {
+impl Machines {
+    /// Advances to this moment, at which something is about to happen in the cluster.
+    pub(crate) fn pass(&mut self, now: Now) {
         self.pass_to(now.instant);
     }
 
-    fn program(
+    /// Returns the core of a daemon that starts on a node: truly `at` this moment, and `now` by the clocks there.
+    pub(crate) fn program(
         &mut self,
         at: Instant,
         now: Now,
@@ -30,17 +33,23 @@ impl Physics for Machines {
         let compat = stored.and_then(cib::compat::level_of).unwrap_or(CompatLevel::NEWEST);
         match service {
             Service::Pacemakerd => {
-                if self.dead.remove(node) {
-                    self.fact(at, node, What::Booted);
-                }
+                self.booted(at, node);
                 let config = pacemakerd::core::Config { compat, fail_fast: false };
-                erase(pacemakerd::core::Pacemakerd::new(config))
+                let core = pacemakerd::core::Pacemakerd::new(config);
+                erase(if self.has_sbd(node) { core.in_step_with_sbd() } else { core })
             }
             Service::Based => erase(based::core::Based::new(self.manager(compat, node))),
-            Service::Fenced => erase(fenced::core::Fencer::new(fenced::core::Config { pid: 100 }, now)),
+            Service::Fenced => {
+                let mut core = fenced::core::Fencer::new(fenced::core::Config { pid: 100 }, now);
+                if self.has_sbd(node) {
+                    core = core.with_sbd(Duration::from_secs(WATCHDOG_S.into()), self.sbd_state(node));
+                }
+                let saved = self.saved_watchdogs.get(node).filter(|_| self.keeps_additions(node));
+                erase(core.with_saved_watchdogs(Ok(saved.cloned().unwrap_or_default())))
+            }
             Service::Execd => {
                 let orphans = self.orphans(at, node);
-                let config = execd::core::Config { node_name: node.to_owned(), orphans };
+                let config = execd::core::Config { node_name: self.uname(node), orphans };
                 erase(execd::core::Executor::new(config, now))
             }
             Service::Attrd => {
@@ -63,7 +72,7 @@ impl Physics for Machines {
                     uuid: uuid_of(node, now),
                     readable_level: None,
                     infrastructure: "corosync".to_owned(),
-                    have_watchdog: false,
+                    have_watchdog: self.has_sbd(node),
                     start_in_standby: None,
                     node_action_limit: None,
                     respawned,
@@ -73,7 +82,27 @@ impl Physics for Machines {
         }
     }
 
-    fn effect(
+    /// Returns the core of `pacemaker-remoted`, as [`Machines::program`] does for the other daemons.
+    pub(crate) fn remoted(&mut self, at: Instant, now: Now, node: &str) -> Box<dyn AnyCore> {
+        self.booted(at, node);
+        let config = execd::core::remoted::Config {
+            node_name: node.to_owned(),
+            orphans: self.orphans(at, node),
+            sbd: Some(self.sbd_state(node)),
+            ..Default::default()
+        };
+        erase(execd::core::remoted::Remoted::new(config, now))
+    }
+
+    fn booted(&mut self, at: Instant, node: &str) {
+        if self.dead.remove(node) {
+            self.fact(at, node, What::Booted);
+            self.restore_power(node);
+        }
+    }
+
+    /// Carries out a daemon's effect. Returns its outcomes, each with its delay.
+    pub(crate) fn effect(
         &mut self,
         now: Now,
         node: &str,
@@ -119,26 +148,31 @@ impl Physics for Machines {
             Err(other) => other,
         };
         match effect.downcast::<fenced::core::Effect>() {
-            Ok(effect) => self.fence_agent(now, *effect),
+            Ok(effect) => self.fence_agent(now, node, *effect),
             // A daemon whose effects nobody carries out would wait for ever, and the run with it.
             Err(_) => unreachable!("{service:?} wants something that the simulation does not know"),
         }
     }
 
-    fn powered_off(&mut self) -> Vec<(String, Option<Duration>)> {
+    /// Returns the machines that are to get power since the last call, each with its delay.
+    pub(crate) fn powered_on(&mut self) -> Vec<(String, Duration)> {
+        std::mem::take(&mut self.switched_on)
+    }
+
+    /// Returns the nodes that have lost their power since the last call, each with the time after which it is back, if ever.
+    pub(crate) fn powered_off(&mut self) -> Vec<(String, Option<Duration>)> {
         std::mem::take(&mut self.switched_off)
     }
 
-    fn node_died(&mut self, now: Now, node: &str) {
+    pub(crate) fn node_died(&mut self, now: Now, node: &str) {
         self.died(now.instant, node);
     }
 
-    fn told_of_quorum(&mut self, now: Now, node: &str, is_there: bool) {
+    /// Records that a node's controller has learnt of a change of quorum.
+    pub(crate) fn told_of_quorum(&mut self, now: Now, node: &str, is_there: bool) {
         self.fact(now.instant, node, if is_there { What::Quorate } else { What::Outvoted });
     }
-}
 
-impl Machines {
     /// What the CIB manager finds on its disk.
     fn manager(&self, compat: CompatLevel, node: &str) -> based::core::Config {
         let installed = self.installed.clone().filter(|_| !self.blank.contains(node));
@@ -149,13 +183,13 @@ impl Machines {
         based::core::Config {
             compat: compat.into(),
             cib: disk.cib,
-            notes: disk.notes,
+            notes: if self.keeps_additions(node) { disk.notes } else { Notes::default() },
             unreadable: None,
             warnings: Vec::new(),
             writes_at_start: !is_on_disk,
             writes: true,
             stand_alone: false,
-            node_name: Some(node.to_owned()),
+            node_name: Some(self.uname(node)),
             utc_offset_secs: 0,
             groups: Default::default(),
             perform: super::changes::perform_once,
@@ -165,7 +199,7 @@ impl Machines {
 }
 
 /// Gives a node power, with this CIB on its disk unless there is one already.
-pub fn boot(world: &mut World<Machines>, node: &str, cib: &Element) {
+pub fn boot(world: &mut World, node: &str, cib: &Element) {
     world.physics.installed.get_or_insert_with(|| cib.clone());
     world.power_on(node);
 }

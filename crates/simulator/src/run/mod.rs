@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Carries a scenario out: starts a cluster, does to it what the plan says, lets it come to rest, and has it judged.
 
+mod procedures;
+
 use crate::World;
-use crate::checks::{self, Evidence, Kind, Violation};
+use crate::checks::{self, Causes, Evidence, Kind, Violation};
 use crate::digest::Digest;
 use crate::fault::Fault;
 use crate::machines::{Allowed, Fact, Machines, boot};
 use crate::operator::Operator;
 use crate::scenario::Scenario;
 use crate::timeline::Journal;
+use crate::topology::{Feature, REMOTE};
 use crate::workload::Workload;
+use crate::world::SYNC_TIMEOUT_S;
 use messages::core::Service;
 use model::WallTime;
+use procedures::Procedure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -49,7 +54,7 @@ pub struct Outcome {
 
 /// A cluster that a scenario happens to.
 struct Run {
-    world: World<Machines>,
+    world: World,
     names: Vec<String>,
     workload: Workload,
     operator: Operator,
@@ -59,6 +64,9 @@ struct Run {
     silent_at: Option<Duration>,
     /// When links that flap go down or come back, and whose.
     flaps: BTreeMap<(Duration, String), Link>,
+    /// Changes of the node list that wait for their node to stop, or for the others to be whole.
+    procedures: BTreeMap<String, Procedure>,
+    causes: Causes,
 }
 
 /// What becomes of a link that flaps.
@@ -105,6 +113,19 @@ fn carry_out(scenario: &Scenario, journal: Option<Journal>, keeps_inputs: bool) 
     }
 }
 
+/// Whether a node has these daemons, and they get processor time.
+fn is_whole(world: &World, node: &str, daemons: &[Service]) -> bool {
+    daemons.iter().all(|service| world.runs(node, *service)) && !world.is_frozen(node)
+}
+
+/// Whether those of these nodes that are in the node list are whole, hear each other, and have their votes.
+fn are_together(world: &World, nodes: &[String]) -> bool {
+    let listed = || nodes.iter().filter(|node| world.is_listed(node));
+    let first = listed().next().map_or("", String::as_str);
+    world.has_votes()
+        && listed().all(|node| is_whole(world, node, &Service::ALL) && world.can_hear(first, node))
+}
+
 impl Run {
     fn play(&mut self, scenario: &Scenario) -> Vec<Violation> {
         for moment in &scenario.faults {
@@ -117,12 +138,13 @@ impl Run {
 
     fn new(scenario: &Scenario, journal: Option<Journal>) -> Run {
         let names = scenario.names();
-        let mut workload = Workload::new(&names, scenario.seed);
+        let mut workload = Workload::of(scenario);
         workload.cib.set_attr("crm_feature_set", scenario.level.feature_set());
         workload
             .cib
             .set_attr("validate-with", cib::schema::SchemaVersion::newest(scenario.level).to_string());
         let mut machines = Machines::default();
+        machines.topology = scenario.topology.clone();
         machines.reboot_takes = Some(REBOOT);
         machines.agents_take = scenario.agents_take;
         machines.allowed = workload.wanted.clone();
@@ -133,7 +155,12 @@ impl Run {
         for node in names.iter().filter(|node| !scenario.absent.contains(node)) {
             boot(&mut world, node, &workload.cib);
         }
+        if !scenario.absent.iter().any(|node| node == REMOTE) {
+            world.power_on(REMOTE);
+        }
         Run {
+            causes: Causes::new(&scenario.topology, &workload.independent, &scenario.absent),
+            procedures: BTreeMap::new(),
             world,
             names,
             workload,
@@ -152,14 +179,40 @@ impl Run {
         while self.clock() < end && self.world.storm().is_none() {
             self.flap();
             let next = self.flaps.keys().next().map_or(end, |(at, _)| end.min(*at));
-            let left = next - self.clock();
+            let left = next.saturating_sub(self.clock());
             self.world.run_to_answer(left.min(Duration::from_secs(1)));
             if self.is_any_silent() {
                 self.silent_at = Some(self.clock());
             }
             let majority = self.majority();
             self.operator.listen(&mut self.world, &majority);
+            self.observe();
+            self.continue_procedures();
         }
+    }
+
+    fn observe(&mut self) {
+        let (at, outvoted) = (self.clock(), self.world.take_outvoted());
+        let (world, names) = (&self.world, &self.names);
+        let has_remote =
+            || !world.physics.topology.has(Feature::Remote) || is_whole(world, REMOTE, &[Service::Execd]);
+        let is_mended = || world.is_mended() && world.physics.is_mended() && !world.is_any_unplugged();
+        let is_whole = || {
+            is_mended()
+                && has_remote()
+                && self.flaps.is_empty()
+                && self.procedures.is_empty()
+                && are_together(world, names)
+        };
+        self.causes.observe(at, world.physics.facts(), outvoted, is_whole);
+    }
+
+    /// Starts all machines.
+    fn boot_all(&mut self) {
+        for node in self.names.clone() {
+            boot(&mut self.world, &node, &self.workload.cib);
+        }
+        self.world.power_on(REMOTE);
     }
 
     /// Does to links what is due.
@@ -203,6 +256,8 @@ impl Run {
     }
 
     fn apply(&mut self, fault: &Fault) {
+        self.observe();
+        self.causes.add(self.clock(), fault);
         let witnesses = self.witnesses();
         let world = &mut self.world;
         let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
@@ -210,9 +265,12 @@ impl Run {
         // Where people type what is about no node.
         let desk = self.names.iter().find(|node| world.runs(node, Service::Based)).into_iter();
         match fault.clone() {
-            Fault::Crash(node) if !world.is_off(&node) => world.crash(&node),
+            Fault::Crash(node) if !world.is_off(&node) || world.runs_sbd(&node) => world.crash(&node),
             Fault::Crash(_) => {}
-            Fault::Start(node) => boot(world, &node, &self.workload.cib),
+            Fault::Start(node) => {
+                self.procedures.remove(&node);
+                boot(world, &node, &self.workload.cib);
+            }
             Fault::Stop(node) => world.shut_down(&node),
             Fault::Split(apart) => {
                 let sides = self.names.iter().map(|node| (node.as_str(), u32::from(apart.contains(node))));
@@ -229,6 +287,7 @@ impl Run {
             Fault::Heal => {
                 self.flaps.clear();
                 world.set_votes(true);
+                world.plug_in();
                 world.split(&self.names.iter().map(|node| (node.as_str(), 0)).collect::<Vec<_>>());
             }
             Fault::NoQuorum => world.set_votes(false),
@@ -310,6 +369,7 @@ impl Run {
             Fault::Mend => {
                 world.physics.mend();
                 world.bless();
+                world.set_device_delay(Duration::ZERO);
                 for node in &self.names {
                     world.set_lag(node, Duration::ZERO);
                     world.set_drift(node, 0);
@@ -328,9 +388,35 @@ impl Run {
             Fault::ShutdownLock => {
                 desk.for_each(|node| self.operator.lock_on_shutdown(world, node));
             }
+            // That would write a node into the CIB that was removed.
+            Fault::Standby(node) | Fault::Online(node) if !world.is_listed(&node) => {}
             Fault::Standby(node) => self.operator.standby(world, &node, &node, true),
             Fault::Online(node) => self.operator.standby(world, &node, &node, false),
             Fault::Fence(by, node) => self.operator.fence(world, &by, &node),
+            Fault::Refresh => desk.for_each(|node| self.operator.refresh(world, node)),
+            Fault::SlowQuorumDevice(takes) if world.physics.topology.has_sbd() => {
+                world.set_device_delay(takes.min(Duration::from_secs(SYNC_TIMEOUT_S.into())));
+            }
+            Fault::SlowQuorumDevice(takes) => world.set_device_delay(takes),
+            Fault::LoseRings(nodes) => self.lose_rings(&nodes),
+            Fault::RemoveNode(node) => self.begin(node, Procedure::Remove),
+            Fault::AddNode(node) => self.begin(node, Procedure::Add),
+            Fault::RenameNode(node) => self.begin(node, Procedure::Rename),
+            Fault::Unplug(node) => {
+                world.unplug(&node);
+                world.physics.without_sbd_disk.insert(node);
+            }
+            Fault::LoseSbdDisk(node) => _ = world.physics.without_sbd_disk.insert(node),
+            Fault::KillServants(node) => world.kill_servants(&node),
+            Fault::AddFabric => {
+                desk.zip(self.workload.fabric.clone())
+                    .for_each(|(node, parts)| self.operator.configure(world, node, parts));
+            }
+            Fault::Ticket(is_granted) => {
+                desk.for_each(|node| self.operator.set_ticket(world, node, is_granted))
+            }
+            Fault::RestartRemote => world.restart_remoted(REMOTE),
+            Fault::SetAttribute => desk.for_each(|node| self.operator.set_remote_attribute(world, node)),
         }
     }
 
@@ -339,6 +425,7 @@ impl Run {
     fn come_to_rest(&mut self) -> Vec<Violation> {
         self.apply(&Fault::Mend);
         self.apply(&Fault::Heal);
+        self.end_procedures();
         if let Some(violation) = self.write_an_attribute().or_else(|| self.go_on_without_some()) {
             // That may only be what came of it.
             let broken = self.broken();
@@ -347,6 +434,7 @@ impl Run {
         for node in self.names.clone() {
             self.world.thaw(&node);
         }
+        self.world.thaw(REMOTE);
         let mut open = Vec::new();
         for look in 0..LOOKS_MAX {
             open = self.unsettled();
@@ -361,21 +449,35 @@ impl Run {
             if open.is_empty() {
                 break;
             }
-            for node in self.names.clone() {
-                boot(&mut self.world, &node, &self.workload.cib);
-            }
+            self.boot_all();
             if look % LOOKS_BEFORE_REBOOT == LOOKS_BEFORE_REBOOT - 1 {
                 self.reboot_incomplete();
             }
-            self.operator.take_back(&mut self.world, &self.names);
+            self.take_back();
             self.pass_to(self.clock() + LOOK_EVERY);
         }
         open
     }
 
-    /// Whether a node has all its daemons, and they do something.
+    /// Takes back all orders, and gives those that the topology's resources need.
+    fn take_back(&mut self) {
+        self.causes.add(self.clock(), &Fault::Maintenance(false));
+        self.causes.add(self.clock(), &Fault::Clear(String::new()));
+        self.operator.take_back(&mut self.world, &self.names);
+        let needs = [
+            (Feature::Unfencing, Fault::AddFabric),
+            (Feature::Tickets, Fault::Ticket(true)),
+            (Feature::Remote, Fault::SetAttribute),
+        ];
+        for (feature, order) in needs {
+            if self.world.physics.topology.has(feature) {
+                self.apply(&order);
+            }
+        }
+    }
+
     fn is_whole(&self, node: &str) -> bool {
-        Service::ALL.iter().all(|service| self.world.runs(node, *service)) && !self.world.is_frozen(node)
+        is_whole(&self.world, node, &Service::ALL)
     }
 
     /// Failures are counted, and shutdowns asked for, in attributes: somebody has to write them, whoever is gone.
@@ -399,9 +501,7 @@ impl Run {
         if whole == self.names.len() || whole * 2 <= self.names.len() {
             return None;
         }
-        for node in self.names.clone() {
-            boot(&mut self.world, &node, &self.workload.cib);
-        }
+        self.boot_all();
         for _ in 0..LOOKS_AT_THE_OTHERS {
             self.pass_to(self.clock() + LOOK_EVERY);
             let testimony = self.operator.question(&mut self.world, &self.names);
@@ -438,6 +538,7 @@ impl Run {
         if let Some(text) = self.world.storm() {
             found.push(Violation { kind: Kind::Liveness, check: "no storm", text: text.to_owned() });
         }
+        found.extend(self.causes.violations.iter().cloned());
         found
     }
 

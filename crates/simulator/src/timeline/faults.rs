@@ -86,6 +86,22 @@ fn words(fault: &str) -> String {
         ["standby", node] => format!("{node} is put into standby"),
         ["online", node] => format!("{node} is taken out of standby"),
         ["fence", by, node] => format!("somebody has {node} fenced, on {by}"),
+        ["refresh"] => "all resources are probed again".to_owned(),
+        ["slow-qdevice", takes] => format!("the quorum device takes {takes} s to vote"),
+        ["lose-rings", nodes @ ..] => {
+            format!("all nodes lose power, and {} start without a ring number", nodes.join(", "))
+        }
+        ["remove-node", node] => format!("{node} is stopped, and removed from the cluster"),
+        ["add-node", node] => format!("{node} is added to the cluster"),
+        ["rename-node", node] => format!("{node} is stopped, renamed and started"),
+        ["unplug", node] => format!("{node} loses its network and the SBD disk"),
+        ["lose-sbd-disk", node] => format!("{node} loses the SBD disk"),
+        ["kill-servants", node] => format!("the servants of SBD on {node} are killed"),
+        ["add-fabric"] => "a device that unfences is added".to_owned(),
+        ["grant"] => "the ticket is granted".to_owned(),
+        ["revoke"] => "the ticket is revoked".to_owned(),
+        ["restart-remote"] => "pacemaker_remote is restarted".to_owned(),
+        ["set-attribute"] => "the remote node gets its attribute".to_owned(),
         _ => fault.to_owned(),
     }
 }
@@ -97,7 +113,8 @@ mod tests {
 
     #[test]
     fn every_fault_has_words() {
-        let faults = (0..20).flat_map(|seed| generate::scenario(seed, 5, 50).faults);
+        let faults =
+            (0..200).flat_map(|seed| generate::scenario_in(&generate::Choice::All, seed, 5, 50).faults);
         for fault in faults.map(|moment| moment.fault.to_string()) {
             assert_ne!(words(&fault), fault);
         }

@@ -52,11 +52,12 @@ pub fn page(scenario: &Scenario, outcome: &Outcome) -> String {
 }
 
 fn data(scenario: &Scenario, outcome: &Outcome) -> Value {
-    let names = scenario.names();
+    let mut names = scenario.names();
+    names.extend(scenario.topology.remote_nodes().into_iter().map(str::to_owned));
     let nothing = Journal::default();
     let journal = outcome.journal.as_ref().unwrap_or(&nothing);
     let run = Run { names: &names, end: outcome.lasted, journal, facts: &outcome.facts };
-    let allowed = Workload::new(&names, scenario.seed).wanted;
+    let allowed = Workload::of(scenario).wanted;
     let found = violations::find(&run, &outcome.violations, &allowed);
     let (moments, violations): (Vec<_>, Vec<_>) = found.into_iter().unzip();
     json!({

@@ -59,7 +59,10 @@ fn running<'a>(run: &Run<'a>, node: &str, rows: &mut BTreeMap<&'a str, Vec<Item>
             | What::Confirmed
             | What::Booted
             | What::Outvoted
-            | What::Quorate => {}
+            | What::Quorate
+            | What::Fenced
+            | What::Unfenced
+            | What::Detached => {}
         }
     }
     for (resource, (from, is_promoted)) in open {

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Processes that begin and end, and who is connected with whom.
 
+use super::sbd::SbdInput;
 use super::supervisor::pid_of;
-use super::{Caller, IPC_DELAY, Physics, Place, Process, World};
+use super::{Caller, IPC_DELAY, Place, Process, World};
 use crate::timeline::Event;
 use messages::core::{ClientId, Credentials, EffectId, Input, Service};
 use pacemakerd::core::Ending;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
-impl<P: Physics> World<P> {
+impl World {
     /// A daemon's process begins: it joins its group, its clients reach it, it reaches those it is a client of.
     pub(super) fn spawn(&mut self, place: Place, parent: Option<(u64, EffectId)>, respawned: bool) {
         if self.processes.contains_key(&place) {
@@ -20,10 +20,8 @@ impl<P: Physics> World<P> {
         let incarnation = self.next_incarnation;
         self.next_incarnation += 1;
         self.witness(place.0, || Event::Began(place.1));
-        let states = BTreeSet::new();
-        self.processes
-            .insert(place, Process { core, incarnation, wake: None, parent, called_off: false, states });
-        if let (Some(group), Some(local)) = (place.1.group(), self.node(&name)) {
+        self.processes.insert(place, Process::new(core, incarnation, parent));
+        if let (Some(group), Some(local)) = (place.1.group(), self.cluster_node(place.0)) {
             self.deliver(IPC_DELAY, place, Input::ClusterJoined { local });
             self.network.join(group, place.0, u32::try_from(incarnation).unwrap_or(u32::MAX));
             self.announce_membership();
@@ -45,7 +43,7 @@ impl<P: Physics> World<P> {
         let ended: Vec<ClientId> = self
             .connections
             .iter()
-            .filter(|(_, (caller, server))| *server == place || *caller == Caller::Daemon(place))
+            .filter(|(_, (caller, server))| *server == place || caller.process() == Some(place))
             .map(|(client, _)| *client)
             .collect();
         for client in ended {
@@ -54,16 +52,26 @@ impl<P: Physics> World<P> {
         if let Some(group) = place.1.group() {
             self.network.leave(group, place.0);
         }
+        self.close_links_of(place, process.incarnation);
         self.has_ended(place, process.parent, ending);
     }
 
     pub(super) fn connect(&mut self, caller: Caller, server: Place) -> Option<ClientId> {
+        self.connect_by(caller, server, server.1.ipc_name())
+    }
+
+    pub(super) fn connect_by(
+        &mut self,
+        caller: Caller,
+        server: Place,
+        channel: &'static str,
+    ) -> Option<ClientId> {
         if let Some(&known) = self.clients.get(&(caller, server)) {
             return Some(known);
         }
-        let pid = match caller {
-            Caller::Daemon(place) => pid_of(self.processes.get(&place)?.incarnation),
-            Caller::Outside => 1,
+        let pid = match caller.process() {
+            Some(place) => pid_of(self.processes.get(&place)?.incarnation),
+            None => 1,
         };
         if !self.processes.contains_key(&server) {
             return None;
@@ -73,7 +81,6 @@ impl<P: Physics> World<P> {
         self.connections.insert(client, (caller, server));
         self.clients.insert((caller, server), client);
         let credentials = Credentials { uid: 0, gid: 0, pid, user: Arc::from("root"), privileged: true };
-        let channel = server.1.ipc_name();
         self.deliver(IPC_DELAY, server, Input::ClientConnected { client, channel, credentials });
         if let Caller::Daemon(place) = caller {
             self.deliver(IPC_DELAY, place, Input::ServiceUp { service: server.1 });
@@ -85,8 +92,32 @@ impl<P: Physics> World<P> {
         let Some((caller, server)) = self.connections.remove(&client) else { return };
         self.clients.remove(&(caller, server));
         self.deliver(IPC_DELAY, server, Input::ClientGone { client });
-        if let Caller::Daemon(place) = caller {
-            self.deliver(IPC_DELAY, place, Input::ServiceDown { service: server.1 });
+        match caller {
+            Caller::Daemon(place) => self.deliver(IPC_DELAY, place, Input::ServiceDown { service: server.1 }),
+            Caller::Sbd(node) => self.deliver_to_sbd(node, SbdInput::Disconnected(server.1)),
+            Caller::Proxy(node, effect) => {
+                self.tell_controller(IPC_DELAY, node, effect, super::links::closed("disconnected"))
+            }
+            Caller::Outside => {}
+        }
+    }
+
+    /// Closes a connection from the client's side, which is not notified.
+    pub(super) fn hang_up(&mut self, caller: Caller, server: Place) {
+        if let Some(client) = self.clients.remove(&(caller, server)) {
+            self.connections.remove(&client);
+            self.deliver(IPC_DELAY, server, Input::ClientGone { client });
+        }
+    }
+}
+
+impl Caller {
+    /// The daemon whose end closes the connection.
+    fn process(self) -> Option<Place> {
+        match self {
+            Caller::Daemon(place) => Some(place),
+            Caller::Proxy(node, _) => Some((node, Service::Controld)),
+            Caller::Outside | Caller::Sbd(_) => None,
         }
     }
 }

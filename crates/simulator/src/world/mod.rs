@@ -3,24 +3,32 @@
 //!
 //! Here is what is on its way, and what happens when it arrives. What daemons want done is carried out in `outputs`,
 //! who talks with whom is in `connections`, what happens to whole nodes in `nodes`, and what pacemakerd does to processes in
-//! `supervisor`.
+//! `supervisor`. Corosync is in `membership`, connections to remote nodes are in `links`, and SBD is in `sbd`.
 
 mod clock;
 mod connections;
+mod links;
+mod membership;
 mod nodes;
 mod outputs;
 mod queue;
+mod sbd;
 mod supervisor;
 mod walks;
 
+pub(crate) use sbd::{SYNC_TIMEOUT_S, WATCHDOG_S};
+
+use crate::corosync::Corosync;
 use crate::digest::Digest;
-use crate::erased::{AnyCore, AnyEffect, AnyEvent};
+use crate::erased::{AnyCore, AnyEvent};
+use crate::machines::Machines;
 use crate::network::Network;
 use crate::timeline::{Entry, Event, Journal};
 use clock::Clock;
 use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
 use model::{Instant, MachineState, Now, WallTime};
 use queue::Queue;
+use shell::CoreClock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::Arc;
@@ -59,35 +67,6 @@ impl Rate {
     }
 }
 
-/// What is outside the cluster: programs, agents, power, disks.
-pub trait Physics {
-    /// Time has come to this moment; something is about to happen in the cluster.
-    fn pass(&mut self, now: Now);
-    /// The program of a daemon, as it comes up on a node: truly `at` this moment, and `now` by the clocks there.
-    fn program(
-        &mut self,
-        at: Instant,
-        now: Now,
-        node: &str,
-        service: Service,
-        respawned: bool,
-    ) -> Box<dyn AnyCore>;
-    /// A daemon asks for an effect; its outcomes, and after which time each.
-    fn effect(
-        &mut self,
-        now: Now,
-        node: &str,
-        service: Service,
-        effect: AnyEffect,
-    ) -> Vec<(Duration, AnyEvent)>;
-    /// Nodes that have lost their power since the last question, and after which time each has it again, if it does.
-    fn powered_off(&mut self) -> Vec<(String, Option<Duration>)>;
-    /// A node's power is gone, by the plan or by its own hand.
-    fn node_died(&mut self, now: Now, node: &str);
-    /// A node's controller hears that there is quorum where there was none, or the other way round.
-    fn told_of_quorum(&mut self, now: Now, node: &str, is_there: bool);
-}
-
 /// Where a daemon is.
 type Place = (u32, Service);
 
@@ -97,11 +76,17 @@ enum Caller {
     Daemon(Place),
     /// Somebody with a command line.
     Outside,
+    /// The Pacemaker servant of this node's SBD.
+    Sbd(u32),
+    /// This node's controller, for a program on a remote node; by the effect that opened the connection.
+    Proxy(u32, EffectId),
 }
 
 struct Process {
     core: Box<dyn AnyCore>,
     incarnation: u64,
+    core_clock: CoreClock,
+    /// When it is to be woken, by its node's clock.
     wake: Option<Instant>,
     /// The life of pacemakerd that started it, and by which effect.
     parent: Option<(u64, EffectId)>,
@@ -141,19 +126,35 @@ enum Delivery {
     PowerOn {
         node: u32,
     },
+    /// An input for this life of a node's SBD.
+    Sbd {
+        node: u32,
+        life: u64,
+        input: sbd::SbdInput,
+    },
 }
 
 /// Nodes, their daemons, and what is on its way.
-pub struct World<P> {
+pub struct World {
     /// The outside.
-    pub physics: P,
+    pub physics: Machines,
     /// What happens, as data. Kept if there is one.
     pub journal: Option<Journal>,
     /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
     pub keeps_record: bool,
     /// The hash of the cores' outputs; `None` unless it was asked for.
     pub digest: Option<Digest>,
+    /// All machines: first the cluster nodes, then the others. A machine keeps its name when its node is renamed.
+    machines: Vec<ClusterNode>,
     network: Network,
+    /// `None` for a plain cluster.
+    corosync: Option<Corosync>,
+    links: links::Links,
+    sbds: BTreeMap<u32, sbd::Sbd>,
+    /// Nodes whose partition has quorum, whatever their daemons know.
+    quorate: BTreeSet<u32>,
+    /// Nodes that have lost it since the last question.
+    outvoted: BTreeSet<u32>,
     epoch: WallTime,
     clock: Duration,
     /// Those of nodes, if they were ever wrong.
@@ -164,8 +165,8 @@ pub struct World<P> {
     frozen: BTreeMap<u32, Vec<Delivery>>,
     /// Partitions in which the token is lost, and nobody has been told yet.
     without_token: BTreeSet<u32>,
-    /// What is to be said there, to whom, once there is a new one.
-    unsent: Vec<(Place, Option<Arc<str>>, Element)>,
+    /// Messages that wait for a new ring: sender, its incarnation, recipient.
+    unsent: Vec<(Place, u64, Option<Arc<str>>, Element)>,
     /// Those of them whose cluster layer goes on.
     starved: BTreeSet<u32>,
     /// Daemons that end as soon as they are started.
@@ -201,16 +202,25 @@ pub struct World<P> {
     walks: Walks,
 }
 
-impl<P: Physics> World<P> {
+impl World {
     /// A world of nodes without power, at a moment of the calendar.
-    pub fn new<N: AsRef<str>>(nodes: &[N], epoch: WallTime, physics: P) -> World<P> {
-        let named = |(id, name): (u32, &N)| ClusterNode { id, name: Arc::from(name.as_ref()) };
+    pub fn new<N: AsRef<str>>(nodes: &[N], epoch: WallTime, physics: Machines) -> World {
+        let names = nodes.iter().map(AsRef::as_ref).chain(physics.topology.remote_nodes());
+        let machines: Vec<_> =
+            (1..).zip(names).map(|(id, name)| ClusterNode { id, name: Arc::from(name) }).collect();
+        let members: Vec<ClusterNode> = machines.iter().take(nodes.len()).cloned().collect();
         World {
+            corosync: (!physics.topology.is_plain()).then(|| Corosync::new(&members, &physics.topology)),
             physics,
             journal: None,
             keeps_record: true,
             digest: None,
-            network: Network::new((1..).zip(nodes).map(named).collect()),
+            machines,
+            network: Network::new(members),
+            links: links::Links::default(),
+            sbds: BTreeMap::new(),
+            quorate: BTreeSet::new(),
+            outvoted: BTreeSet::new(),
             epoch,
             clock: Duration::ZERO,
             clocks: BTreeMap::new(),
@@ -310,7 +320,7 @@ impl<P: Physics> World<P> {
     }
 
     /// Lets time pass until something is so; says whether it came to be so.
-    pub fn run_until(&mut self, patience: Duration, mut so: impl FnMut(&mut World<P>) -> bool) -> bool {
+    pub fn run_until(&mut self, patience: Duration, mut so: impl FnMut(&mut World) -> bool) -> bool {
         let end = self.clock + patience;
         while self.clock < end {
             if so(self) {
@@ -345,6 +355,11 @@ impl<P: Physics> World<P> {
                 self.schedule(delay, Delivery::PowerOn { node: node.id });
             }
         }
+        for (node, delay) in self.physics.powered_on() {
+            if let Some(node) = self.node(&node) {
+                self.schedule(delay, Delivery::PowerOn { node: node.id });
+            }
+        }
     }
 
     fn arrive(&mut self, delivery: Delivery) {
@@ -353,7 +368,7 @@ impl<P: Physics> World<P> {
             Delivery::Wake { to, incarnation } => {
                 let shown = self.clock_of(to.0).shows(self.clock);
                 let Some(process) = self.processes.get_mut(&to) else { return };
-                if process.core.next_timeout().is_some_and(|due| due.elapsed() <= shown) {
+                if process.alarm().is_some_and(|due| due.elapsed() <= shown) {
                     // One that wants the same again at once would never let its processor rest.
                     process.wake = None;
                     self.feed(to, incarnation, Input::Tick);
@@ -367,6 +382,7 @@ impl<P: Physics> World<P> {
             Delivery::Spawn { .. } => {}
             Delivery::WornOut { node, incarnation } => self.worn_out(node, incarnation),
             Delivery::PowerOn { node } => self.power_on(&self.name(node)),
+            Delivery::Sbd { node, life, input } => self.sbd_input(node, life, input),
         }
     }
 
@@ -381,7 +397,7 @@ impl<P: Physics> World<P> {
     }
 
     fn feed(&mut self, to: Place, incarnation: u64, input: Input<AnyEvent>) {
-        let now = self.now_on(to.0);
+        let mut now = self.now_on(to.0);
         let Some(process) = self.processes.get_mut(&to).filter(|process| process.incarnation == incarnation)
         else {
             return;
@@ -391,6 +407,7 @@ impl<P: Physics> World<P> {
             _ => None,
         };
         process.called_off |= matches!(input, Input::Shutdown);
+        now.instant = process.core_clock.advance(now.instant, &input);
         process.core.handle(now, input);
         if self.broken_invariant.is_none()
             && let Err(text) = process.core.check_invariants()
@@ -427,12 +444,17 @@ impl<P: Physics> World<P> {
     }
 
     fn node(&self, name: &str) -> Option<ClusterNode> {
-        self.network.nodes().iter().find(|node| &*node.name == name).cloned()
+        self.machines.iter().find(|node| &*node.name == name).cloned()
     }
 
     fn name(&self, id: u32) -> String {
-        let node = self.network.nodes().iter().find(|node| node.id == id);
+        let node = self.machines.iter().find(|node| node.id == id);
         node.map_or_else(|| id.to_string(), |node| node.name.to_string())
+    }
+
+    /// Whether a machine is a remote or guest node.
+    fn is_remote(&self, id: u32) -> bool {
+        self.network.partition_of(id).is_none()
     }
 
     /// Writes into the journal, if there is one.
@@ -462,6 +484,18 @@ impl<P: Physics> World<P> {
     }
 }
 
+impl Process {
+    fn new(core: Box<dyn AnyCore>, incarnation: u64, parent: Option<(u64, EffectId)>) -> Process {
+        let (core_clock, states) = Default::default();
+        Process { core, incarnation, core_clock, wake: None, parent, called_off: false, states }
+    }
+
+    /// When its next timeout is due, by its node's clock.
+    fn alarm(&self) -> Option<Instant> {
+        self.core_clock.alarm(self.core.next_timeout()?)
+    }
+}
+
 impl Delivery {
     /// The node whose processors it needs.
     fn node(&self) -> Option<u32> {
@@ -470,6 +504,8 @@ impl Delivery {
             Delivery::Spawn { place, .. } => Some(place.0),
             Delivery::WornOut { node, .. } => Some(*node),
             Delivery::Detected { .. } | Delivery::Announce | Delivery::PowerOn { .. } => None,
+            // It runs in real time, also on a node whose daemons starve.
+            Delivery::Sbd { .. } => None,
         }
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What happens to whole nodes: power, network, standing still; and what people ask of them.
 
-use super::{Caller, DETECTION_DELAY, Delivery, IPC_DELAY, Physics, World};
+use super::{Caller, DETECTION_DELAY, Delivery, IPC_DELAY, World};
 use crate::timeline::Event;
 use messages::core::{Input, Service};
 use std::time::Duration;
@@ -12,14 +12,22 @@ const fn alone(node: u32) -> u32 {
     u32::MAX - node
 }
 
-impl<P: Physics> World<P> {
+impl World {
     /// A node gets power, if it has none, and starts its cluster software.
     pub fn power_on(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
-        if self.processes.contains_key(&(id, Service::Pacemakerd)) {
+        if self.is_remote(id) {
+            return self.start_remoted(id);
+        }
+        // SBD, and so Corosync, outlives a stop of Pacemaker.
+        let has_corosync = self.sbds.contains_key(&id);
+        if self.processes.contains_key(&(id, Service::Pacemakerd))
+            || !self.is_listed(node)
+            || !self.start_sbd(id)
+        {
             return;
         }
-        if self.is_off(node) {
+        if self.is_off(node) && !has_corosync {
             // Back before anybody saw it go: the cluster layer never takes a new process for the old one.
             self.network.lose(id);
             self.announce_membership();
@@ -42,7 +50,20 @@ impl<P: Physics> World<P> {
         self.clients.retain(|(_, server), _| server.0 != id);
         // What was about to begin there does not.
         self.queue.retain(|delivery| delivery.node() != Some(id));
-        self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });
+        self.sbds.remove(&id);
+        if !self.is_remote(id) {
+            self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });
+        }
+    }
+
+    /// A node resets itself. With SBD it boots again.
+    pub(super) fn reset(&mut self, node: &str) {
+        self.physics.fenced(self.now().instant, node);
+        self.crash(node);
+        let reboot = self.physics.reboot_takes.filter(|_| self.physics.has_sbd(node));
+        if let (Some(delay), Some(node)) = (reboot, self.node(node)) {
+            self.schedule(delay, Delivery::PowerOn { node: node.id });
+        }
     }
 
     /// Puts a node into a partition; nodes of one number hear each other.
@@ -59,7 +80,7 @@ impl<P: Physics> World<P> {
         let mut is_changed = false;
         for (node, partition) in places {
             let Some(id) = self.node(node).map(|node| node.id) else { continue };
-            if self.network.partition_of(id) != Some(*partition) {
+            if self.network.partition_of(id).is_some_and(|current| current != *partition) {
                 self.note(node, format_args!("network partition {partition}"));
                 self.witness(id, || Event::Partition(*partition));
                 self.network.cut(id, *partition);
@@ -81,7 +102,7 @@ impl<P: Physics> World<P> {
     /// whoever does not have the token has to wait for it (corosync_overview(8), "totem").
     pub fn deafen(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
-        if !self.is_off(node) {
+        if !self.is_off(node) && !self.is_remote(id) {
             self.note(node, "hears nobody");
             self.without_token.extend(self.network.partition_of(id));
             self.without_token.insert(alone(id));
@@ -256,6 +277,9 @@ impl<P: Physics> World<P> {
     pub fn shut_down(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.note(node, "is shut down");
+        if self.is_remote(id) {
+            return self.stop_remoted(id);
+        }
         self.deliver(IPC_DELAY, (id, Service::Pacemakerd), Input::Shutdown);
     }
 }

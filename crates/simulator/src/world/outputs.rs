@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What daemons want done.
 
-use super::{Caller, Delivery, IPC_DELAY, PLANS_MAX, Physics, Place, World};
-use crate::erased::AnyEffect;
-use crate::timeline::{Event, Message, Order};
-use messages::core::{ClientId, Input, Output, Service};
-use model::ExitCode;
+use super::sbd::SbdInput;
+use super::{Caller, Delivery, IPC_DELAY, PLANS_MAX, Place, World};
+use crate::erased::{AnyEffect, AnyEvent};
+use crate::timeline::{Event, Order};
+use messages::core::{ClientId, EffectId, Input, Output, Service};
+use model::{ExitCode, Instant};
 use pacemakerd::core::Ending;
-use std::sync::Arc;
 use xml::Element;
 
 /// More than any daemon has to say at once.
 const OUTPUTS: usize = 20_000;
 
-impl<P: Physics> World<P> {
+impl World {
     /// Takes from a daemon what it wants done now, and sees to it that it is woken when it wants to be.
     pub(super) fn drain(&mut self, place: Place) {
         self.witness_states(place);
@@ -30,7 +30,10 @@ impl<P: Physics> World<P> {
             self.carry_out(place, output);
         }
         let Some(process) = self.processes.get_mut(&place) else { return };
-        if let Some(due) = process.core.next_timeout()
+        if process.core_clock.alarm(Instant::default()).is_none() {
+            process.wake = None;
+        }
+        if let Some(due) = process.alarm()
             && process.wake != Some(due)
         {
             process.wake = Some(due);
@@ -62,6 +65,17 @@ impl<P: Physics> World<P> {
                     self.deliver(IPC_DELAY, to, Input::ServiceEvent { service, message });
                 }
                 Some((Caller::Outside, _)) => self.heard.push((self.name(place.0), message)),
+                Some(&(Caller::Sbd(node), (_, service))) => {
+                    self.deliver_to_sbd(node, SbdInput::Event(service, message))
+                }
+                Some(&(Caller::Proxy(node, effect), _)) => {
+                    self.tell_controller(
+                        IPC_DELAY,
+                        node,
+                        effect,
+                        controld::core::Event::Heard { answers: None, message },
+                    );
+                }
                 None => {}
             },
             Output::Disconnect { client } => self.disconnect(client),
@@ -92,14 +106,8 @@ impl<P: Physics> World<P> {
             Output::Effect { id, effect } => match effect.downcast::<pacemakerd::core::Effect>() {
                 Ok(effect) => self.supervise(place, id, *effect),
                 Err(effect) => {
-                    let (now, node) = (self.now(), self.name(place.0));
-                    let order = self.journal.as_ref().and_then(|_| Order::read(&*effect));
-                    let outcomes = self.physics.effect(now, &node, place.1, effect);
-                    if let Some(event) = order.and_then(|order| order.fulfilled(&outcomes)) {
-                        self.witness(place.0, || event);
-                    }
-                    for (delay, event) in outcomes {
-                        self.deliver(delay, place, Input::Done { effect: id, event });
+                    if let Some(effect) = self.link_effect(place, id, effect) {
+                        self.physical_effect(place, id, effect, |event| event);
                     }
                 }
             },
@@ -117,8 +125,27 @@ impl<P: Physics> World<P> {
         }
     }
 
+    /// Has the machines carry an effect out, and delivers its outcomes as `wrap` makes them.
+    pub(super) fn physical_effect(
+        &mut self,
+        place: Place,
+        id: EffectId,
+        effect: AnyEffect,
+        wrap: fn(AnyEvent) -> AnyEvent,
+    ) {
+        let (now, node) = (self.now(), self.name(place.0));
+        let order = self.journal.as_ref().and_then(|_| Order::read(&*effect));
+        let outcomes = self.physics.effect(now, &node, place.1, effect);
+        if let Some(event) = order.and_then(|order| order.fulfilled(&outcomes)) {
+            self.witness(place.0, || event);
+        }
+        for (delay, event) in outcomes {
+            self.deliver(delay, place, Input::Done { effect: id, event: wrap(event) });
+        }
+    }
+
     /// Notes what an executor is told to do, or says that it has done.
-    fn overhear(&mut self, node: u32, message: &Element, service: Service) {
+    pub(super) fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
             return;
         }
@@ -144,46 +171,14 @@ impl<P: Physics> World<P> {
             Some((Caller::Outside, _)) if self.asked.remove(&request) => {
                 self.answers.insert(request, message);
             }
+            Some(&(Caller::Sbd(node), (_, service))) => {
+                self.deliver_to_sbd(node, SbdInput::Response(service, request, message))
+            }
+            Some(&(Caller::Proxy(node, effect), _)) => {
+                let event = controld::core::Event::Heard { answers: Some(request), message };
+                self.tell_controller(IPC_DELAY, node, effect, event);
+            }
             Some((Caller::Outside, _)) | None => {}
-        }
-    }
-
-    fn send(&mut self, from: Place, to: Option<&str>, message: &Element) {
-        let Some(source) = self.network.nodes().iter().find(|node| node.id == from.0).cloned() else {
-            return;
-        };
-        if self.network.partition_of(from.0).is_some_and(|partition| self.without_token.contains(&partition))
-        {
-            self.unsent.push((from, to.map(Arc::from), message.clone()));
-            return;
-        }
-        let nodes = self.network.nodes().iter();
-        let receivers: Vec<u32> = nodes
-            .filter(|node| to.is_none_or(|to| to.eq_ignore_ascii_case(&node.name)))
-            .filter(|node| self.network.can_hear(from.0, node.id))
-            .map(|node| node.id)
-            .collect();
-        self.witness(from.0, || Event::Sent(Message::read(from.1, message, receivers.clone())));
-        for id in receivers {
-            let input = Input::ClusterMessage { from: source.clone(), message: message.clone() };
-            self.deliver_in_order((id, from.1), input);
-        }
-    }
-
-    /// Tells every daemon that is in a group who else is. Goes the way of messages, so it has its place in their order.
-    pub(super) fn announce_membership(&mut self) {
-        self.without_token.clear();
-        let places: Vec<Place> = self.processes.keys().copied().collect();
-        for place in places {
-            if let Some(group) = place.1.group() {
-                let membership = self.network.membership(group, place.0);
-                self.deliver_in_order(place, Input::Membership(membership));
-            }
-        }
-        for (from, to, message) in std::mem::take(&mut self.unsent) {
-            if self.processes.contains_key(&from) {
-                self.send(from, to.as_deref(), &message);
-            }
         }
     }
 }

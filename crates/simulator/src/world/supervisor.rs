@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What pacemakerd does to the processes of its node, and what the system does for pacemakerd.
 
-use super::{Delivery, IPC_DELAY, Physics, Place, World};
+use super::{Delivery, IPC_DELAY, Place, World};
 use crate::AnyEvent;
 use messages::core::{EffectId, Input, Service};
 use model::ExitCode;
@@ -13,7 +13,7 @@ const SPAWN: Duration = Duration::from_millis(5);
 /// After which time the service manager starts pacemakerd again.
 const RESTART: Duration = Duration::from_millis(100);
 
-impl<P: Physics> World<P> {
+impl World {
     pub(super) fn supervise(&mut self, place: Place, id: EffectId, effect: Effect) {
         match effect {
             Effect::WatchCluster => self.tell_supervisor(place.0, id, Event::ClusterUp),
@@ -51,7 +51,7 @@ impl<P: Physics> World<P> {
             Effect::Panic { reason, .. } => {
                 let name = self.name(place.0);
                 self.note(&name, format_args!("panics: {reason}"));
-                self.crash(&name);
+                self.reset(&name);
             }
         }
     }
@@ -106,6 +106,11 @@ impl<P: Physics> World<P> {
         self.short_lived.clear();
     }
 
+    /// Whether no daemon is bound to die, and no node lags.
+    pub fn is_mended(&self) -> bool {
+        self.doomed.is_empty() && self.short_lived.is_empty() && self.lag.values().all(Duration::is_zero)
+    }
+
     /// A process runs: its parent is told.
     pub(super) fn was_started(&mut self, place: Place, incarnation: u64) {
         let event = Event::Started { pid: pid_of(incarnation), uid: 0, gid: 0 };
@@ -119,6 +124,9 @@ impl<P: Physics> World<P> {
 
     /// A process has ended: its parent is told. Pacemakerd's is the service manager.
     pub(super) fn has_ended(&mut self, place: Place, parent: Option<(u64, EffectId)>, ending: Ending) {
+        if self.is_remote(place.0) {
+            return self.remoted_has_ended(place.0, ending);
+        }
         if place.1 != Service::Pacemakerd {
             return self.tell_parent(place, parent, Event::Ended(ending));
         }

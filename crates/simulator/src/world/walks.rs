@@ -83,8 +83,12 @@ impl Walks {
             let set = synapse.child("action_set").into_iter().flat_map(Element::elements);
             set.filter_map(move |action| {
                 let key = action.attr("operation_key").filter(|_| action.name() == "rsc_op");
-                let is_work =
-                    key.is_some() && action.attr("operation").is_some_and(|name| WORK.contains(&name));
+                // The agent of remote connections is inside the controller, so its results are not seen here.
+                let is_connection =
+                    action.child("primitive").is_some_and(|agent| agent.attr("type") == Some("remote"));
+                let is_work = key.is_some()
+                    && !is_connection
+                    && action.attr("operation").is_some_and(|name| WORK.contains(&name));
                 let known = Action { key: key.map(str::to_owned), is_work, after: after.clone() };
                 Some((number(action, "id")?, known))
             })

@@ -11,7 +11,7 @@ use xml::Element;
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
 /// A user's change, acknowledged.
-fn change(world: &mut World<Machines>, node: &str, name: &str) {
+fn change(world: &mut World, node: &str, name: &str) {
     let entry = Element::new("nvpair").with_attr("id", name).with_attr("name", name).with_attr("value", 1);
     let set = Element::new("cluster_property_set").with_attr("id", "options").with_child(entry);
     let command =
@@ -19,7 +19,7 @@ fn change(world: &mut World<Machines>, node: &str, name: &str) {
     assert!(ask(world, node, &command).unwrap().rc.is_ok(), "{name}");
 }
 
-fn configuration(world: &mut World<Machines>, node: &str) -> String {
+fn configuration(world: &mut World, node: &str) -> String {
     let command = Command::new("cib_query", 1, option::SYNC).section("configuration");
     ask(world, node, &command).unwrap().data.unwrap().to_string()
 }

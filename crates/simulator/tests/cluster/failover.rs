@@ -17,7 +17,7 @@ fn cib() -> Element {
 }
 
 /// Three nodes that have settled: a DC, and the shop somewhere.
-fn settled() -> World<Machines> {
+fn settled() -> World {
     let mut world = started(&NODES, &cib());
     assert!(world.run_until(PATIENCE, |world| serving(world).is_some()), "{}", tail(&world));
     world.run_for(Duration::from_secs(5));
@@ -25,17 +25,13 @@ fn settled() -> World<Machines> {
 }
 
 /// The node on which all of the shop runs.
-fn serving(world: &World<Machines>) -> Option<String> {
+fn serving(world: &World) -> Option<String> {
     let (db, web) = (world.physics.runs_on("db"), world.physics.runs_on("web"));
     (db.len() == 1 && db == web).then(|| db[0].to_owned())
 }
 
 /// When the switch had confirmed that a node is off, and when the shop's first part was started after `since`.
-fn fencing_and_start(
-    world: &World<Machines>,
-    victim: &str,
-    since: Instant,
-) -> (Option<Instant>, Option<Instant>) {
+fn fencing_and_start(world: &World, victim: &str, since: Instant) -> (Option<Instant>, Option<Instant>) {
     let facts = || world.physics.facts().iter().filter(|fact| fact.at >= since);
     let confirmed =
         facts().find(|fact| fact.what == What::Confirmed && fact.node == victim).map(|fact| fact.at);
@@ -45,11 +41,11 @@ fn fencing_and_start(
 
 /// Takes the power of `victim` and checks that it was fenced, and before anything it ran was started elsewhere; a service
 /// that did not run there is left alone.
-fn fail_over(world: &mut World<Machines>, victim: &str) {
+fn fail_over(world: &mut World, victim: &str) {
     let failure = world.now().instant;
     let served = serving(world).as_deref() == Some(victim);
     world.crash(victim);
-    let over = |world: &mut World<Machines>| {
+    let over = |world: &mut World| {
         let confirmed = fencing_and_start(world, victim, failure).0.is_some();
         confirmed && serving(world).is_some_and(|node| node != victim)
     };
@@ -99,9 +95,7 @@ fn who_comes_back_costs_one_join() {
     let victim = NODES.into_iter().find(|node| *node != leader).unwrap();
     fail_over(&mut world, victim);
     world.run_for(Duration::from_secs(10));
-    let joins = |world: &World<Machines>| {
-        world.record().iter().filter(|line| line.contains("Finalizing join")).count()
-    };
+    let joins = |world: &World| world.record().iter().filter(|line| line.contains("Finalizing join")).count();
     let before = joins(&world);
     boot(&mut world, victim, &cib());
     world.run_for(Duration::from_secs(30));
@@ -137,7 +131,7 @@ fn a_node_that_is_cut_off_loses_its_services_and_its_power() {
     let mut world = settled();
     let victim = serving(&world).unwrap();
     world.cut(&victim, 1);
-    let elsewhere = |world: &mut World<Machines>| serving(world).is_some_and(|node| node != victim);
+    let elsewhere = |world: &mut World| serving(world).is_some_and(|node| node != victim);
     assert!(world.run_until(PATIENCE, elsewhere), "{}", tail(&world));
     assert_lawful(&world);
     let fenced = world.physics.facts().iter().any(|fact| fact.what == What::Confirmed && fact.node == victim);
@@ -154,8 +148,7 @@ fn a_resource_that_will_not_start_is_tried_elsewhere() {
     world.physics.start_fails.insert(("db".into(), node.clone()));
     world.physics.fail("db", None);
     world.physics.fail("web", None);
-    let moved =
-        |world: &mut World<Machines>| serving(world).is_some_and(|now| now != node && now != **elsewhere);
+    let moved = |world: &mut World| serving(world).is_some_and(|now| now != node && now != **elsewhere);
     assert!(world.run_until(PATIENCE, moved), "{}", tail(&world));
     assert_lawful(&world);
 }

@@ -43,21 +43,21 @@ pub fn watched(id: &str) -> String {
 }
 
 /// All nodes get power at the same time.
-pub fn started(nodes: &[&str], cib: &Element) -> World<Machines> {
+pub fn started(nodes: &[&str], cib: &Element) -> World {
     let mut world = World::new(nodes, WallTime::from_secs(1_800_000_000), Machines::default());
     nodes.iter().for_each(|node| boot(&mut world, node, cib));
     world
 }
 
 /// What a node's CIB manager answers, if it does.
-pub fn ask(world: &mut World<Machines>, node: &str, command: &Command) -> Option<Reply> {
+pub fn ask(world: &mut World, node: &str, command: &Command) -> Option<Reply> {
     let patience = Duration::from_secs(1);
     world.ask(node, Service::Based, register("test", 0), patience)?;
     Reply::from_xml(&world.ask(node, Service::Based, command.to_xml(), patience)?).ok()
 }
 
 /// The DC, by what the CIB of a node says.
-pub fn dc(world: &mut World<Machines>, asked: &str) -> Option<String> {
+pub fn dc(world: &mut World, asked: &str) -> Option<String> {
     let query = Command::new("cib_query", 1, option::SYNC | option::SCOPE_LOCAL);
     let cib = ask(world, asked, &query)?.data?;
     let id = cib.attr("dc-uuid")?;
@@ -65,13 +65,13 @@ pub fn dc(world: &mut World<Machines>, asked: &str) -> Option<String> {
 }
 
 /// The end of the record, for whoever reads why a test failed.
-pub fn tail(world: &World<Machines>) -> String {
+pub fn tail(world: &World) -> String {
     let record = world.record();
     let last = &record[record.len().saturating_sub(120)..];
     format!("{}\nbroken laws: {:?}", last.join("\n"), world.physics.broken_laws())
 }
 
 /// Nothing was done that must never be done.
-pub fn assert_lawful(world: &World<Machines>) {
+pub fn assert_lawful(world: &World) {
     assert!(world.physics.broken_laws().is_empty(), "{}", tail(world));
 }

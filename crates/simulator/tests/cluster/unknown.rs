@@ -8,7 +8,7 @@ use simulator::World;
 use simulator::machines::{Machines, What, boot};
 use std::time::Duration;
 
-fn fenced_since(world: &World<Machines>, since: Instant) -> Vec<&str> {
+fn fenced_since(world: &World, since: Instant) -> Vec<&str> {
     let facts = world.physics.facts().iter();
     facts.filter(|fact| fact.at >= since && fact.what == What::Confirmed).map(|fact| &*fact.node).collect()
 }

@@ -5,13 +5,48 @@
 //! Faults hide each other: where nothing can start, nothing is stopped too late. So most seeds leave many kinds of them out, each
 //! seed others, and have the rest all the more often ("swarm testing").
 
+mod calm;
+mod special;
+
 use crate::chance::Dice;
 use crate::fault::Fault;
 use crate::scenario::{Moment, Scenario};
+use crate::topology::{Feature, Topology};
 use crate::workload::Workload;
 use messages::core::Service;
 use std::collections::BTreeSet;
+use std::str::FromStr;
 use std::time::Duration;
+
+/// The features that seeds draw by default. One is added when a few hundred of its seeds pass.
+const DEFAULT_FEATURES: &[Feature] = &[];
+
+/// By default, one seed of so many has a topology.
+const TOPOLOGY_SHARE: u64 = 3;
+
+/// The topologies that seeds get.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Choice {
+    /// Mostly plain, else drawn from the default features.
+    #[default]
+    Default,
+    /// Drawn from all features.
+    All,
+    /// This one.
+    Fixed(Topology),
+}
+
+impl FromStr for Choice {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Choice, String> {
+        match text {
+            "default" => Ok(Choice::Default),
+            "all" => Ok(Choice::All),
+            other => other.parse().map(Choice::Fixed),
+        }
+    }
+}
 
 /// Thinks of one kind of fault, given a node; of none if it makes no sense now.
 type Kind = fn(&mut Planner, String) -> Option<Fault>;
@@ -86,14 +121,42 @@ pub(crate) struct Planner {
     frozen: BTreeSet<String>,
 }
 
-/// The plan of a seed, for so many nodes and with so many faults.
+/// The plan of a seed, for at most so many nodes and with so many faults.
 pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
+    scenario_in(&Choice::Default, seed, nodes, faults)
+}
+
+/// The same with another choice of topologies.
+pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> Scenario {
+    // Its own, so that a plain plan does not depend on the choice.
+    let mut dice = Dice::new(seed ^ 0x7090_1061);
+    let topology = match choice {
+        Choice::Default if dice.one_in(TOPOLOGY_SHARE) => Topology::draw(DEFAULT_FEATURES, &mut dice),
+        Choice::Default => Topology::default(),
+        Choice::All => Topology::draw(&Feature::all().collect::<Vec<_>>(), &mut dice),
+        Choice::Fixed(topology) => topology.clone(),
+    };
+    let mut dice = Dice::new(seed ^ 0x00CA_1111);
+    let nodes = match () {
+        () if topology.has(Feature::TwoNode) => 2,
+        () if topology.has(Feature::QuorumDevice) => {
+            if dice.one_in(2) {
+                2
+            } else {
+                nodes & !1
+            }
+        }
+        () => nodes,
+    };
+    let is_calm = !topology.is_plain() && dice.one_in(2);
     let guards = format!("Seed {seed}: {faults} faults on {nodes} nodes.");
+    let guards = if topology.is_plain() { guards } else { format!("{guards} Topology: {topology}.") };
     let mut scenario = Scenario {
         guards,
         nodes,
         seed,
         level: model::CompatLevel::NEWEST,
+        topology,
         absent: Vec::new(),
         agents_take: None,
         faults: Vec::new(),
@@ -102,12 +165,16 @@ pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
     // All kinds, half of them, or a third.
     let share = 1 + planner.dice.roll(3);
     planner.lots = lots(TROUBLES.iter().filter(|_| planner.dice.one_in(share)));
+    planner.lots.extend(special::lots(&scenario.topology));
     // Addresses are up at once; databases are not, and much can happen meanwhile.
     scenario.agents_take = (!planner.dice.one_in(3)).then(|| planner.seconds(15));
     // Now and then one comes late, or never.
     if planner.dice.one_in(4) {
         scenario.absent = vec![planner.node()];
         planner.off.extend(scenario.absent.iter().cloned());
+    }
+    if is_calm {
+        scenario.faults = planner.episodes(&scenario.topology, faults);
     }
     let mut at = Duration::ZERO;
     while scenario.faults.len() < faults {
@@ -123,7 +190,7 @@ impl Planner {
     /// Goes on from what was done to a cluster already.
     pub(crate) fn new(scenario: &Scenario, dice: Dice) -> Planner {
         let nodes = scenario.names();
-        let resources = Workload::new(&nodes, scenario.seed).resources();
+        let resources = Workload::of(scenario).resources();
         let mut off: BTreeSet<String> = scenario.absent.iter().cloned().collect();
         let mut frozen = BTreeSet::new();
         for moment in &scenario.faults {
@@ -133,7 +200,8 @@ impl Planner {
                 _ => {}
             }
         }
-        Planner { dice, lots: lots(TROUBLES.iter()), nodes, resources, off, frozen }
+        let lots = lots(TROUBLES.iter()).into_iter().chain(special::lots(&scenario.topology)).collect();
+        Planner { dice, lots, nodes, resources, off, frozen }
     }
 
     /// Now and then almost nothing, now and then long.
@@ -222,7 +290,7 @@ mod tests {
     #[test]
     fn some_seeds_have_most_kinds_of_faults_and_others_few() {
         let kinds = |seed| {
-            let faults = scenario(seed, 5, 200).faults;
+            let faults = scenario_in(&Choice::Fixed(Topology::default()), seed, 5, 200).faults;
             assert_eq!(faults.len(), 200);
             faults.iter().map(|moment| discriminant(&moment.fault)).collect::<HashSet<_>>().len()
         };

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Removes Systole's additions from a message between nodes, as if a Pacemaker node had sent or read it.
+//! `docs/protocol.md` lists them.
+
+use xml::Element;
+
+/// Attributes, on any element of a message outside a CIB.
+const ATTRIBUTES: [&str; 12] = [
+    "cib_agreed",
+    "cib_partial",
+    "cib_census",
+    "cib_uncounted",
+    "cib_left",
+    "cib_blank",
+    "cib_for",
+    "cib_objection",
+    "dc-silent",
+    "dc-unwatched",
+    "leave-unsure",
+    "systole_config",
+];
+
+/// The fencers' announcements.
+const ELEMENT: &str = "watchdogs";
+
+/// Additions are in a message's envelope and in the root of its payload. Below that is configuration and status.
+const DEPTH: usize = 3;
+
+/// Returns the message without additions.
+pub(crate) fn strip(message: &Element) -> Element {
+    let mut message = message.clone();
+    strip_from(&mut message, DEPTH);
+    message
+}
+
+fn strip_from(element: &mut Element, depth: usize) {
+    element.retain_attrs(|attribute| !ATTRIBUTES.contains(&attribute.name().as_str()));
+    if depth > 1 {
+        element.remove_elements(|child| child.name() == ELEMENT);
+        element.elements_mut().for_each(|child| strip_from(child, depth - 1));
+    }
+}

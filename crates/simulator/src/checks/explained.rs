@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! No node is fenced, no resource is stopped and no quorum is lost without a fault or an order that explains it.
+//!
+//! A cause holds from its fault until the cluster has been whole and quiet for [`QUIET`]. A single failure explains the fencing of
+//! its own node only. Failures of several nodes explain anything: the protocol may then fence nodes that it cannot vouch for.
+
+use super::{Kind, Violation};
+use crate::fault::Fault;
+use crate::machines::{Fact, What};
+use crate::topology::{Feature, REMOTE, Topology};
+use crate::workload::WITH_TICKET;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Longer than `failure-timeout` and `cluster-recheck-interval` of the workload, after which resources may move back.
+const QUIET: Duration = Duration::from_secs(130);
+
+/// The time that maintenance mode takes to reach all controllers of a whole cluster.
+const MAINTENANCE_DELAY: Duration = Duration::from_secs(1);
+
+/// The causes that hold.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Open {
+    /// Any resource may be stopped.
+    any_stop: bool,
+    /// Resources may move, and take along those that depend on them.
+    moves: bool,
+    /// Nodes that were told to stop: their resources stop.
+    departed: BTreeSet<String>,
+    /// Nodes with a fault: they may be fenced.
+    failed: BTreeSet<String>,
+    /// Nodes that have truly lost quorum.
+    outvoted: BTreeSet<String>,
+    anything: bool,
+}
+
+/// Follows a run, and collects what nothing explains.
+#[derive(Debug)]
+pub(crate) struct Causes {
+    topology: Topology,
+    independent: BTreeSet<String>,
+    open: Open,
+    quiet_since: Duration,
+    maintenance_since: Option<Duration>,
+    /// The ticket was revoked in a cluster without faults.
+    is_revoked: bool,
+    /// Nodes whose controller believes in quorum.
+    quorate: BTreeSet<String>,
+    /// The number of facts that were judged.
+    judged: usize,
+    pub violations: Vec<Violation>,
+}
+
+impl Open {
+    fn explains_anything(&self) -> bool {
+        self.anything || (!self.failed.is_empty() && self.failed.union(&self.departed).count() > 1)
+    }
+}
+
+impl Causes {
+    /// Begins with the start of a cluster, without the nodes that are `absent`.
+    pub fn new(topology: &Topology, independent: &BTreeSet<String>, absent: &[String]) -> Causes {
+        Causes {
+            topology: topology.clone(),
+            independent: independent.clone(),
+            open: Open { moves: true, failed: absent.iter().cloned().collect(), ..Open::default() },
+            quiet_since: Duration::ZERO,
+            maintenance_since: None,
+            is_revoked: false,
+            quorate: BTreeSet::new(),
+            judged: 0,
+            violations: Vec::new(),
+        }
+    }
+
+    /// Takes in a fault.
+    pub fn add(&mut self, at: Duration, fault: &Fault) {
+        let is_calm = self.open == Open::default();
+        let is_unmanaged = self.maintenance_since.is_some_and(|since| since + MAINTENANCE_DELAY <= at);
+        // Both nodes keep quorum, and race to fence.
+        let is_duel = self.topology.has(Feature::TwoNode);
+        let open = &mut self.open;
+        match fault {
+            Fault::Maintenance(true) => return self.maintenance_since = self.maintenance_since.or(Some(at)),
+            Fault::Maintenance(false) => return self.maintenance_since = None,
+            Fault::RestartRemote if is_calm && is_unmanaged => return,
+            Fault::Heal
+            | Fault::Mend
+            | Fault::Thaw(_)
+            | Fault::Start(_)
+            | Fault::Change(_)
+            | Fault::CleanUp(..)
+            | Fault::Refresh
+            | Fault::ShutdownLock
+            | Fault::Stuck(..)
+            | Fault::SlowSwitch(..)
+            | Fault::SlowQuorumDevice(_)
+            | Fault::Drift(..)
+            | Fault::Calendar(..)
+            | Fault::NoQuorum => return,
+            Fault::Ticket(is_granted) => (open.moves, self.is_revoked) = (true, is_calm && !is_granted),
+            Fault::SetAttribute | Fault::Online(_) | Fault::Clear(_) | Fault::AddNode(_) => open.moves = true,
+            Fault::Standby(node) => _ = open.departed.insert(node.clone()),
+            Fault::Stop(node) | Fault::RemoveNode(node) | Fault::RenameNode(node) if node != REMOTE => {
+                open.departed.insert(node.clone());
+            }
+            Fault::Place(..)
+            | Fault::AddFabric
+            | Fault::Fail(_)
+            | Fault::Flap(..)
+            | Fault::Moody(_)
+            | Fault::NoStart(..)
+            | Fault::NotStarted(_)
+            | Fault::LongStart(..) => open.any_stop = true,
+            Fault::RestartRemote => _ = open.failed.insert(REMOTE.to_owned()),
+            Fault::Split(_)
+            | Fault::Deaf(_)
+            | Fault::FlappingLink(..)
+            | Fault::Unplug(_)
+            | Fault::Freeze(_)
+                if is_duel =>
+            {
+                open.anything = true;
+            }
+            Fault::Split(nodes) => open.failed.extend(nodes.iter().cloned()),
+            Fault::Crash(node)
+            | Fault::Stop(node)
+            | Fault::RemoveNode(node)
+            | Fault::RenameNode(node)
+            | Fault::Deaf(node)
+            | Fault::FlappingLink(node, ..)
+            | Fault::Unplug(node)
+            | Fault::Freeze(node)
+            | Fault::Starve(node)
+            | Fault::Kill(_, node, _)
+            | Fault::Doom(_, node)
+            | Fault::ShortLived(node)
+            | Fault::NoStop(_, node)
+            | Fault::SlowDisk(node, _)
+            | Fault::FullDisk(node)
+            | Fault::OldDisk(node)
+            | Fault::BlankDisk(node)
+            | Fault::Burst(node, _)
+            | Fault::Lag(node, _)
+            | Fault::LoseSbdDisk(node)
+            | Fault::KillServants(node)
+            | Fault::Fence(_, node) => _ = open.failed.insert(node.clone()),
+            // A stop can time out on any node.
+            Fault::Slow(..) | Fault::Unkillable(..) | Fault::FalseSwitch(_) | Fault::LoseRings(_) => {
+                open.anything = true
+            }
+        }
+        self.quiet_since = at;
+    }
+
+    /// Judges the new facts. `outvoted` are the nodes that have truly lost quorum since the last call; `is_whole` is asked whether
+    /// all machines and the network work now.
+    pub fn observe(
+        &mut self,
+        at: Duration,
+        facts: &[Fact],
+        outvoted: Vec<String>,
+        is_whole: impl FnOnce() -> bool,
+    ) {
+        self.open.outvoted.extend(outvoted);
+        if self.maintenance_since.is_some() {
+            // They leave resources running.
+            self.open.failed.extend(self.open.departed.iter().cloned());
+        }
+        for fact in facts.iter().skip(self.judged) {
+            if let Some(text) = self.judge(fact) {
+                let text = format!("{text}, after {:.3?}", fact.at.elapsed());
+                self.violations.push(Violation { kind: Kind::Liveness, check: "explained", text });
+            }
+            if !matches!(fact.what, What::Absent(_)) {
+                self.quiet_since = at;
+            }
+        }
+        self.judged = facts.len();
+        if self.open == Open::default() {
+            return;
+        }
+        if self.maintenance_since.is_some() || !is_whole() {
+            self.quiet_since = at;
+        } else if at >= self.quiet_since + QUIET {
+            let had_no_fault = std::mem::take(&mut self.open) == Open { moves: true, ..Open::default() };
+            if std::mem::take(&mut self.is_revoked) && had_no_fault && runs(facts, WITH_TICKET) {
+                let text = format!("{WITH_TICKET} runs although its ticket was revoked, after {at:.3?}");
+                self.violations.push(Violation {
+                    kind: Kind::Safety,
+                    check: "runs without its ticket",
+                    text,
+                });
+            }
+        }
+    }
+
+    fn judge(&mut self, Fact { node, what, .. }: &Fact) -> Option<String> {
+        let open = &self.open;
+        let has_lost_a_node =
+            !(open.failed.is_empty() && open.departed.is_empty() && open.outvoted.is_empty());
+        // A remote or guest node depends on the host of its connection, and a guest on its container.
+        let is_remote = self.topology.remote_nodes().contains(&node.as_str());
+        let may_be_fenced = open.explains_anything()
+            || open.failed.contains(node)
+            || open.outvoted.contains(node)
+            || (is_remote && !(open.failed.is_empty() && open.outvoted.is_empty()));
+        match what {
+            What::Quorate => _ = self.quorate.insert(node.clone()),
+            What::Dead => _ = self.quorate.remove(node),
+            What::Outvoted
+                if self.quorate.remove(node) && !may_be_fenced && !open.departed.contains(node) =>
+            {
+                return Some(format!("{node} is told that it has lost quorum"));
+            }
+            What::Fenced if !may_be_fenced => return Some(format!("{node} is fenced")),
+            What::Stopped(resource) => {
+                let may_move =
+                    (open.moves || has_lost_a_node) && (is_remote || !self.independent.contains(resource));
+                if !(may_be_fenced || may_move || open.any_stop || open.departed.contains(node)) {
+                    return Some(format!("{resource} is stopped on {node}"));
+                }
+            }
+            _ => {}
+        }
+        None
+    }
+}
+
+fn runs(facts: &[Fact], wanted: &str) -> bool {
+    let mut nodes = BTreeSet::new();
+    for Fact { node, what, .. } in facts {
+        match what {
+            What::Started(resource) if resource == wanted => _ = nodes.insert(node),
+            What::Stopped(resource) | What::Failed(resource) if resource == wanted => _ = nodes.remove(node),
+            What::Dead => _ = nodes.remove(node),
+            _ => {}
+        }
+    }
+    !nodes.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use model::Instant;
+
+    /// Returns what is unexplained of a fact that follows these faults in a cluster at rest, after so many quiet seconds.
+    fn unexplained(faults: &[&str], after_s: u64, node: &str, what: What) -> usize {
+        let mut causes = Causes::new(&Topology::default(), &["c".to_owned()].into(), &[]);
+        causes.observe(QUIET, &[], Vec::new(), || true);
+        faults.iter().for_each(|fault| causes.add(QUIET, &fault.parse().unwrap()));
+        let at = QUIET + Duration::from_secs(after_s);
+        causes.observe(at, &[], Vec::new(), || true);
+        let fact = Fact { at: Instant::since_origin(at), node: node.to_owned(), what };
+        causes.observe(at, &[fact], Vec::new(), || true);
+        causes.violations.len()
+    }
+
+    #[test]
+    fn a_fault_explains_its_own_node_for_a_while() {
+        assert_eq!(unexplained(&["crash n1"], 1, "n1", What::Fenced), 0);
+        assert_eq!(unexplained(&["crash n1"], 1, "n2", What::Fenced), 1);
+        assert_eq!(unexplained(&["crash n1"], 200, "n1", What::Fenced), 1);
+        assert_eq!(unexplained(&["stop n1"], 1, "n1", What::Fenced), 1);
+        assert_eq!(unexplained(&["crash n1", "crash n3"], 1, "n2", What::Fenced), 0);
+    }
+
+    #[test]
+    fn only_dependent_resources_stop_elsewhere() {
+        let stopped = |resource: &str| What::Stopped(resource.to_owned());
+        assert_eq!(unexplained(&["crash n1"], 1, "n2", stopped("r")), 0);
+        assert_eq!(unexplained(&["crash n1"], 1, "n2", stopped("c")), 1);
+        assert_eq!(unexplained(&["refresh"], 1, "n2", stopped("r")), 1);
+    }
+}

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A model of Corosync's rings, node list and `votequorum`, which feeds each daemon's real [`Tracker`].
+//!
+//! Plain clusters get their memberships straight from [`Network`]; all other topologies get them from here.
+
+use crate::AnyEvent;
+use crate::network::{Network, Seat};
+use crate::topology::{Feature, Topology};
+use cluster::corosync::{Listed, NODE_DOWN, NODE_UP, Process, QUORUM_LATE, Tracker};
+use messages::core::{ClusterNode, Input};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A new ring has the greatest number that any of its members has stored, plus this (`memb_state_commit_token_create` in
+/// Corosync's `totemsrp.c`).
+const RING_STEP: u64 = 4;
+
+/// The rule for a partition with exactly half of the nodes (votequorum(5), corosync-qdevice(8)).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum TieRule {
+    /// It has no quorum.
+    None,
+    /// It has quorum if its node has seen the other one since Corosync started (`two_node`, `wait_for_all`).
+    TwoNode,
+    /// A quorum device gives its vote to one such partition (`ffsplit`).
+    Device,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Ring {
+    number: u64,
+    members: BTreeSet<u32>,
+    formed_at: Duration,
+    /// Until then quorum is unknown, and no message is delivered.
+    synchronized_at: Duration,
+}
+
+/// One process in its group, and what it was told last.
+#[derive(Debug)]
+struct Client {
+    pid: u32,
+    tracker: Tracker,
+    list: BTreeMap<u32, Arc<str>>,
+    ring: Option<Ring>,
+    processes: BTreeMap<u32, u32>,
+    quorum: Option<(u64, bool)>,
+}
+
+/// Corosync on all nodes.
+#[derive(Debug)]
+pub(crate) struct Corosync {
+    tie_rule: TieRule,
+    /// The node list, which is reloaded on all nodes at once.
+    pub list: BTreeMap<u32, Arc<str>>,
+    /// The ring numbers on the nodes' disks.
+    stored: BTreeMap<u32, u64>,
+    rings: BTreeMap<u32, Ring>,
+    clients: BTreeMap<Seat, Client>,
+    has_seen_all: BTreeSet<u32>,
+    /// The partition that has the quorum device's vote.
+    device_choice: BTreeSet<u32>,
+    /// How long the quorum device takes to vote in a new ring.
+    pub device_delay: Duration,
+}
+
+impl Corosync {
+    pub fn new(nodes: &[ClusterNode], topology: &Topology) -> Corosync {
+        let tie_rule = match (topology.has(Feature::TwoNode), topology.has(Feature::QuorumDevice)) {
+            (true, _) => TieRule::TwoNode,
+            (_, true) => TieRule::Device,
+            _ => TieRule::None,
+        };
+        Corosync {
+            tie_rule,
+            list: nodes.iter().map(|node| (node.id, Arc::clone(&node.name))).collect(),
+            stored: BTreeMap::new(),
+            rings: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            has_seen_all: BTreeSet::new(),
+            device_choice: BTreeSet::new(),
+            device_delay: Duration::ZERO,
+        }
+    }
+
+    /// Deletes a node's `ringid_*` file.
+    pub fn lose_ring_number(&mut self, node: u32) {
+        self.stored.remove(&node);
+    }
+
+    /// Forms the rings that the network allows. Returns after which delays the daemons have to be informed again.
+    pub fn form_rings(&mut self, network: &Network, now: Duration) -> Vec<Duration> {
+        self.rings.retain(|node, _| network.is_up(*node));
+        self.has_seen_all.retain(|node| network.is_up(*node));
+        let delay = if self.tie_rule == TieRule::Device { self.device_delay } else { Duration::ZERO };
+        let mut is_any_new = false;
+        for node in network.nodes().iter().map(|node| node.id).filter(|node| network.is_up(*node)) {
+            let members = network.members_with(node);
+            let own = self.rings.get(&node).filter(|ring| ring.members == members);
+            if own.is_some() && members.iter().all(|member| self.rings.get(member) == own) {
+                continue;
+            }
+            let highest = members.iter().filter_map(|member| self.stored.get(member)).max();
+            let number = highest.unwrap_or(&0) + RING_STEP;
+            if members.len() == self.list.len() {
+                self.has_seen_all.extend(&members);
+            }
+            let ring = Ring { number, members, formed_at: now, synchronized_at: now + delay };
+            for member in &ring.members {
+                self.stored.insert(*member, number);
+                self.rings.insert(*member, ring.clone());
+            }
+            is_any_new = true;
+        }
+        let halves = self
+            .rings
+            .iter()
+            .filter(|(node, ring)| ring.members.len() * 2 == self.list.len() && !network.is_unseen(**node));
+        let halves: Vec<&BTreeSet<u32>> = halves.map(|(_, ring)| &ring.members).collect();
+        if !halves.contains(&&self.device_choice) {
+            self.device_choice = halves.first().map(|half| (*half).clone()).unwrap_or_default();
+        }
+        [QUORUM_LATE, delay]
+            .into_iter()
+            .filter(|after| is_any_new && !after.is_zero() && *after <= delay)
+            .collect()
+    }
+
+    /// Whether the node's ring has enough votes.
+    pub fn is_quorate(&self, node: u32) -> bool {
+        let Some(ring) = self.rings.get(&node) else { return false };
+        let wins_tie = match self.tie_rule {
+            TieRule::None => false,
+            TieRule::TwoNode => self.has_seen_all.contains(&node),
+            TieRule::Device => self.device_choice == ring.members,
+        };
+        ring.members.len() * 2 + usize::from(wins_tie) > self.list.len()
+    }
+
+    /// Whether the node's ring waits for the quorum device.
+    pub fn is_synchronizing(&self, node: u32, now: Duration) -> bool {
+        self.rings.get(&node).is_some_and(|ring| now < ring.synchronized_at)
+    }
+
+    /// The size of the node's ring; `None` if Corosync does not run there.
+    pub fn ring_size(&self, node: u32) -> Option<usize> {
+        self.rings.get(&node).map(|ring| ring.members.len())
+    }
+
+    /// Reports all changes to a process, and returns what its daemon receives.
+    pub fn report(&mut self, seat: Seat, network: &Network, now: Duration) -> Vec<Input<AnyEvent>> {
+        let (group, node) = seat;
+        let quorate = self.is_quorate(node) && network.has_votes();
+        let (Some(ring), Some(pid)) = (self.rings.get(&node), network.process(seat)) else {
+            return Vec::new();
+        };
+        let is_synchronized = now >= ring.synchronized_at;
+        if self.clients.get(&seat).is_none_or(|client| client.pid != pid) {
+            self.clients.remove(&seat);
+            // Corosync defers the request to join.
+            if is_synchronized {
+                self.clients.insert(seat, Client::new(node, pid, &self.list));
+            }
+        }
+        let Some(client) = self.clients.get_mut(&seat) else { return Vec::new() };
+        let mut inputs = Vec::new();
+        let is_new_ring = client.ring.as_ref() != Some(ring);
+        if is_new_ring || is_synchronized {
+            let process = |member: &u32| Some((*member, network.process((group, *member))?));
+            client.change_processes(ring, ring.members.iter().filter_map(process).collect());
+        }
+        if is_new_ring {
+            client.tracker.ring(ring.number, &ring.members.iter().copied().collect::<Vec<_>>());
+            client.ring = Some(ring.clone());
+            inputs.extend(client.tracker.waits_for_quorum().then_some(Input::QuorumUnknown));
+        }
+        if is_synchronized {
+            if client.list != self.list {
+                client.list.clone_from(&self.list);
+                client.tracker.reload(listed(&self.list));
+            }
+            if client.quorum.replace((ring.number, quorate)) != Some((ring.number, quorate)) {
+                client.tracker.quorum(ring.number, quorate);
+            }
+        } else if now >= ring.formed_at + QUORUM_LATE {
+            client.tracker.quorum_is_late();
+        }
+        inputs.extend(client.tracker.take_memberships().into_iter().map(Input::Membership));
+        inputs
+    }
+
+    /// Returns what a daemon receives for a message: the memberships that the sender's name causes, then the message.
+    pub fn receive(&mut self, seat: Seat, from: u32, message: &xml::Element) -> Vec<Input<AnyEvent>> {
+        let (Some(client), Some(used)) = (self.clients.get_mut(&seat), self.list.get(&from)) else {
+            return Vec::new();
+        };
+        let known = client.tracker.name_of(from).cloned();
+        let Ok(name) = client.tracker.learn(from, used) else { return Vec::new() };
+        let memberships =
+            if known.as_ref() == Some(&name) { Vec::new() } else { client.tracker.take_memberships() };
+        let message =
+            Input::ClusterMessage { from: ClusterNode { id: from, name }, message: message.clone() };
+        memberships.into_iter().map(Input::Membership).chain([message]).collect()
+    }
+}
+
+fn listed(list: &BTreeMap<u32, Arc<str>>) -> Vec<Listed> {
+    list.iter()
+        .map(|(id, name)| Listed { id: *id, name: Some(name.to_string()), ..Listed::default() })
+        .collect()
+}
+
+impl Client {
+    fn new(node: u32, pid: u32, list: &BTreeMap<u32, Arc<str>>) -> Client {
+        let (tracker, _) = Tracker::new(node, listed(list));
+        Client { pid, tracker, list: list.clone(), ring: None, processes: BTreeMap::new(), quorum: None }
+    }
+
+    /// Reports who has left, then who has joined, as `cpg_sync_activate` in Corosync's `cpg.c` does.
+    fn change_processes(&mut self, ring: &Ring, now: BTreeMap<u32, u32>) {
+        let before = std::mem::replace(&mut self.processes, now);
+        let was_member = |node: &u32| self.ring.as_ref().is_none_or(|old| old.members.contains(node));
+        let (mut stayed, mut left, mut joined) = (Vec::new(), Vec::new(), Vec::new());
+        for (&node, &pid) in &before {
+            let reason = if ring.members.contains(&node) { 0 } else { NODE_DOWN };
+            let list = if self.processes.get(&node) == Some(&pid) { &mut stayed } else { &mut left };
+            list.push(Process { node, pid, reason });
+        }
+        for (&node, &pid) in self.processes.iter().filter(|(node, pid)| before.get(node) != Some(pid)) {
+            joined.push(Process { node, pid, reason: if was_member(&node) { 0 } else { NODE_UP } });
+        }
+        if !left.is_empty() {
+            self.tracker.processes(&stayed, &left, &[]);
+        }
+        if !joined.is_empty() {
+            self.tracker.processes(&stayed, &[], &joined);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The faults and repairs of each feature of a topology.
+
+use super::Kind;
+use crate::fault::Fault;
+use crate::topology::{Feature, REMOTE, Topology};
+use messages::core::Service;
+use std::time::Duration;
+
+fn remote() -> String {
+    REMOTE.to_owned()
+}
+
+/// Features, of which any one allows the fault; its weight; the fault.
+const FAULTS: &[(&[Feature], usize, Kind)] = &[
+    (&[Feature::QuorumDevice], 5, |plan, _| Some(Fault::SlowQuorumDevice(plan.seconds(30)))),
+    (&[Feature::NodeList], 3, |_, node| Some(Fault::RemoveNode(node))),
+    (&[Feature::NodeList], 4, |_, node| Some(Fault::AddNode(node))),
+    (&[Feature::NodeList], 3, |_, node| Some(Fault::RenameNode(node))),
+    (&[Feature::LostRings], 3, |plan, _| Some(plan.lose_rings())),
+    (&[Feature::LostRings], 5, |_, node| Some(Fault::Change(node))),
+    (&[Feature::Watchdog, Feature::SbdDisk], 3, |_, node| Some(Fault::KillServants(node))),
+    (&[Feature::Watchdog], 3, |plan, node| plan.turn_off(node).map(Fault::Stop)),
+    (&[Feature::SbdDisk], 3, |_, node| Some(Fault::Unplug(node))),
+    (&[Feature::SbdDisk], 1, |_, node| Some(Fault::LoseSbdDisk(node))),
+    (&[Feature::Levels], 4, super::Planner::stuck),
+    (&[Feature::Unfencing], 5, |_, _| Some(Fault::AddFabric)),
+    (&[Feature::Migration], 4, |plan, node| Some(Fault::Place("vm".to_owned(), node, !plan.dice.one_in(4)))),
+    (&[Feature::Tickets], 5, |plan, _| Some(Fault::Ticket(plan.dice.one_in(2)))),
+    (&[Feature::Remote, Feature::Guest, Feature::Bundle], 2, |_, _| Some(Fault::Refresh)),
+    (&[Feature::Remote], 1, |_, _| Some(Fault::Crash(remote()))),
+    (&[Feature::Remote], 1, |_, _| Some(Fault::Stop(remote()))),
+    (&[Feature::Remote], 2, |_, _| Some(Fault::Start(remote()))),
+    (&[Feature::Remote], 2, |_, _| Some(Fault::Unplug(remote()))),
+    (&[Feature::Remote], 1, |_, _| Some(Fault::Kill(Service::Execd, remote(), Duration::from_secs(1)))),
+    (&[Feature::Remote], 1, |_, node| Some(Fault::Fence(node, remote()))),
+    (&[Feature::Remote], 3, |_, _| Some(Fault::RestartRemote)),
+    (&[Feature::Remote], 2, |_, _| Some(Fault::SetAttribute)),
+];
+
+/// Returns those of a topology, each as many times as it weighs.
+pub(super) fn lots(topology: &Topology) -> Vec<Kind> {
+    let allowed =
+        FAULTS.iter().filter(|(features, ..)| features.iter().any(|feature| topology.has(*feature)));
+    allowed.flat_map(|&(_, weight, kind)| std::iter::repeat_n(kind, weight)).collect()
+}
+
+impl super::Planner {
+    /// A bare majority starts again.
+    fn lose_rings(&mut self) -> Fault {
+        self.off = self.nodes.iter().cloned().collect();
+        while self.off.len() * 2 >= self.nodes.len() {
+            let node = self.node();
+            self.off.remove(&node);
+        }
+        Fault::LoseRings(self.nodes.iter().filter(|node| !self.off.contains(*node)).cloned().collect())
+    }
+}

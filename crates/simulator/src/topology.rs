@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The set-up of a simulated cluster beyond its nodes and one power switch: a set of features.
+
+use crate::chance::Dice;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+
+/// The name of the remote node, and of its connection resource.
+pub const REMOTE: &str = "far1";
+/// The containers of guest nodes and bundle replicas, each with the name of its node.
+pub const GUEST: (&str, &str) = ("box", "guest1");
+/// See [`GUEST`].
+pub const REPLICAS: [(&str, &str); 2] = [("b-podman-0", "b-0"), ("b-podman-1", "b-1")];
+/// Appended to a machine's name when it is renamed in Corosync's node list.
+pub const RENAMED: &str = "-new";
+
+/// One part of a topology.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Feature {
+    /// Two nodes with Corosync's `two_node`.
+    TwoNode,
+    /// A quorum device that breaks ties, and may answer late.
+    QuorumDevice,
+    /// Nodes are removed, added and renamed.
+    NodeList,
+    /// Nodes lose Corosync's ring number.
+    LostRings,
+    /// Fencing by SBD without a disk.
+    Watchdog,
+    /// Fencing by SBD with one disk.
+    SbdDisk,
+    /// A second fencing level with two power strips.
+    Levels,
+    /// A fabric device that has to unfence nodes is added.
+    Unfencing,
+    /// A resource that migrates.
+    Migration,
+    /// A resource that depends on a ticket.
+    Tickets,
+    /// A remote node.
+    Remote,
+    /// A guest node.
+    Guest,
+    /// A bundle with two replicas.
+    Bundle,
+    /// Every second node sends, receives and stores none of Systole's additions.
+    PacemakerPeers,
+}
+
+const NAMES: [(Feature, &str); 14] = [
+    (Feature::TwoNode, "two-node"),
+    (Feature::QuorumDevice, "qdevice"),
+    (Feature::NodeList, "node-list"),
+    (Feature::LostRings, "lost-rings"),
+    (Feature::Watchdog, "watchdog"),
+    (Feature::SbdDisk, "sbd-disk"),
+    (Feature::Levels, "levels"),
+    (Feature::Unfencing, "unfencing"),
+    (Feature::Migration, "migration"),
+    (Feature::Tickets, "tickets"),
+    (Feature::Remote, "remote"),
+    (Feature::Guest, "guest"),
+    (Feature::Bundle, "bundle"),
+    (Feature::PacemakerPeers, "pacemaker-peers"),
+];
+
+/// Pairs that no topology has together.
+const CONFLICTS: [(Feature, Feature); 9] = [
+    (Feature::TwoNode, Feature::QuorumDevice),
+    (Feature::TwoNode, Feature::NodeList),
+    (Feature::TwoNode, Feature::Watchdog),
+    (Feature::QuorumDevice, Feature::NodeList),
+    (Feature::Watchdog, Feature::SbdDisk),
+    (Feature::Watchdog, Feature::Levels),
+    (Feature::Watchdog, Feature::Unfencing),
+    (Feature::SbdDisk, Feature::Levels),
+    (Feature::SbdDisk, Feature::Unfencing),
+];
+
+impl Feature {
+    /// All of them.
+    pub fn all() -> impl Iterator<Item = Feature> {
+        NAMES.iter().map(|(feature, _)| *feature)
+    }
+
+    fn name(self) -> &'static str {
+        NAMES.iter().find(|(feature, _)| *feature == self).map_or("", |(_, name)| name)
+    }
+}
+
+/// The features of a cluster; none for a plain one.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Topology(BTreeSet<Feature>);
+
+impl Topology {
+    /// Draws one to four features that fit together.
+    pub(crate) fn draw(from: &[Feature], dice: &mut Dice) -> Topology {
+        let mut topology = Topology::default();
+        for _ in 0..=dice.roll(4) {
+            let feature = dice.pick(from).filter(|feature| topology.conflict_with(**feature).is_none());
+            topology.0.extend(feature);
+        }
+        topology
+    }
+
+    fn conflict_with(&self, new: Feature) -> Option<Feature> {
+        let conflicts = |old: &Feature| CONFLICTS.contains(&(*old, new)) || CONFLICTS.contains(&(new, *old));
+        self.0.iter().copied().find(conflicts)
+    }
+
+    /// Whether it has this feature.
+    pub fn has(&self, feature: Feature) -> bool {
+        self.0.contains(&feature)
+    }
+
+    /// Whether it has no feature.
+    pub fn is_plain(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether cluster nodes and the remote node run SBD.
+    pub fn has_sbd(&self) -> bool {
+        self.has(Feature::Watchdog) || self.has(Feature::SbdDisk)
+    }
+
+    /// The containers that are nodes, each with the name of its node.
+    pub fn guests(&self) -> Vec<(&'static str, &'static str)> {
+        let replicas = REPLICAS.into_iter().filter(|_| self.has(Feature::Bundle));
+        self.has(Feature::Guest).then_some(GUEST).into_iter().chain(replicas).collect()
+    }
+
+    /// The names of the nodes that are not in Corosync.
+    pub fn remote_nodes(&self) -> Vec<&'static str> {
+        let guests = self.guests().into_iter().map(|(_, node)| node);
+        self.has(Feature::Remote).then_some(REMOTE).into_iter().chain(guests).collect()
+    }
+}
+
+impl fmt::Display for Topology {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<&str> = self.0.iter().map(|feature| feature.name()).collect();
+        f.write_str(&if names.is_empty() { "plain".to_owned() } else { names.join(",") })
+    }
+}
+
+impl FromStr for Topology {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Topology, String> {
+        let mut topology = Topology::default();
+        for word in text.split(',').map(str::trim).filter(|word| *word != "plain") {
+            let Some(feature) = Feature::all().find(|feature| feature.name() == word) else {
+                let names: Vec<&str> = Feature::all().map(Feature::name).collect();
+                return Err(format!(
+                    "'{word}' is no topology: expected 'plain', or some of {}",
+                    names.join(",")
+                ));
+            };
+            if let Some(other) = topology.conflict_with(feature) {
+                return Err(format!("'{word}' and '{}' exclude each other: leave one out", other.name()));
+            }
+            topology.0.insert(feature);
+        }
+        Ok(topology)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_drawn_topology_can_be_read_again() {
+        let all: Vec<Feature> = Feature::all().collect();
+        let drawn: Vec<Topology> = (0..200).map(|seed| Topology::draw(&all, &mut Dice::new(seed))).collect();
+        for topology in &drawn {
+            assert_eq!(topology.to_string().parse().as_ref(), Ok(topology));
+        }
+        assert!(all.iter().all(|feature| drawn.iter().any(|topology| topology.has(*feature))));
+    }
+
+    #[test]
+    fn errors_name_the_word() {
+        assert!("levels,tape".parse::<Topology>().unwrap_err().starts_with("'tape' is no topology"));
+        assert!("watchdog,levels".parse::<Topology>().unwrap_err().contains("exclude each other"));
+    }
+}

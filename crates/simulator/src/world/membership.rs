@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster layer as the daemons see it: messages between nodes, memberships, and the node list.
+
+use super::{Delivery, Place, World};
+use crate::additions;
+use crate::timeline::{Event, Message};
+use crate::topology::RENAMED;
+use messages::core::{ClusterNode, Input};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use xml::Element;
+
+impl World {
+    pub(super) fn send(&mut self, from: Place, to: Option<&str>, message: &Element) {
+        let (Some(source), Some(group)) = (self.cluster_node(from.0), from.1.group()) else { return };
+        let is_synchronizing =
+            self.corosync.as_ref().is_some_and(|corosync| corosync.is_synchronizing(from.0, self.clock));
+        if is_synchronizing
+            || self
+                .network
+                .partition_of(from.0)
+                .is_some_and(|partition| self.without_token.contains(&partition))
+        {
+            let incarnation = self.processes.get(&from).map_or(0, |process| process.incarnation);
+            self.unsent.push((from, incarnation, to.map(Arc::from), message.clone()));
+            return;
+        }
+        let is_addressed = |id: &u32| {
+            to.is_none_or(|to| self.cluster_node(*id).is_some_and(|node| to.eq_ignore_ascii_case(&node.name)))
+        };
+        let nodes = self.network.nodes().iter().map(|node| node.id);
+        let receivers: Vec<u32> =
+            nodes.filter(is_addressed).filter(|id| self.network.can_hear(from.0, *id)).collect();
+        self.witness(from.0, || Event::Sent(Message::read(from.1, message, receivers.clone())));
+        for id in receivers {
+            let is_plain = |id| self.physics.is_pacemaker_peer(id);
+            let stripped = (is_plain(id) || is_plain(from.0)).then(|| additions::strip(message));
+            let message = stripped.as_ref().unwrap_or(message);
+            let Some(corosync) = &mut self.corosync else {
+                let input = Input::ClusterMessage { from: source.clone(), message: message.clone() };
+                self.deliver_in_order((id, from.1), input);
+                continue;
+            };
+            for input in corosync.receive((group, id), from.0, message) {
+                self.deliver_in_order((id, from.1), input);
+            }
+        }
+    }
+
+    /// Tells every daemon that is in a group who else is. Goes the way of messages, so it has its place in their order.
+    pub(super) fn announce_membership(&mut self) {
+        self.without_token.clear();
+        let delays = self.corosync.as_mut().map(|corosync| corosync.form_rings(&self.network, self.clock));
+        for delay in delays.unwrap_or_default() {
+            self.schedule(delay, Delivery::Announce);
+        }
+        self.note_quorum();
+        let places: Vec<Place> = self.processes.keys().copied().collect();
+        for place in places {
+            let Some(group) = place.1.group() else { continue };
+            let inputs = match &mut self.corosync {
+                Some(corosync) => corosync.report((group, place.0), &self.network, self.clock),
+                None => vec![Input::Membership(self.network.membership(group, place.0))],
+            };
+            for input in inputs {
+                self.deliver_in_order(place, input);
+            }
+        }
+        for (from, incarnation, to, message) in std::mem::take(&mut self.unsent) {
+            let sender = self.processes.get(&from);
+            // A wait for a quorum device is long enough for the sender to be replaced.
+            if sender.is_some_and(|process| process.incarnation == incarnation || self.corosync.is_none()) {
+                self.send(from, to.as_deref(), &message);
+            }
+        }
+    }
+
+    fn note_quorum(&mut self) {
+        let has_votes = |node: &u32| match &self.corosync {
+            Some(corosync) => corosync.is_quorate(*node),
+            None => self.network.members_with(*node).len() * 2 > self.network.nodes().len(),
+        };
+        let up = self.network.nodes().iter().map(|node| node.id).filter(|node| self.network.is_up(*node));
+        let (quorate, others): (BTreeSet<u32>, BTreeSet<u32>) =
+            up.partition(|node| self.network.has_votes() && has_votes(node));
+        self.outvoted.extend(self.quorate.intersection(&others));
+        self.quorate = quorate;
+    }
+
+    /// The nodes that have truly lost quorum since the last call.
+    pub fn take_outvoted(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.outvoted).into_iter().map(|node| self.name(node)).collect()
+    }
+
+    /// The machine's entry in the node list.
+    pub(super) fn cluster_node(&self, id: u32) -> Option<ClusterNode> {
+        match &self.corosync {
+            Some(corosync) => Some(ClusterNode { id, name: Arc::clone(corosync.list.get(&id)?) }),
+            None => self.network.nodes().iter().find(|node| node.id == id).cloned(),
+        }
+    }
+
+    /// Whether the node list has this machine.
+    pub fn is_listed(&self, node: &str) -> bool {
+        self.node(node).and_then(|node| self.cluster_node(node.id)).is_some()
+    }
+
+    /// The name by which the cluster knows a machine.
+    pub fn uname(&self, node: &str) -> String {
+        self.physics.uname(node)
+    }
+
+    /// Stops Corosync on a machine whose Pacemaker is stopped.
+    pub fn stop_corosync(&mut self, node: &str) {
+        let Some(id) = self.node(node).map(|node| node.id).filter(|_| self.is_off(node)) else { return };
+        self.stop_sbd(id);
+        self.network.lose(id);
+        self.announce_membership();
+    }
+
+    /// Adds a machine to the node list or removes it, and reloads the list on all nodes.
+    pub fn set_listed(&mut self, node: &str, is_listed: bool) {
+        let (name, Some(machine)) = (self.uname(node), self.node(node)) else { return };
+        let Some(corosync) = &mut self.corosync else { return };
+        corosync.list.remove(&machine.id);
+        corosync.list.extend(is_listed.then(|| (machine.id, Arc::from(name.as_str()))));
+        self.note(
+            node,
+            format_args!("is {} the node list as {name}", if is_listed { "in" } else { "no longer in" }),
+        );
+        self.announce_membership();
+    }
+
+    /// Gives a machine its other name in the node list.
+    pub fn rename(&mut self, node: &str) {
+        if self.physics.unames.remove(node).is_none() {
+            self.physics.unames.insert(node.to_owned(), format!("{node}{RENAMED}"));
+        }
+        self.set_listed(node, true);
+    }
+
+    /// Deletes Corosync's ring number from a machine's disk.
+    pub fn lose_ring_number(&mut self, node: &str) {
+        if let (Some(node), Some(corosync)) = (self.node(node), &mut self.corosync) {
+            corosync.lose_ring_number(node.id);
+        }
+    }
+
+    /// Sets how long the quorum device takes to vote in a new ring.
+    pub fn set_device_delay(&mut self, delay: Duration) {
+        if let Some(corosync) = &mut self.corosync {
+            corosync.device_delay = delay;
+        }
+    }
+}

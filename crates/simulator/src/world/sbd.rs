@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! SBD on a node: the real inquisitor and servants, with a model of their processes, the disk and the watchdog.
+//!
+//! The Pacemaker servant is an IPC client of the node's daemons. It queries the CIB instead of applying patches, which gives it
+//! the same CIB for less work.
+
+use super::{Caller, Delivery, IPC_DELAY, Place, World};
+use crate::topology::Feature;
+use ::sbd::core::health::{Health, Layer};
+use ::sbd::core::inquisitor::{Ending, Event, Fate, Inquisitor, Order, Subject, Terms};
+use ::sbd::core::servants::{
+    CLIENT_NAME, ClusterServant, PacemakerServant, PacemakerTerms, REPLY_TIMEOUT, Stack,
+};
+use ::sbd::core::settings::{CommandLine, Settings};
+use messages::cib::{self, Command, DIFF_NOTIFY, Reply, option};
+use messages::controller::Envelope;
+use messages::core::{Input, Service};
+use messages::fencer::SbdState;
+use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM};
+use model::CompatLevel;
+use std::time::Duration;
+use xml::Element;
+
+/// `SBD_WATCHDOG_TIMEOUT`, in seconds. Fencing waits twice as long, which covers the longest lag of a node.
+pub(crate) const WATCHDOG_S: u32 = 15;
+/// `quorum.device.sync_timeout` beside SBD, which has to be below the watchdog's timeout.
+pub(crate) const SYNC_TIMEOUT_S: u32 = 8;
+const WATCHDOG: Duration = Duration::from_secs(WATCHDOG_S as u64);
+const LOOP: Duration = Duration::from_secs(1);
+
+/// The numbers of the Pacemaker servant's requests.
+const OTHER_CALL: i32 = 1;
+const LOOP_QUERY: i32 = 2;
+const CHANGE_QUERY: i32 = 3;
+
+pub(super) enum SbdInput {
+    Loop,
+    Response(Service, i32, Element),
+    Event(Service, Element),
+    Disconnected(Service),
+}
+
+pub(super) struct Sbd {
+    life: u64,
+    inquisitor: Inquisitor,
+    subjects: Vec<Subject>,
+    /// When the watchdog fires; `None` until it is armed.
+    fires_at: Option<Duration>,
+    watches_disk: bool,
+    cluster: Option<ClusterServant>,
+    pacemaker: Option<PacemakerProcess>,
+}
+
+struct PacemakerProcess {
+    core: PacemakerServant,
+    cib: Option<Element>,
+    is_judged: bool,
+    /// When this loop's query was sent; `None` once it has a reply.
+    asked_at: Option<Duration>,
+}
+
+impl World {
+    /// Starts SBD if the machine has one that does not run. Returns false if it cannot start, and so Pacemaker does not.
+    pub(super) fn start_sbd(&mut self, node: u32) -> bool {
+        let name = self.name(node);
+        if !self.physics.has_sbd(&name) || self.sbds.contains_key(&node) {
+            return true;
+        }
+        let has_disk = self.physics.topology.has(Feature::SbdDisk);
+        let devices = has_disk.then(|| "/dev/shared".to_owned()).into_iter().collect();
+        let line = CommandLine { devices, watchdog_s: Some(WATCHDOG_S), ..CommandLine::default() };
+        let settings =
+            Settings::new(&line, |_| None).ok().filter(|_| !has_disk || self.physics.reaches_sbd_disk(&name));
+        let Some(terms) = settings.as_ref().map(Terms::of) else { return false };
+        let (life, subjects) = (self.next_incarnation, terms.subjects.clone());
+        self.next_incarnation += 1;
+        let inquisitor = Inquisitor::new(terms, self.now_on(node).instant);
+        let sbd = Sbd {
+            life,
+            inquisitor,
+            subjects,
+            fires_at: None,
+            watches_disk: false,
+            cluster: None,
+            pacemaker: None,
+        };
+        self.sbds.insert(node, sbd);
+        self.inquire(node, Event::Tick);
+        self.deliver_to_sbd(node, SbdInput::Loop);
+        true
+    }
+
+    pub(super) fn stop_sbd(&mut self, node: u32) {
+        self.inquire(node, Event::Stop);
+    }
+
+    /// Kills the servants that monitor Pacemaker and the cluster layer.
+    pub fn kill_servants(&mut self, node: &str) {
+        let Some(id) = self.node(node).map(|node| node.id).filter(|id| !self.stands_still(*id)) else {
+            return;
+        };
+        for subject in [Subject::Cluster, Subject::Pacemaker] {
+            self.end_servant(id, &subject, Ending::Failed);
+        }
+    }
+
+    /// Whether SBD runs on a machine, which has power then.
+    pub fn runs_sbd(&self, node: &str) -> bool {
+        self.node(node).is_some_and(|node| self.sbds.contains_key(&node.id))
+    }
+
+    fn stands_still(&self, node: u32) -> bool {
+        self.frozen.contains_key(&node) && !self.starved.contains(&node)
+    }
+
+    pub(super) fn deliver_to_sbd(&mut self, node: u32, input: SbdInput) {
+        if let Some(life) = self.sbds.get(&node).map(|sbd| sbd.life) {
+            self.schedule(IPC_DELAY, Delivery::Sbd { node, life, input });
+        }
+    }
+
+    pub(super) fn sbd_input(&mut self, node: u32, life: u64, input: SbdInput) {
+        let Some(sbd) = self.sbds.get(&node).filter(|sbd| sbd.life == life) else { return };
+        if sbd.fires_at.is_some_and(|at| at <= self.clock) {
+            let name = self.name(node);
+            self.note(&name, "is reset by its watchdog");
+            return self.reset(&name);
+        }
+        if matches!(input, SbdInput::Loop) {
+            self.schedule(LOOP, Delivery::Sbd { node, life, input: SbdInput::Loop });
+        }
+        match input {
+            _ if self.stands_still(node) => {}
+            SbdInput::Loop => {
+                self.inquire(node, Event::Tick);
+                self.watch_disk(node);
+                self.watch_cluster(node);
+                self.watch_pacemaker(node);
+            }
+            SbdInput::Event(Service::Pacemakerd, message) => self.ping_answered(node, &message),
+            SbdInput::Event(..) => self.query_cib(node, CHANGE_QUERY),
+            SbdInput::Response(Service::Pacemakerd, ..)
+            | SbdInput::Response(_, OTHER_CALL, _)
+            | SbdInput::Disconnected(Service::Pacemakerd) => {}
+            SbdInput::Response(_, call, message) => self.query_answered(node, call, &message),
+            SbdInput::Disconnected(_) => self.cib_lost(node),
+        }
+    }
+
+    // --- the inquisitor -----------------------------------------------------------------------------------------
+
+    fn inquire(&mut self, node: u32, event: Event) {
+        let (now, name) = (self.now_on(node).instant, self.name(node));
+        let Some(sbd) = self.sbds.get_mut(&node) else { return };
+        let orders = sbd.inquisitor.handle(now, event);
+        if let Err(text) = sbd.inquisitor.check_invariants(now) {
+            self.broken_invariant.get_or_insert(format!("sbd on {name}, at {:.3?}: {text}", self.clock));
+        }
+        self.physics.publish_sbd_state(&name, sbd.inquisitor.state());
+        for order in orders {
+            let Some(sbd) = self.sbds.get_mut(&node) else { return };
+            match order {
+                Order::Log(level, text) => self.note(&name, format_args!("sbd {level:?}: {text}")),
+                Order::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + WATCHDOG),
+                Order::Arm => sbd.fires_at = Some(self.clock + WATCHDOG),
+                Order::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
+                    Some(Subject::Disk(_)) => {
+                        sbd.watches_disk = true;
+                        if is_first {
+                            self.physics.poisoned.remove(&name);
+                        }
+                    }
+                    Some(Subject::Cluster) => sbd.cluster = Some(ClusterServant::new(was_formed)),
+                    Some(Subject::Pacemaker) => {
+                        let has_disks = self.physics.topology.has(Feature::SbdDisk);
+                        let terms = PacemakerTerms {
+                            node: self.physics.uname(&name),
+                            has_disks,
+                            syncs_startup: true,
+                            watchdog: WATCHDOG,
+                        };
+                        let core = PacemakerServant::new(terms, was_formed);
+                        sbd.pacemaker =
+                            Some(PacemakerProcess { core, cib: None, is_judged: true, asked_at: None });
+                    }
+                    None => {}
+                },
+                Order::Panic(_) => {
+                    self.note(&name, "is reset by SBD");
+                    self.reset(&name);
+                }
+                Order::End { .. } => {
+                    self.hang_up_servant(node);
+                    self.sbds.remove(&node);
+                    self.physics.publish_sbd_state(&name, SbdState::Absent);
+                }
+            }
+        }
+    }
+
+    fn report(&mut self, node: u32, subject: &Subject, event: impl FnOnce(usize) -> Event) {
+        let is_it = |other: &Subject| std::mem::discriminant(other) == std::mem::discriminant(subject);
+        if let Some(index) = self.sbds.get(&node).and_then(|sbd| sbd.subjects.iter().position(is_it)) {
+            self.inquire(node, event(index));
+        }
+    }
+
+    fn report_health(&mut self, node: u32, subject: &Subject, health: Health) {
+        match health {
+            Health::Well => self.report(node, subject, Event::Well),
+            Health::Unwell => self.report(node, subject, Event::Unwell),
+            Health::Open => {}
+        }
+    }
+
+    fn end_servant(&mut self, node: u32, subject: &Subject, ending: Ending) {
+        let Some(sbd) = self.sbds.get_mut(&node) else { return };
+        let was_running = match subject {
+            Subject::Disk(_) => std::mem::take(&mut sbd.watches_disk),
+            Subject::Cluster => sbd.cluster.take().is_some(),
+            Subject::Pacemaker => sbd.pacemaker.take().is_some(),
+        };
+        if *subject == Subject::Pacemaker {
+            self.hang_up_servant(node);
+        }
+        if was_running {
+            self.report(node, subject, |index| Event::Ended(index, ending));
+        }
+    }
+
+    // --- the servants of the disk and the cluster layer -----------------------------------------------------------
+
+    fn watch_disk(&mut self, node: u32) {
+        if !self.sbds.get(&node).is_some_and(|sbd| sbd.watches_disk) {
+            return;
+        }
+        let (name, disk) = (self.name(node), Subject::Disk(String::new()));
+        if !self.physics.reaches_sbd_disk(&name) {
+            self.end_servant(node, &disk, Ending::Failed);
+        } else if self.physics.poisoned.contains(&name) {
+            self.end_servant(node, &disk, Ending::Told(Fate::Reset));
+        } else {
+            self.report_health(node, &disk, Health::Well);
+        }
+    }
+
+    fn watch_cluster(&mut self, node: u32) {
+        let stack = self.stack(node);
+        let Some(servant) = self.sbds.get_mut(&node).and_then(|sbd| sbd.cluster.as_mut()) else { return };
+        if let Stack::Remote { is_running } = stack {
+            return self.report_health(
+                node,
+                &Subject::Cluster,
+                if is_running { Health::Well } else { Health::Unwell },
+            );
+        }
+        let Some(corosync) =
+            self.corosync.as_ref().filter(|corosync| !corosync.is_synchronizing(node, self.clock))
+        else {
+            return;
+        };
+        let Some(members) = corosync.ring_size(node) else {
+            servant.disconnected();
+            return self.report_health(node, &Subject::Cluster, Health::Unwell);
+        };
+        let topology = &self.physics.topology;
+        let layer = Layer {
+            two_node: topology.has(Feature::TwoNode),
+            device_s: topology.has(Feature::QuorumDevice).then_some(SYNC_TIMEOUT_S),
+        };
+        let is_formed = servant.membership(members);
+        let health = servant.opinion(Some(layer), WATCHDOG_S).map_or(Health::Open, |(_, opinion)| opinion.0);
+        if is_formed {
+            self.report(node, &Subject::Cluster, Event::Formed);
+        }
+        self.report_health(node, &Subject::Cluster, health);
+    }
+
+    // --- the Pacemaker servant ----------------------------------------------------------------------------------
+
+    fn stack(&self, node: u32) -> Stack {
+        match self.is_remote(node) {
+            true => Stack::Remote { is_running: self.processes.contains_key(&(node, Service::Execd)) },
+            false => Stack::Cluster,
+        }
+    }
+
+    fn servant(&mut self, node: u32) -> Option<&mut PacemakerProcess> {
+        self.sbds.get_mut(&node)?.pacemaker.as_mut()
+    }
+
+    fn cib_server(&self, node: u32) -> Place {
+        (node, if self.is_remote(node) { Service::Execd } else { Service::Based })
+    }
+
+    fn hang_up_servant(&mut self, node: u32) {
+        for server in [(node, Service::Pacemakerd), self.cib_server(node)] {
+            self.hang_up(Caller::Sbd(node), server);
+        }
+    }
+
+    fn request(&mut self, server: Place, request: i32, message: Element) {
+        if let Some(&client) = self.clients.get(&(Caller::Sbd(server.0), server)) {
+            self.deliver(
+                IPC_DELAY,
+                server,
+                Input::ClientMessage { client, request, wants_response: true, message },
+            );
+        }
+    }
+
+    fn query_cib(&mut self, node: u32, call: i32) {
+        let query = Command::new("cib_query", call, option::SYNC | option::SCOPE_LOCAL).to_xml();
+        self.request(self.cib_server(node), call, query);
+    }
+
+    fn watch_pacemaker(&mut self, node: u32) {
+        let (clock, stack, server) = (self.clock, self.stack(node), self.cib_server(node));
+        let Some(servant) = self.servant(node) else { return };
+        match servant.asked_at {
+            Some(at) if clock < at + REPLY_TIMEOUT => return,
+            Some(_) => {
+                if servant.core.reconnects_after_timeout(stack) {
+                    self.hang_up(Caller::Sbd(node), server);
+                }
+                self.conclude_loop(node, false);
+            }
+            None => {}
+        }
+        if self.connect(Caller::Sbd(node), (node, Service::Pacemakerd)).is_some() {
+            let ping = Envelope::request(
+                Request::Ping.task(),
+                "ping".to_owned(),
+                SUBSYSTEM,
+                &format!("1_{CLIENT_NAME}"),
+            );
+            self.request(
+                (node, Service::Pacemakerd),
+                OTHER_CALL,
+                ping.to_xml(CLIENT_NAME, CompatLevel::NEWEST.feature_set()),
+            );
+        }
+        if !self.clients.contains_key(&(Caller::Sbd(node), server)) {
+            if self.connect_by(Caller::Sbd(node), server, "cib_ro").is_none() {
+                return self.cib_lost(node);
+            }
+            self.request(server, OTHER_CALL, cib::register(CLIENT_NAME, OTHER_CALL));
+            // Only a remote node decides by the last change before a disconnect.
+            if stack != Stack::Cluster {
+                self.request(server, OTHER_CALL, cib::subscribe(DIFF_NOTIFY, true));
+            }
+        }
+        self.query_cib(node, LOOP_QUERY);
+        self.servant(node).into_iter().for_each(|servant| servant.asked_at = Some(clock));
+    }
+
+    fn ping_answered(&mut self, node: u32, message: &Element) {
+        let now = self.now_on(node);
+        let reply =
+            Envelope::from_xml(message).ok().and_then(|reply| PingResponse::from_xml(&reply.payload?).ok());
+        if self.servant(node).zip(reply).is_some_and(|(servant, reply)| servant.core.pinged(now, &reply)) {
+            self.end_servant(node, &Subject::Pacemaker, Ending::CleanStop);
+        }
+    }
+
+    fn query_answered(&mut self, node: u32, call: i32, message: &Element) {
+        let Some(servant) = self.servant(node) else { return };
+        let cib = Reply::from_xml(message).ok().and_then(|reply| reply.data.filter(|_| reply.rc.is_ok()));
+        let has_replied = cib.is_some();
+        if has_replied && cib != servant.cib {
+            (servant.cib, servant.is_judged) = (cib, false);
+        }
+        if call == LOOP_QUERY {
+            self.conclude_loop(node, has_replied);
+        }
+    }
+
+    fn cib_lost(&mut self, node: u32) {
+        self.conclude_loop(node, false);
+        let stack = self.stack(node);
+        if self.servant(node).is_some_and(|servant| servant.core.disconnect_is_clean(stack)) {
+            self.end_servant(node, &Subject::Pacemaker, Ending::CleanStop);
+        }
+    }
+
+    fn conclude_loop(&mut self, node: u32, has_replied: bool) {
+        let (now, stack) = (self.now_on(node), self.stack(node));
+        let Some(servant) = self.servant(node) else { return };
+        servant.asked_at = None;
+        let unjudged = servant.cib.as_ref().filter(|_| !std::mem::replace(&mut servant.is_judged, true));
+        let findings = unjudged.map(|cib| servant.core.judge(cib, now.wall));
+        let health = servant.core.health(now.instant, stack, has_replied);
+        if let Some(findings) = findings {
+            if findings.is_formed {
+                self.report(node, &Subject::Pacemaker, Event::Formed);
+            }
+            if findings.is_unknown_node {
+                self.inquire(node, Event::UnknownNode);
+            }
+            self.inquire(node, Event::Active(findings.is_active));
+            if let Some((_, why)) = findings.new_opinion {
+                self.note(&self.name(node), format_args!("sbd Notice: Node state: {why}"));
+            }
+        }
+        self.report_health(node, &Subject::Pacemaker, health);
+    }
+}
