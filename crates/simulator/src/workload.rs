@@ -19,8 +19,9 @@ pub(crate) const ON_FABRIC: &str = "data";
 /// The ticket, and the resource that depends on it.
 pub(crate) const TICKET: &str = "site";
 pub(crate) const WITH_TICKET: &str = "t1";
-/// The transient attribute of the remote node that a resource needs.
+/// The transient attribute of the remote node, and the resource that needs it.
 pub(crate) const REMOTE_ATTRIBUTE: &str = "link";
+pub(crate) const WITH_ATTRIBUTE: &str = "app";
 
 /// A configuration and what has to come of it.
 #[derive(Clone, Debug)]
@@ -205,10 +206,10 @@ impl Draft {
                 "<primitive id='{REMOTE}' class='ocf' provider='pacemaker' type='remote'><operations>\
                  <op id='{REMOTE}-m' name='monitor' interval='10s' timeout='20s'/></operations></primitive>"
             );
-            self.agent("app", Allowed::ONE);
+            self.agent(WITH_ATTRIBUTE, Allowed::ONE);
             self.agent("edge", Allowed::ONE);
             self.constraints += &format!(
-                "<rsc_location id='app-needs-attribute' rsc='app'><rule id='app-rule' score='-INFINITY'>\
+                "<rsc_location id='app-needs-attribute' rsc='{WITH_ATTRIBUTE}'><rule id='app-rule' score='-INFINITY'>\
                  <expression id='app-expression' attribute='{REMOTE_ATTRIBUTE}' operation='not_defined'/></rule></rsc_location>\
                  <rsc_location id='edge-likes' rsc='edge' node='{REMOTE}' score='1000'/>"
             );

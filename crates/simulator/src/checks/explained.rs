@@ -8,7 +8,7 @@ use super::{Kind, Violation};
 use crate::fault::Fault;
 use crate::machines::{Fact, What};
 use crate::topology::{Feature, REMOTE, Topology};
-use crate::workload::WITH_TICKET;
+use crate::workload::{WITH_ATTRIBUTE, WITH_TICKET};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ struct Open {
     failed: BTreeSet<String>,
     /// Nodes that have truly lost quorum.
     outvoted: BTreeSet<String>,
+    /// A new `pacemaker-remoted` starts without transient attributes.
+    attribute_is_erased: bool,
     anything: bool,
 }
 
@@ -83,7 +85,7 @@ impl Causes {
         match fault {
             Fault::Maintenance(true) => return self.maintenance_since = self.maintenance_since.or(Some(at)),
             Fault::Maintenance(false) => return self.maintenance_since = None,
-            Fault::RestartRemote if is_calm && is_unmanaged => return,
+            Fault::RestartRemote if is_calm && is_unmanaged => open.attribute_is_erased = true,
             Fault::Heal
             | Fault::Mend
             | Fault::Thaw(_)
@@ -214,6 +216,7 @@ impl Causes {
                 return Some(format!("{node} is told that it has lost quorum"));
             }
             What::Fenced if !may_be_fenced => return Some(format!("{node} is fenced")),
+            What::Stopped(resource) if open.attribute_is_erased && resource == WITH_ATTRIBUTE => {}
             What::Stopped(resource) => {
                 let may_move =
                     (open.moves || has_lost_a_node) && (is_remote || !self.independent.contains(resource));
@@ -264,6 +267,22 @@ mod tests {
         assert_eq!(unexplained(&["crash n1"], 200, "n1", What::Fenced), 1);
         assert_eq!(unexplained(&["stop n1"], 1, "n1", What::Fenced), 1);
         assert_eq!(unexplained(&["crash n1", "crash n3"], 1, "n2", What::Fenced), 0);
+    }
+
+    #[test]
+    fn a_revoked_ticket_has_to_stop_its_resource() {
+        let fact = |what| Fact { at: Instant::default(), node: "n1".to_owned(), what };
+        let facts =
+            [fact(What::Started(WITH_TICKET.to_owned())), fact(What::Stopped(WITH_TICKET.to_owned()))];
+        for (facts, expected) in [(&facts[..1], 1), (&facts[..], 0)] {
+            let mut causes = Causes::new(&Topology::default(), &BTreeSet::new(), &[]);
+            causes.observe(QUIET, &[], Vec::new(), || true);
+            causes.add(QUIET, &Fault::Ticket(false));
+            for round in [2, 3] {
+                causes.observe(QUIET * round, facts, Vec::new(), || true);
+            }
+            assert_eq!(causes.violations.len(), expected);
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use super::job::JobState;
 use super::timers::Timer;
 use super::{Fencer, Purpose};
+use messages::fencer::WATCHDOG_ID;
 
 impl Fencer {
     /// Returns the first invariant that does not hold.
@@ -22,7 +23,8 @@ impl Fencer {
         for (number, job) in &self.jobs {
             let has_agent =
                 || self.effects.values().any(|purpose| matches!(purpose, Purpose::Job(job) if job == number));
-            if (job.state == JobState::Running) != has_agent() {
+            // The watchdog has no agent: its job ends with the node.
+            if job.device != WATCHDOG_ID && (job.state == JobState::Running) != has_agent() {
                 return Err(format!("job {number} is {:?}, which does not match its agent", job.state));
             }
             if job.state == JobState::Delayed && !self.timers.is_set(&Timer::Job(*number)) {

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Each feature of a topology takes effect: one that did nothing would pass all checks.
+#![allow(clippy::unwrap_used)] // a wrong scenario must fail the test
+
+use simulator::watch;
+
+/// Nodes, topology, faults, and what the record has to contain.
+const CASES: [(usize, &str, &str, &str); 13] = [
+    (2, "two-node", "20 crash n2", "n2 was terminated"),
+    (2, "qdevice", "10 slow-qdevice 25\n20 crash n2\n90 heal", "n2 was terminated"),
+    (4, "node-list", "20 remove-node n4\n60 heal", "is no longer in the node list"),
+    (3, "node-list", "20 rename-node n3\n60 heal", "Node n3-new state is now member"),
+    (3, "watchdog", "20 split n3\n90 heal", "Self-fencing (reboot) by n3"),
+    (3, "sbd-disk", "20 fence n1 n3\n90 heal", "/dev/shared requested this machine to end"),
+    (3, "levels", "10 stuck-switch n3 50\n20 crash n3\n90 heal", "strip-b"),
+    (3, "unfencing", "20 add-fabric\n60 heal", "start operation for data"),
+    (3, "migration", "20 move vm n1\n40 move vm n2\n60 heal", "Result of migrate_from operation for vm"),
+    (3, "tickets", "20 grant\n200 revoke\n400 heal", "Result of stop operation for t1"),
+    (3, "remote,watchdog", "30 unplug far1\n150 heal", "far1 is reset by"),
+    (3, "guest", "30 fail box\n90 heal", "guest1 power lost"),
+    (3, "bundle", "30 heal", "start operation for b-r on b-1"),
+];
+
+#[test]
+fn every_feature_takes_effect() {
+    for (nodes, topology, faults, expected) in CASES {
+        let outcome =
+            watch(&format!("# Case.\nnodes {nodes}\ntopology {topology}\n{faults}\n").parse().unwrap());
+        assert_eq!(outcome.violations, [], "{topology}");
+        assert!(outcome.record.iter().any(|line| line.contains(expected)), "{topology}: no '{expected}'");
+    }
+}
