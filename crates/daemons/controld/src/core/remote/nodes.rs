@@ -8,6 +8,7 @@ use crate::core::daemons::{Attribute, Purpose};
 use crate::core::executor::quotable;
 use crate::core::liveness::Fields;
 use messages::core::Level;
+use model::{Flaw, flaw};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -176,7 +177,7 @@ impl RemoteNodes<'_> {
             .uptime_s
             .zip(elapsed_s)
             .is_some_and(|(uptime_s, elapsed_s)| uptime_s.saturating_add(UPTIME_TOLERANCE_S) >= elapsed_s);
-        if !is_same_daemon {
+        if !is_same_daemon || flaw::has(Flaw::RefreshDropsConnections) {
             self.attrd().purge(name);
         }
         self.set_membership(name, true);
