@@ -5,7 +5,7 @@
 use xml::Element;
 
 /// Attributes, on any element of a message outside a CIB.
-const ATTRIBUTES: [&str; 12] = [
+const ATTRIBUTES: [&str; 15] = [
     "cib_agreed",
     "cib_partial",
     "cib_census",
@@ -13,11 +13,14 @@ const ATTRIBUTES: [&str; 12] = [
     "cib_left",
     "cib_blank",
     "cib_for",
-    "cib_objection",
+    "cib_last",
+    "cib_term",
     "dc-silent",
     "dc-unwatched",
     "leave-unsure",
+    "st_lasted_ms",
     "systole_config",
+    "systole_reason",
 ];
 
 /// The fencers' announcements.
@@ -35,6 +38,9 @@ pub(crate) fn strip(message: &Element) -> Element {
 
 fn strip_from(element: &mut Element, depth: usize) {
     element.retain_attrs(|attribute| !ATTRIBUTES.contains(&attribute.name().as_str()));
+    if element.attr("original_cib_op") == Some("cib_objection") {
+        element.set_attr("original_cib_op", "cib_sync");
+    }
     if depth > 1 {
         element.remove_elements(|child| child.name() == ELEMENT);
         element.elements_mut().for_each(|child| strip_from(child, depth - 1));

@@ -26,7 +26,7 @@ const SEES: [(&str, Flaw); 14] = [
 
 /// The same for checks that need a topology.
 const SEES_IN: [(&str, Flaw, &str); 3] = [
-    ("explained", Flaw::RefreshDropsConnections, "remote"),
+    ("explained", Flaw::RemoteRestartIsFailure, "remote"),
     ("explained", Flaw::LateQuorumIsLost, "qdevice"),
     ("started before unfencing", Flaw::StaleFencerConfig, "unfencing"),
 ];

@@ -15,6 +15,10 @@ use std::time::Duration;
 /// Longer than `failure-timeout` and `cluster-recheck-interval` of the workload, after which resources may move back.
 const QUIET: Duration = Duration::from_secs(130);
 
+/// After more causes than this without a rest, the daemons' backoffs and long timeouts may still run, for up to [`LONG_QUIET`].
+const FEW_CAUSES: usize = 6;
+const LONG_QUIET: Duration = Duration::from_secs(900);
+
 /// The time that maintenance mode takes to reach all controllers of a whole cluster.
 const MAINTENANCE_DELAY: Duration = Duration::from_secs(1);
 
@@ -42,6 +46,8 @@ pub(crate) struct Causes {
     topology: Topology,
     independent: BTreeSet<String>,
     open: Open,
+    /// The number of faults and orders that are open.
+    count: usize,
     quiet_since: Duration,
     maintenance_since: Option<Duration>,
     /// The ticket was revoked in a cluster without faults.
@@ -66,6 +72,7 @@ impl Causes {
             topology: topology.clone(),
             independent: independent.clone(),
             open: Open { moves: true, failed: absent.iter().cloned().collect(), ..Open::default() },
+            count: 0,
             quiet_since: Duration::ZERO,
             maintenance_since: None,
             is_revoked: false,
@@ -152,6 +159,7 @@ impl Causes {
                 open.anything = true
             }
         }
+        self.count += 1;
         self.quiet_since = at;
     }
 
@@ -184,7 +192,8 @@ impl Causes {
         }
         if self.maintenance_since.is_some() || !is_whole() {
             self.quiet_since = at;
-        } else if at >= self.quiet_since + QUIET {
+        } else if at >= self.quiet_since + if self.count > FEW_CAUSES { LONG_QUIET } else { QUIET } {
+            self.count = 0;
             let had_no_fault = std::mem::take(&mut self.open) == Open { moves: true, ..Open::default() };
             if std::mem::take(&mut self.is_revoked) && had_no_fault && runs(facts, WITH_TICKET) {
                 let text = format!("{WITH_TICKET} runs although its ticket was revoked, after {at:.3?}");

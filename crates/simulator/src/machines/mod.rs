@@ -265,7 +265,7 @@ impl Machines {
         self.without_sbd_disk.clear();
     }
 
-    /// Whether agents and disks do what they should.
+    /// Whether agents, switches and disks do what they should, and none is still busy.
     pub fn is_mended(&self) -> bool {
         let sets = [&self.moody, &self.not_started, &self.full_disks, &self.without_sbd_disk];
         sets.iter().all(|set| set.is_empty())
@@ -274,6 +274,9 @@ impl Machines {
             && self.start_fails.is_empty()
             && self.stop_fails.is_empty()
             && self.slow_disks.is_empty()
+            && self.stuck.values().all(|left| *left == 0)
+            && self.due.is_empty()
+            && self.agents.values().all(|(end, ..)| end.since(self.now) <= agents::AGENT)
     }
 
     /// The name by which the cluster knows a machine.
