@@ -47,9 +47,14 @@ pub fn run(options: &Options) -> Result<()> {
         step("tests");
         let test = ["test", "--quiet", "--locked", "--no-fail-fast"];
         check(cargo().args(test).args(["--workspace", "--exclude", "simulator"]))?;
-        // Optimized, its scenarios take a quarter of the time. `flaws` adds the tests of its checks.
+        // Optimized, these take a fraction of the time. `flaws` adds the mutants.
         step("simulator");
         check(cargo().args(test).args(["--release", "--package", "simulator", "--features", "flaws"]))?;
+        step("model checks");
+        let checked = ["--package=controld", "--package=based", "--package=election"];
+        // With the simulator among the packages, the features are the same as above, and little is built again.
+        let options = ["--release", "--package=simulator", "--features=flaws", "--test=model_check"];
+        check(cargo().args(test).args(checked).args(options))?;
         step("agents");
         check(Command::new("sh").arg(root().join("agents/test.sh")))?;
         step("conformance");

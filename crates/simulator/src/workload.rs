@@ -168,7 +168,7 @@ impl Fencing<'_> {
 
 fn device(id: &str, agent: &str, targets: &str) -> String {
     let list_id = if id == "power" { "pcmk_host_list".to_owned() } else { format!("{id}-list") };
-    let provides = (agent == FABRIC_AGENT).then(|| meta(id, "provides", "unfencing")).unwrap_or_default();
+    let provides = if agent == FABRIC_AGENT { meta(id, "provides", "unfencing") } else { String::new() };
     format!(
         "<primitive id='{id}' class='stonith' type='{agent}'><instance_attributes id='{id}-params'>\
          <nvpair id='{list_id}' name='pcmk_host_list' value='{targets}'/></instance_attributes>{provides}</primitive>"

@@ -10,6 +10,10 @@ fn every_scenario_names_a_rule() {
         let text = std::fs::read_to_string(&path).unwrap();
         let rule = text.lines().nth(1).and_then(|line| line.strip_prefix("# Rule "));
         let exists = rule.is_some_and(|rule| protocol.contains(&format!("\n**{rule} ")));
-        assert!(exists, "{}: line 2 must be like '# Rule L1.', with a rule of docs/protocol.md", path.display());
+        assert!(
+            exists,
+            "{}: line 2 must be like '# Rule L1.', with a rule of docs/protocol.md",
+            path.display()
+        );
     }
 }

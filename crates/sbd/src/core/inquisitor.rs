@@ -273,7 +273,7 @@ impl Inquisitor {
             return Err("the cluster was healthy, and the watchdog is not armed".to_owned());
         }
         for (servant, subject) in self.servants.iter().zip(&self.terms.subjects) {
-            if servant.is_fresh && !servant.well_at.is_some_and(|at| now.since(at) < self.terms.patience) {
+            if servant.is_fresh && servant.well_at.is_none_or(|at| now.since(at) >= self.terms.patience) {
                 return Err(format!("servant {} counts as healthy without a recent report", subject.name()));
             }
             if servant.runs == servant.is_blocked {

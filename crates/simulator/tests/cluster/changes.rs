@@ -4,7 +4,7 @@
 use crate::stage::{ask, cib, started, tail};
 use messages::cib::{Command, option};
 use simulator::World;
-use simulator::machines::{Machines, boot};
+use simulator::machines::boot;
 use std::time::Duration;
 use xml::Element;
 

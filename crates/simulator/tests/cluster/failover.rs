@@ -4,7 +4,7 @@
 use crate::stage::{self, assert_lawful, dc, started, tail, watched};
 use model::Instant;
 use simulator::World;
-use simulator::machines::{Machines, What, boot};
+use simulator::machines::{What, boot};
 use std::time::Duration;
 use xml::Element;
 

@@ -5,7 +5,7 @@ use crate::stage::{assert_lawful, cib, dc, dummy, started, watched};
 use messages::core::Service;
 use model::Instant;
 use simulator::World;
-use simulator::machines::{Machines, What, boot};
+use simulator::machines::{What, boot};
 use std::time::Duration;
 
 fn fenced_since(world: &World, since: Instant) -> Vec<&str> {
