@@ -211,7 +211,9 @@ impl Replica {
         self.last_sync = None;
         let would_erase_status = !self.has_full_status && !CibMetadata::of(message).is_partial;
         let sender_catches_up = cause == Cause::Request && self.group.is_in_sync(sender(message));
-        !would_erase_status && !sender_catches_up
+        // A sync from before a merge is outdated, and says nothing of the DC's choice. Pacemaker peers would accept the answer
+        // even after a better CIB, because they compare versions only.
+        !would_erase_status && !sender_catches_up && self.group.reached_all(message)
     }
 
     /// Updates the metadata for a change or an accepted sync.

@@ -209,3 +209,17 @@ fn a_cib_is_blank_until_it_has_had_a_resource() {
     assert!(cluster.call(0, Command::new("cib_erase", 2, option::NONE)).rc.is_ok());
     assert_eq!(is_blank_after_restart(&cluster), Some(false));
 }
+
+#[test]
+fn a_sync_from_before_a_merge_is_rejected_without_an_answer() {
+    let mut cluster = Cluster::joined(3);
+    cluster.ring(4, &[0, 1, 2]);
+    cluster.sync(0);
+    cluster.ring(8, &[0, 1]);
+    cluster.ring(8, &[2]);
+    cluster.create_apart(&[2], "alone");
+    cluster.start_sync(0);
+    cluster.ring(12, &[0, 1, 2]);
+    cluster.deliver_to(&[0, 1, 2]);
+    assert!(cluster.has(2, "alone") && cluster.order.is_empty());
+}
