@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Runs CIB managers for the model. Processes, disks and messages are interned and transitions are memoized, so that a state of the
+//! cluster is a few numbers, and the real code runs once for each distinct input to each distinct process.
+
+use based::core::{Based, Config, Effect, Event};
+use cib::acl::Groups;
+use cib::store::Notes;
+use cib::{Context, Operation, Request};
+use messages::cib::{CibMetadata, Command, Reply, option};
+use messages::core::{
+    ClientId, ClusterNode, Core, Credentials, Incarnation, Input, Member, Membership, Output,
+};
+use model::{CompatLevel, Now};
+use std::collections::HashMap;
+use std::fmt::Debug;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use xml::Element;
+
+pub const NODES: usize = 3;
+const CLIENT: ClientId = ClientId(1);
+
+/// An index into one of the tables.
+pub type Id = usize;
+/// A set of client changes, one bit each.
+pub type Changes = u8;
+
+/// An input to a CIB manager.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Stimulus {
+    /// A new ring, with the incarnation of each member.
+    Membership(u64, [Option<u64>; NODES]),
+    /// A message from a node.
+    Message(usize, Id),
+    /// A client's change, by its number.
+    Change(u8),
+    /// The DC's request to sync this node's CIB to all.
+    Sync,
+}
+
+/// The result of a [`Stimulus`].
+#[derive(Clone, Debug, Default)]
+pub struct Step {
+    pub process: Id,
+    /// The messages sent to all.
+    pub sent: Vec<Id>,
+    pub written: Option<Id>,
+    pub acknowledged: Changes,
+}
+
+#[derive(Clone, Debug)]
+enum Process {
+    Systole(Box<Based>),
+    /// Stands in for Pacemaker's CIB manager: no metadata, and a sync is accepted unless its version is lower.
+    Pacemaker(Element),
+}
+
+/// The observable state of a process.
+pub struct View {
+    /// The `generation_tuple` of its join request.
+    pub tuple: Element,
+    pub changes: Changes,
+    pub invariants: Result<(), String>,
+}
+
+struct Table<T> {
+    items: Vec<T>,
+    by_hash: HashMap<u64, Id>,
+}
+
+impl<T> Default for Table<T> {
+    fn default() -> Table<T> {
+        Table { items: Vec::new(), by_hash: HashMap::new() }
+    }
+}
+
+impl<T: Debug> Table<T> {
+    fn intern(&mut self, item: T) -> Id {
+        let mut hasher = DefaultHasher::new();
+        format!("{item:?}").hash(&mut hasher);
+        *self.by_hash.entry(hasher.finish()).or_insert_with(|| {
+            self.items.push(item);
+            self.items.len() - 1
+        })
+    }
+}
+
+#[derive(Default)]
+pub struct Managers {
+    processes: Table<Process>,
+    /// Indexed like `processes`.
+    pub views: Vec<View>,
+    disks: Table<(Element, Notes)>,
+    messages: Table<Element>,
+    starts: HashMap<(usize, Id, bool), Id>,
+    steps: HashMap<(usize, Id, Stimulus, bool), Step>,
+}
+
+pub fn name(node: usize) -> String {
+    format!("node{node}")
+}
+
+fn cluster_node(node: usize) -> ClusterNode {
+    ClusterNode { id: node as u32 + 1, name: name(node).as_str().into() }
+}
+
+fn changes_in(cib: &Element) -> Changes {
+    let resources = cib.descend(&["configuration", "resources"]).unwrap().elements();
+    resources.filter_map(|it| it.id()?.strip_prefix('c')?.parse::<u8>().ok()).map(|number| 1 << number).sum()
+}
+
+fn resource(id: &str) -> Element {
+    Element::new("primitive").with_attr("id", id).with_attr("class", "lsb").with_attr("type", "dummy")
+}
+
+fn call(command: &Command) -> Input<Event> {
+    Input::ClientMessage { client: CLIENT, request: 1, wants_response: true, message: command.to_xml() }
+}
+
+impl Managers {
+    /// A disk with a configuration that has one resource, and no metadata.
+    pub fn initial_disk(&mut self) -> Id {
+        let mut cib = cib::empty(CompatLevel::NEWEST).with_attr("epoch", 1);
+        cib.child_or_insert("configuration").child_or_insert("resources").push(resource("initial"));
+        self.disks.intern((cib, Notes::default()))
+    }
+
+    pub fn changes_on(&self, disk: Id) -> Changes {
+        changes_in(&self.disks.items[disk].0)
+    }
+
+    /// Starts a process from a disk.
+    pub fn start(&mut self, node: usize, disk: Id, is_pacemaker: bool) -> Id {
+        if let Some(process) = self.starts.get(&(node, disk, is_pacemaker)) {
+            return *process;
+        }
+        let (cib, notes) = self.disks.items[disk].clone();
+        let process = if is_pacemaker {
+            Process::Pacemaker(cib)
+        } else {
+            let mut core = Based::new(Config {
+                compat: CompatLevel::NEWEST.into(),
+                cib,
+                notes,
+                unreadable: None,
+                warnings: Vec::new(),
+                writes_at_start: false,
+                writes: true,
+                stand_alone: false,
+                node_name: None,
+                utc_offset_secs: 0,
+                groups: Groups::default(),
+                perform: cib::perform,
+                digest: xml::digest_v2,
+            });
+            let credentials = Credentials { uid: 0, gid: 0, pid: 1, user: "root".into(), privileged: true };
+            core.handle(Now::default(), Input::ClusterJoined { local: cluster_node(node) });
+            core.handle(
+                Now::default(),
+                Input::ClientConnected { client: CLIENT, channel: "cib_rw", credentials },
+            );
+            Process::Systole(Box::new(core))
+        };
+        let process = self.intern(process);
+        self.starts.insert((node, disk, is_pacemaker), process);
+        process
+    }
+
+    /// Applies an input. Writes finish at once if the disk works, and otherwise never.
+    pub fn step(&mut self, node: usize, process: Id, stimulus: Stimulus, disk_works: bool) -> Step {
+        let key = (node, process, stimulus, disk_works);
+        if let Some(step) = self.steps.get(&key) {
+            return step.clone();
+        }
+        let mut step = Step::default();
+        let mut process = self.processes.items[process].clone();
+        match &mut process {
+            Process::Systole(core) => self.run_systole(node, core, stimulus, disk_works, &mut step),
+            Process::Pacemaker(cib) => self.run_pacemaker(cib, stimulus, &mut step),
+        }
+        step.written = step.written.filter(|_| disk_works);
+        step.process = self.intern(process);
+        self.steps.insert(key, step.clone());
+        step
+    }
+
+    fn run_systole(
+        &mut self,
+        node: usize,
+        core: &mut Based,
+        stimulus: Stimulus,
+        disk_works: bool,
+        step: &mut Step,
+    ) {
+        let input = match stimulus {
+            Stimulus::Membership(ring, members) => {
+                let member = |(node, incarnation): (usize, &Option<u64>)| Member {
+                    process: incarnation.map(Incarnation),
+                    ..Member::new(cluster_node(node), incarnation.is_some(), false)
+                };
+                let quorate = members.iter().flatten().count() * 2 > NODES;
+                let nodes = members.iter().enumerate().map(member).collect();
+                Input::Membership(Membership { generation: ring, ring, quorate, nodes })
+            }
+            Stimulus::Message(from, message) => Input::ClusterMessage {
+                from: cluster_node(from),
+                message: self.messages.items[message].clone(),
+            },
+            Stimulus::Change(number) => {
+                let create = Command::new("cib_create", number.into(), option::SYNC);
+                call(&create.section("resources").data(resource(&format!("c{number}"))))
+            }
+            Stimulus::Sync => call(&Command::new("cib_sync", 99, option::NONE).host(&name(node))),
+        };
+        core.handle(Now::default(), input);
+        while let Some(output) = core.poll() {
+            match output {
+                Output::Send { to, message } => {
+                    assert_eq!(to, None, "only digest checks send to one node, and time does not pass");
+                    step.sent.push(self.messages.intern(message));
+                }
+                Output::Effect { id, effect: Effect::Persist { cib, notes, .. } } if disk_works => {
+                    step.written = Some(self.disks.intern((cib, notes)));
+                    core.handle(Now::default(), Input::Done { effect: id, event: Event::Persisted(Ok(())) });
+                }
+                Output::Respond { message, .. } => {
+                    let reply = Reply::from_xml(&message).unwrap();
+                    if reply.op == "cib_create" && reply.rc.is_ok() {
+                        step.acknowledged |= 1 << reply.call_id;
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn run_pacemaker(&mut self, cib: &mut Element, stimulus: Stimulus, step: &mut Step) {
+        match stimulus {
+            Stimulus::Membership(..) | Stimulus::Change(_) => {}
+            Stimulus::Sync => {
+                let sync = "<copy cib_op='cib_replace' cib_clientid='dc' original_cib_op='cib_sync' cib_update='true'/>";
+                let data = Element::new("cib_calldata").with_child(cib.clone());
+                step.sent.push(self.messages.intern(xml::parse(sync).unwrap().with_child(data)));
+            }
+            Stimulus::Message(from, message) => {
+                let message = self.messages.items[message].clone().with_attr("src", name(from));
+                let request = Request::from_message(&message).unwrap();
+                let context =
+                    Context { compat: CompatLevel::NEWEST, cib_is_valid: true, ..Context::default() };
+                if request.operation != Operation::Noop
+                    && let Ok(outcome) = cib::perform(cib, &request, &context)
+                {
+                    *cib = outcome.cib;
+                    step.written = Some(self.disks.intern((cib.clone(), Notes::default())));
+                }
+            }
+        }
+    }
+
+    fn intern(&mut self, process: Process) -> Id {
+        let id = self.processes.intern(process);
+        if id == self.views.len() {
+            self.views.push(view(self.processes.items[id].clone()));
+        }
+        id
+    }
+}
+
+/// Queries a process as a joining controller does.
+fn view(process: Process) -> View {
+    let mut tuple = Element::new("generation_tuple");
+    match process {
+        Process::Pacemaker(cib) => {
+            tuple.replace_attrs(&cib);
+            View { tuple, changes: changes_in(&cib), invariants: Ok(()) }
+        }
+        Process::Systole(mut core) => {
+            let invariants = core.check_invariants();
+            core.handle(Now::default(), call(&Command::new("cib_query", 98, option::NO_CHILDREN)));
+            let Some(Output::Respond { message, .. }) = core.poll() else {
+                panic!("a query is answered at once")
+            };
+            tuple.replace_attrs(core.cib());
+            CibMetadata::of(&message).write(&mut tuple);
+            View { tuple, changes: changes_in(core.cib()), invariants }
+        }
+    }
+}
