@@ -28,7 +28,7 @@ impl Fencer {
                 .as_deref()
                 .zip(job.target.as_deref())
                 .is_some_and(|(o, t)| o.eq_ignore_ascii_case(t));
-        if is_suicide {
+        if is_suicide && !self.needs_further_device(job) {
             // Who asked is who was fenced, and cannot tell anybody.
             let notice = self.notice_for_origin(id, job, command, result, now);
             self.broadcasts += 1;
@@ -45,6 +45,15 @@ impl Fencer {
             is_broadcast: false,
         };
         self.answer(asker, command, reply.to_xml(command));
+    }
+
+    /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the fencing, and
+    /// only the owner can go on (rule F1).
+    fn needs_further_device(&self, job: &Job) -> bool {
+        let target = job.target.as_deref().unwrap_or_default();
+        let first = self.topology.next_level(target, 0);
+        let mut levels = std::iter::successors(first, |(index, _)| self.topology.next_level(target, *index));
+        levels.any(|(_, devices)| devices.iter().rev().skip(1).any(|device| *device == job.device))
     }
 
     fn notice_for_origin(
