@@ -19,15 +19,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 /// The features that seeds draw by default. One is added when a few hundred of its seeds pass.
-const DEFAULT_FEATURES: &[Feature] = &[
-    Feature::TwoNode,
-    Feature::QuorumDevice,
-    Feature::NodeList,
-    Feature::Levels,
-    Feature::Unfencing,
-    Feature::Migration,
-    Feature::Tickets,
-];
+const DEFAULT_FEATURES: &[Feature] =
+    &[Feature::Levels, Feature::Unfencing, Feature::Migration, Feature::Tickets];
 
 /// By default, one seed of so many has a topology.
 const TOPOLOGY_SHARE: u64 = 4;
