@@ -124,6 +124,10 @@ impl Context {
         if self.view.remote_nodes.is_known(target) {
             return self.remote_nodes().record_fenced(target);
         }
+        if target_id.is_empty() {
+            // The node was purged meanwhile. An entry without an ID would hide its history if it is added again.
+            return;
+        }
         let never_seen = self.view.peers.by_name(target).is_none_or(|peer| !peer.is_known());
         let off = self.view.known_off(&self.io);
         self.view.observe(&mut self.io, target, Event::FencingRecorded(off));
