@@ -19,7 +19,7 @@ const PURE: [(&str, &[&str]); 21] = [
     ("crates/alerts/src", &[]),
     ("crates/levels/src", &[]),
     ("crates/daemons/pacemakerd/src/core", &[]),
-    ("crates/daemons/based/src/core", &[]),
+    ("crates/daemons/based/src/core", &["released_stores.rs"]),
     ("crates/daemons/attrd/src/core", &[]),
     ("crates/daemons/execd/src/core", &[]),
     ("crates/daemons/fenced/src/core", &[]),
