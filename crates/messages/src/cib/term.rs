@@ -2,7 +2,7 @@
 //! Terms: numbers for quorate memberships that keep rising when Corosync's ring numbers do not (rule C2).
 //!
 //! Corosync keeps its ring number in `ringid_NODEID`, and starts at 0 if that file is missing (`corosync_ring_id_create_or_load`
-//! in its `exec/main.c`). A term is the ring number plus [`SERIES`] for each time that has happened to a quorum. Until then terms
+//! in its `exec/main.c`). A term is the ring number plus `SERIES` for each time that has happened to a quorum. Until then terms
 //! equal ring numbers, which is what earlier releases store and send.
 
 /// The distance between two series of terms.

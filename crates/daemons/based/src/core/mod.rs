@@ -2,7 +2,7 @@
 //! The CIB manager's state machine.
 //!
 //! Queries are answered locally. A change is sent to all CIB managers, including this one, and each executes it on delivery, in
-//! the same order; the client's manager then replies. [`replication`] handles what that order does not: nodes that were apart.
+//! the same order; the client's manager then replies. `replication` handles what that order does not: nodes that were apart.
 //! The `cib` crate executes operations, and the shell does all I/O.
 
 mod clients;

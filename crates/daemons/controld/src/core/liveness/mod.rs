@@ -2,7 +2,7 @@
 //! The one owner of the question "may this node be running something that the CIB does not show?"
 //!
 //! The rest of the controller reports [`Event`]s about a [`Peer`], writes its [`Entry`] to the status section, and acts on its
-//! [`verdict`]. Nothing here logs, sends or reads a clock, so the model checker drives this code directly.
+//! [`verdict()`]. Nothing here logs, sends or reads a clock, so the model checker drives this code directly.
 //! The rules are L1 to L8 of `docs/protocol.md`.
 
 mod entry;
