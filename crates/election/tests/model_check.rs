@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-const ONE_WINNER: &str = "at rest, each partition with an eligible node has one winner, and all know it";
+const ONE_WINNER: &str = "at rest, each partition with an eligible node has one winner, whose loss would be noticed";
 const NO_MUTUAL_LOSS: &str = "at rest, no two eligible nodes have lost to each other";
 
 /// More rounds of one process than this count as an election storm.
@@ -231,7 +231,13 @@ impl Cluster {
         let mut winners = nodes().filter(|(_, node)| node.state() == ElectionState::Won);
         match (winners.next(), winners.next()) {
             (Some((winner, node)), None) => {
-                !node.is_ineligible && nodes().all(|(_, node)| node.leader == Leader::Confirmed(winner))
+                // After two nodes have won by timeout, the loser's announcement can arrive last. Whichever of the two then
+                // leaves, a node that relies on it calls an election (rule E5).
+                let knows_winner = |node: &Node| node.leader == Leader::Confirmed(winner);
+                let follows_informed_peer = |node: &Node| {
+                    nodes().any(|(index, peer)| node.leader == Leader::Confirmed(index) && knows_winner(peer))
+                };
+                !node.is_ineligible && nodes().all(|(_, node)| follows_informed_peer(node))
             }
             // A dampened Pacemaker node concedes even to an ineligible one, whose owner has to call again later.
             (None, _) => {

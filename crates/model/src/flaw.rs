@@ -64,6 +64,7 @@ flaws! {
     RingOutranksEpoch, "ring-outranks-epoch", "CIBs are ranked by Corosync's ring number, which can restart at 0";
     RemoteRestartIsFailure, "remote-restart-is-failure", "a restart of pacemaker_remote in maintenance mode is treated as a failure";
     RefreshDropsConnections, "refresh-drops-connections", "a refresh unregisters remote connections and purges their nodes' attributes";
+    RefreshForgetsRemote, "refresh-forgets-remote", "a refresh erases the only record of what may run on a remote node";
     CyclicRank, "cyclic-rank", "CIBs without a quorum record are compared by another rule, so that the order has a cycle";
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }

@@ -6,6 +6,9 @@ use crate::{Interval, OcfCode, lenient};
 /// The attribute of a `<node_state>` in which the DC gives its reason to fence the node. No decision depends on it.
 pub const FENCE_REASON: &str = "systole-fence-reason";
 
+/// The attribute of a remote node's `<lrm_resource>` whose operations were erased while the resource may have been active.
+pub const UNPROBED: &str = "systole-unprobed";
+
 /// Since when a node's controller is there, in seconds since 1970, as `crmd` has it; zero if it is not. Before Pacemaker 2.1.7
 /// it was a word, which tells no time.
 pub fn online_since(crmd: &str) -> i64 {

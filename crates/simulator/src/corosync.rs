@@ -19,9 +19,9 @@ const RING_STEP: u64 = 4;
 /// The rule for a partition with exactly half of the nodes (votequorum(5), corosync-qdevice(8)).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum TieRule {
-    /// It has no quorum.
+    /// No quorum.
     None,
-    /// It has quorum if its node has seen the other one since Corosync started (`two_node`, `wait_for_all`).
+    /// Quorum if the node has seen the other one since Corosync started (`two_node`, `wait_for_all`).
     TwoNode,
     /// A quorum device gives its vote to one such partition (`ffsplit`).
     Device,

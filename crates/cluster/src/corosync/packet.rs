@@ -329,7 +329,7 @@ impl<'a> Packet<'a> {
 pub struct Process {
     /// The ID of its node.
     pub node: u32,
-    /// Its process ID.
+    /// The member's process ID.
     pub pid: u32,
     /// Why it came or went.
     pub reason: u32,

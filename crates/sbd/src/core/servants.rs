@@ -35,7 +35,7 @@ pub enum Stack {
     Cluster,
     /// `pacemaker-remoted`.
     Remote {
-        /// Its process exists.
+        /// The servant's process exists.
         is_running: bool,
     },
 }

@@ -6,7 +6,7 @@
 use crate::cluster::Allowed;
 use crate::{Discovery, ResourceId};
 use model::Score;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A node's place in [`crate::Cluster::nodes`].
@@ -88,8 +88,6 @@ pub struct NodeState {
     pub is_dc: bool,
     /// No resource is probed there (`resource-discovery-enabled=false`).
     pub discovery_disabled: bool,
-    /// The feature set it announced.
-    pub feature_set: Option<Arc<str>>,
     /// Its health: the sum of health attributes below zero is unhealthy.
     pub health: i32,
     /// How much every resource wants it before anything else is said; minus infinity if nothing can run there.
@@ -114,6 +112,8 @@ pub struct NodeState {
     pub(crate) never_probed: bool,
     /// Its history has been read.
     pub(crate) unpacked: bool,
+    /// History IDs of resources that may have been active when their history was erased, and have not been probed since.
+    pub(crate) unprobed: BTreeSet<Arc<str>>,
 }
 
 impl Node {

@@ -16,6 +16,7 @@ pub(crate) mod order;
 mod probes;
 mod relate;
 mod remote;
+mod unprobed;
 pub(crate) mod utilization;
 
 use crate::schedule::{Options, Placement, Schedule};

@@ -36,6 +36,7 @@ impl Cluster {
                 self.probe(resource, node);
             }
         }
+        self.guard_unprobed_resources();
     }
 
     /// Probes a resource on a node, if need be; says whether.
@@ -45,7 +46,12 @@ impl Cluster {
             Variant::Bundle => return self.probe_bundle(id, node),
             Variant::Primitive | Variant::Group => {}
         }
-        if self.node(node).kind != NodeKind::Cluster && !self.can_be_behind_connection(id, node) {
+        // A resource that was active there is probed even where Pacemaker would not look for it.
+        let is_unprobed = self.is_unprobed_on(id, node);
+        if self.node(node).kind != NodeKind::Cluster
+            && !is_unprobed
+            && !self.can_be_behind_connection(id, node)
+        {
             return false;
         }
         let resource = self.resource(id);
@@ -62,7 +68,9 @@ impl Cluster {
         let probe_mode = allowed.map_or(Some(default), |allowed| Some(allowed.probe));
         let probe_mode = probe_mode.filter(|_| allowed.is_some() || never);
         let exclusive = resource.work.exclusive_probes || self.work(self.top_of(id)).exclusive_probes;
-        if exclusive && probe_mode != Some(Discovery::Exclusive) || probe_mode == Some(Discovery::Never) {
+        let is_excluded =
+            exclusive && probe_mode != Some(Discovery::Exclusive) || probe_mode == Some(Discovery::Never);
+        if !is_unprobed && (is_excluded || !self.node(node).state.online) {
             return false;
         }
         if let Some(launcher) = self.launcher_of(node)

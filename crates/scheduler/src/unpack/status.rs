@@ -8,7 +8,9 @@ use crate::action::FenceReason;
 use crate::notation::{integer, is_true, number, parse_bool, whole_seconds};
 use crate::{Cluster, ConfigIssue, NodeId, NodeKind, QuorumPolicy};
 use model::Score;
-use model::status::online_since;
+use model::status::{UNPROBED, online_since};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use xml::Element;
 
 /// What a `node_state` says of membership.
@@ -35,6 +37,16 @@ impl<'a> Membership<'a> {
     fn is_member(&self) -> bool {
         self.member.is_some_and(|when| when > 0)
     }
+}
+
+/// Returns the IDs of the history entries that are marked as unprobed, and have no result yet.
+fn unprobed_resources(state: &Element) -> BTreeSet<Arc<str>> {
+    let is_pending_probe =
+        |op: &Element| op.attr("operation") == Some("monitor") && number(op, "op-status") == Some(-1);
+    let entries = state.descend(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::elements);
+    let unprobed =
+        entries.filter(|entry| entry.attr(UNPROBED).is_some() && entry.elements().all(is_pending_probe));
+    unprobed.filter_map(Element::id).map(Arc::from).collect()
 }
 
 impl Cluster {
@@ -76,6 +88,7 @@ impl Cluster {
             // How it is can only be told once all is known of its connection.
             let fenced = number(state, "node_fenced").unwrap_or(0) > 0;
             self.node_mut(node).state.remote_fenced = fenced;
+            self.node_mut(node).state.unprobed = unprobed_resources(state);
             return;
         }
         self.add_node_attributes(node, state.child("transient_attributes"), true);

@@ -15,6 +15,7 @@ pub(super) fn check(controller: &Controld) -> Result<(), String> {
         return Ok(());
     }
     cx.view.peers.check_invariants()?;
+    controller.election.as_ref().map_or(Ok(()), election::Election::check_invariants)?;
     require(!cx.io.has_internal(), "signals or messages are left unprocessed")?;
     require(cx.io.feature_set == cx.view.feature_set(), "messages carry another level's feature set")?;
     require(

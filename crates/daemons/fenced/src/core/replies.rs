@@ -29,7 +29,7 @@ impl Fencer {
                 .zip(job.target.as_deref())
                 .is_some_and(|(o, t)| o.eq_ignore_ascii_case(t));
         if is_suicide && !self.needs_further_device(job) {
-            // Who asked is who was fenced, and cannot tell anybody.
+            // The owner was the target, and cannot broadcast the result.
             let notice = self.notice_for_origin(id, job, command, result, now);
             self.broadcasts += 1;
             let message = notice.to_broadcast(self.broadcasts, merged);
@@ -48,7 +48,7 @@ impl Fencer {
     }
 
     /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the fencing, and
-    /// only the owner can go on (rule F1).
+    /// only the owner can go on (rule F1). A request does not name its level, so all levels count: at worst the DC fences again.
     fn needs_further_device(&self, job: &Job) -> bool {
         let target = job.target.as_deref().unwrap_or_default();
         let first = self.topology.next_level(target, 0);

@@ -16,6 +16,7 @@ use messages::core::{Level, Service};
 use messages::execd::Notify;
 use messages::fencer::{ActionResult, Event};
 use model::ExecStatus;
+pub(super) use status::Locks;
 use std::time::Duration;
 use xml::Element;
 

@@ -6,7 +6,20 @@ use crate::core::context::CibClient;
 use crate::core::executor::quotable;
 use crate::core::liveness::{Fields, NodeId, Peer, cluster_node};
 use messages::core::{ClusterNode, Level};
+use model::status::UNPROBED;
 use xml::Element;
+
+/// The treatment of shutdown locks that still hold, when a node's history is erased.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::core) enum Locks {
+    Keep,
+    Erase,
+}
+
+/// Returns the XPath of a node's `<lrm_resource>` entries; `None` if the name cannot be quoted.
+fn history_entries(node: &str) -> Option<String> {
+    Some(format!("//node_state[@uname='{}']/lrm/lrm_resources/lrm_resource", quotable(node)?))
+}
 
 impl CibClient<'_> {
     /// Writes all listed nodes to the configuration, and the selected attributes of all nodes to the status section.
@@ -56,44 +69,70 @@ impl CibClient<'_> {
     // --- history ------------------------------------------------------------------------------------------------
 
     pub fn erase_node_history(&mut self, node: &str) {
-        let Some(name) = quotable(node) else { return };
-        let what = format!("resource history for node {node}");
-        self.io.log(Level::Info, format!("Deleting {what}"));
-        self.delete_all(&format!("//node_state[@uname='{name}']/lrm"), what);
+        self.erase_history_except(node, Vec::new(), Locks::Erase);
     }
 
     pub fn erase_resource_history(&mut self, id: &str, node: &str) {
-        let (Some(resource), Some(node)) = (quotable(id), quotable(node)) else { return };
-        let xpath = format!("//node_state[@uname='{node}']/lrm/lrm_resources/lrm_resource[@id='{resource}']");
+        let (Some(resource), Some(entries)) = (quotable(id), history_entries(node)) else { return };
+        let xpath = format!("{entries}[@id='{resource}']");
         self.delete_first(&xpath, format!("resource history for {id} on {node}"));
     }
 
-    /// Erases a node's history, except for shutdown locks that still hold.
-    pub fn erase_unlocked_history(&mut self, node: &str) {
-        let Some(xpath) = self.unlocked_history(node) else { return };
-        let what = format!("outdated resource history for node {node}");
+    /// Erases the operations of a resource on a remote node. Its `entry` stays, marked as unprobed (rule L9).
+    pub fn erase_resource_operations(&mut self, entry: Element, node: &str) {
+        let (Some(id), Some(entries)) = (entry.id().and_then(quotable), history_entries(node)) else {
+            return;
+        };
+        let (xpath, what) =
+            (format!("{entries}[@id='{id}']/lrm_rsc_op"), format!("resource history for {id} on {node}"));
+        self.mark_unprobed(node, vec![entry]);
+        self.delete_all(&xpath, what);
+    }
+
+    /// Erases a node's history. The entries in `unprobed`, which only a remote node has, stay without their operations (rule L9).
+    pub fn erase_history_except(&mut self, node: &str, unprobed: Vec<Element>, locks: Locks) {
+        let mark = (!unprobed.is_empty()).then(|| self.mark_unprobed(node, unprobed));
+        let Some(xpath) = self.erasable_history(node, mark, locks) else { return };
+        let what = format!("resource history for node {node}");
         self.io.log(Level::Info, format!("Deleting {what}"));
         self.delete_all(&xpath, what);
     }
 
+    /// Marks entries of a remote node, and returns the mark: the time, which tells it from those of earlier clean-ups.
+    fn mark_unprobed(&mut self, node: &str, entries: Vec<Element>) -> i64 {
+        let mark = self.io.now.wall.secs;
+        let entries = entries.into_iter().map(|entry| entry.with_attr(UNPROBED, mark));
+        let lrm = Element::new("lrm").with_attr("id", node);
+        let lrm = lrm.with_child(Element::new("lrm_resources").with_children(entries));
+        let state = Element::new("node_state").with_attr("id", node).with_attr("uname", node);
+        let status = Element::new("status").with_child(state.with_attr("remote_node", true).with_child(lrm));
+        self.modify("status", status, Purpose::NodeUpdate);
+        mark
+    }
+
     /// Replaces a node's history, except for shutdown locks that still hold. `None` if the name cannot be quoted.
     pub fn replace_history(&mut self, node: &str, state: Element) -> Option<()> {
-        let xpath = self.unlocked_history(node)?;
+        let xpath = self.erasable_history(node, None, Locks::Keep)?;
         self.replace_matches(&xpath, "status", state, Purpose::JoinHistory { node: node.to_owned() });
         Some(())
     }
 
-    fn unlocked_history(&self, node: &str) -> Option<String> {
-        let (state, options) = (format!("//node_state[@uname='{}']", quotable(node)?), &self.view.options);
-        if !options.shutdown_lock {
-            return Some(format!("{state}/lrm"));
+    /// Returns the XPath of a node's history, without the entries that have this mark or a lock to keep.
+    fn erasable_history(&self, node: &str, mark: Option<i64>, locks: Locks) -> Option<String> {
+        let options = &self.view.options;
+        let mut predicates = mark.map(|mark| format!("[not(@{UNPROBED}='{mark}')]")).unwrap_or_default();
+        if options.shutdown_lock && locks == Locks::Keep {
+            let limit_s =
+                options.shutdown_lock_limit.map(|limit| i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
+            // A cleared lock has the time 0.
+            let oldest = limit_s.map_or(1, |limit_s| self.io.now.wall.secs.saturating_sub(limit_s).max(1));
+            predicates += &format!("[not(@shutdown-lock) or @shutdown-lock<{oldest}]");
         }
-        let limit_s =
-            options.shutdown_lock_limit.map(|limit| i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
-        // A cleared lock has the time 0.
-        let oldest = limit_s.map_or(1, |limit_s| self.io.now.wall.secs.saturating_sub(limit_s).max(1));
-        let entry = format!("{state}/lrm/lrm_resources/lrm_resource");
-        Some(format!("{entry}/lrm_rsc_op|{entry}[not(@shutdown-lock) or @shutdown-lock<{oldest}]"))
+        if predicates.is_empty() {
+            return Some(format!("//node_state[@uname='{}']/lrm", quotable(node)?));
+        }
+        let entries = history_entries(node)?;
+        Some(format!("{entries}/lrm_rsc_op|{entries}{predicates}"))
     }
 
     // --- properties ---------------------------------------------------------------------------------------------

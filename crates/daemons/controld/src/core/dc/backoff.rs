@@ -60,7 +60,7 @@ impl Backoff {
         (self.lost_at, self.until) = (Some(now), None);
     }
 
-    /// Returns the earliest time for the next transition; `None` for now.
+    /// Returns the earliest time for the next transition; `None` if there is no pause.
     pub fn deadline(&self) -> Option<Instant> {
         self.until
     }

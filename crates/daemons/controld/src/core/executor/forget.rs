@@ -4,7 +4,7 @@
 use super::history::{self, ResourceHistory};
 use super::{ActiveOp, Call, Deletion, Requested, Requester, is_recordable};
 use crate::core::context::Operations;
-use crate::core::daemons::Purpose;
+use crate::core::daemons::{Locks, Purpose};
 use messages::controller::Envelope;
 use messages::core::Level;
 use messages::execd::{Agent, Command, OpResult, Request};
@@ -45,7 +45,10 @@ impl Operations<'_> {
     pub(super) fn forget_history(&mut self, id: &str) {
         self.set_aside(id);
         let node = self.executor.site.name.clone();
-        self.cib().erase_resource_history(id, &node);
+        match self.executor.possibly_active.entries(Some(id)).pop() {
+            Some(entry) => self.cib().erase_resource_operations(entry, &node),
+            None => self.cib().erase_resource_history(id, &node),
+        }
         self.restore_unprobed();
     }
 
@@ -157,7 +160,8 @@ impl Operations<'_> {
             self.set_aside(&id);
         }
         let node = self.executor.site.name.clone();
-        self.cib().erase_node_history(&node);
+        let kept = self.executor.possibly_active.entries(None);
+        self.cib().erase_history_except(&node, kept, Locks::Erase);
         self.restore_unprobed();
     }
 
@@ -216,6 +220,7 @@ impl Operations<'_> {
             return;
         }
         self.probed_again(result);
+        self.track_activity(agent, result);
         let known = self.executor.history.entry(result.resource.clone());
         known.or_insert_with(|| ResourceHistory::new(agent.clone())).record(result);
     }

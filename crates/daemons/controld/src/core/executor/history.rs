@@ -188,7 +188,7 @@ fn container_of(result: &OpResult) -> Option<&String> {
     result.parameters.get("CRM_meta_container")
 }
 
-fn resource_entry(id: &str, agent: &Agent) -> Element {
+pub(super) fn resource_entry(id: &str, agent: &Agent) -> Element {
     let mut resource = Element::new("lrm_resource")
         .with_attr("id", id)
         .with_attr("type", &agent.kind)

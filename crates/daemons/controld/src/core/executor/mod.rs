@@ -9,6 +9,7 @@ mod forget;
 mod history;
 mod locks;
 mod outcome;
+mod possibly_active;
 mod reassert;
 mod run;
 mod unprobed;
@@ -23,6 +24,7 @@ use messages::controller::Envelope;
 use messages::core::{EffectId, Level, Service};
 use messages::execd::{self, Agent, Command, OpResult, Request};
 use model::{ExecStatus, Flaw, OcfCode, OpKey, flaw};
+pub(super) use possibly_active::PossiblyActive;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use unprobed::Unprobed;
@@ -138,6 +140,8 @@ pub(super) struct Executor {
     /// Results since this node sent its history to the DC, which may yet overwrite them; `None` once that is written.
     since_history: Option<Vec<OpResult>>,
     unprobed: BTreeMap<String, Unprobed>,
+    /// Empty for the local executor.
+    pub possibly_active: PossiblyActive,
 }
 
 impl Executor {
@@ -262,13 +266,9 @@ impl Operations<'_> {
             "lrm_delete" => "delete".to_owned(),
             _ => action.attr("operation").unwrap_or_default().to_owned(),
         };
-        let agent = action.child("primitive").and_then(|primitive| {
-            let attr = |name| primitive.attr(name).map(str::to_owned);
-            Some((
-                attr("id")?,
-                Agent { class: attr("class")?, provider: attr("provider"), kind: attr("type")? },
-            ))
-        });
+        let agent = action
+            .child("primitive")
+            .and_then(|primitive| Some((primitive.id()?.to_owned(), agent_of(primitive)?)));
         match request.task.as_str() {
             "probe_again" => return self.reprobe(request),
             "lrm_fail" => return self.fail_resource(&requester, &action, agent),
@@ -312,6 +312,12 @@ impl Operations<'_> {
             (operation, Some(id), Some((_, agent))) => self.run_operation(&id, agent, operation, &action),
         }
     }
+}
+
+/// Reads the agent of a `<primitive>` or an `<lrm_resource>`.
+fn agent_of(resource: &Element) -> Option<Agent> {
+    let attr = |name| resource.attr(name).map(str::to_owned);
+    Some(Agent { class: attr("class")?, provider: attr("provider"), kind: attr("type")? })
 }
 
 /// Whether results of an operation are kept in the CIB.

@@ -47,6 +47,7 @@ impl Operations<'_> {
         op.run_time = WallTime::from_secs(self.io.now.wall.secs);
         op.rc_change_time = op.run_time;
         self.record_pending(agent, &op);
+        self.track_activity(agent, &op);
         if !op.interval.is_zero() {
             let key = OpKey::new(&op.resource, &op.action, op.interval).to_string();
             self.cancel_recurring(|known| known.key() == key);

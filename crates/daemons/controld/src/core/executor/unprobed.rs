@@ -33,6 +33,7 @@ impl Operations<'_> {
 
     /// Adds the result of an operation that was pending during the clean-up.
     pub(super) fn ended_unprobed(&mut self, agent: &Agent, result: &OpResult) {
+        self.track_activity(agent, result);
         let since = self.io.now.instant;
         let unprobed = self.executor.unprobed.entry(result.resource.clone());
         let unprobed =
@@ -59,7 +60,7 @@ impl Operations<'_> {
             else {
                 continue;
             };
-            let text = format!("{id} may still run here: nobody has looked at it since it was cleaned up");
+            let text = format!("{id} may still be active here: it has not been probed since its clean-up");
             self.io.log(Level::Warning, text);
             let call = self.record(&history.agent, latest, None);
             self.cib.delay_shutdown_for(call);

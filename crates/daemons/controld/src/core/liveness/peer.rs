@@ -78,7 +78,7 @@ enum Controller {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Departure {
     None,
-    /// It has requested shutdown, so its history will show what it leaves running (rule L2).
+    /// The node has requested shutdown, so its history will show what it leaves running (rule L2).
     Requested,
     /// The node runs nothing (rule L3).
     Fenced(KnownOff),
@@ -115,7 +115,7 @@ pub enum Event {
     ShutdownCompleted,
     /// The node has reported whether its history may lack active resources (`leave-unsure`).
     HistoryReported {
-        /// It may.
+        /// The history may lack active resources.
         is_incomplete: bool,
     },
     /// The fencer has reported a successful fencing.
@@ -167,7 +167,7 @@ pub struct Peer {
     expected: Option<Expected>,
     /// When its last controller was first seen; `None` if none ever was.
     controller_seen: Option<Instant>,
-    /// Its history may lack active resources, so its shutdown request alone does not make it clean (rule L2).
+    /// The history may lack active resources, so the node's shutdown request alone does not make it clean (rule L2).
     history_incomplete: bool,
 }
 

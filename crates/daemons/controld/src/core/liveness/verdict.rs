@@ -53,6 +53,13 @@ pub enum FenceReason {
     Unobserved,
 }
 
+impl FenceReason {
+    /// Whether the node's entry reads as harmless, so that the scheduler has to be shown another one.
+    pub fn overrules_entry(self) -> bool {
+        matches!(self, FenceReason::Unobserved | FenceReason::EarlierController)
+    }
+}
+
 impl fmt::Display for FenceReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

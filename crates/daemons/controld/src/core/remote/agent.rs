@@ -11,7 +11,7 @@ use super::watchdog::Watchdog;
 use super::{Link, Remote};
 use crate::core::context::Connections;
 use crate::core::daemons::{CibReply, Purpose};
-use crate::core::executor::{Executor, quotable};
+use crate::core::executor::{Executor, PossiblyActive, quotable};
 use crate::core::{Effect, RemoteEnd};
 use messages::core::{EffectId, Level};
 use messages::execd::{self, Command, Exec, OpResult, ParameterLists, Parameters, Reply, ReplyBody, Request};
@@ -327,7 +327,7 @@ impl Connections<'_> {
 
     /// Completes a start or `migrate_from`. A node that was never connected has no state, which is not an error.
     pub fn node_state_read(&mut self, name: &str, reply: &CibReply) {
-        let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
+        let Some(Remote { agent, executor, .. }) = self.remotes.get_mut(name) else { return };
         let awaits =
             |start: &mut Start| matches!(start.stage, Stage::ReadingState { call, .. } if call == reply.call);
         let Some(Start { op, stage: Stage::ReadingState { registration, .. }, .. }) =
@@ -336,6 +336,7 @@ impl Connections<'_> {
             return;
         };
         let state = reply.data.as_ref().filter(|_| reply.rc.is_ok());
+        executor.possibly_active = PossiblyActive::read(state);
         agent.is_active = true;
         agent.is_in_maintenance = state.is_some_and(super::nodes::is_in_maintenance);
         self.log_remote(Level::Info, name, "connected");

@@ -4,8 +4,8 @@
 
 use crate::core::NodeId;
 use crate::core::context::RemoteNodes;
-use crate::core::daemons::{Attribute, Purpose};
-use crate::core::executor::quotable;
+use crate::core::daemons::{Attribute, Locks, Purpose};
+use crate::core::executor::{PossiblyActive, quotable};
 use crate::core::liveness::Fields;
 use messages::core::Level;
 use model::{Flaw, flaw};
@@ -183,7 +183,7 @@ impl RemoteNodes<'_> {
         self.set_membership(name, true);
         // The attribute managers learn from this update that the node is remote.
         self.attrd().set(&[Attribute::unset(name, "probe_complete")]);
-        self.cib().erase_unlocked_history(name);
+        self.cib().erase_history_except(name, PossiblyActive::read(state).entries(None), Locks::Keep);
         self.put_into_start_state(name, registration.start_state.as_deref());
         self.broadcast(name, true);
         if let Some(state) = self.view.node_state(name, Fields::PRESENCE, "remote_node_up") {

@@ -24,7 +24,7 @@ const CHANGES: [&str; 5] = ["lrm_delete", "lrm_fail", "probe_again", "clear_fail
 /// Limits the requests that wait for the CIB manager's verdict.
 const PENDING_MAX: usize = 10_000;
 
-/// Whether ACLs never apply to a user.
+/// Whether ACLs never apply to a user. Unlike `cib::acl::is_restricted`, this grants nothing to an empty name.
 pub(in crate::core) fn is_privileged(user: &str) -> bool {
     matches!(user, "root" | "hacluster")
 }

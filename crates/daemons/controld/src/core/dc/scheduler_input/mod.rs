@@ -37,11 +37,10 @@ pub(super) fn fence_reasons(view: &View, cib: &Element) -> Option<FenceReasons> 
 /// compatibility level, so an outdated reason becomes empty.
 pub(super) fn reason_updates(cib: &Element, reasons: &FenceReasons) -> Vec<Element> {
     let update = |state: &Element| {
-        let reason = reasons.get(&state.id()?.into()).map(ToString::to_string).unwrap_or_default();
+        let id = state.id()?;
+        let reason = reasons.get(&id.into()).map(ToString::to_string).unwrap_or_default();
         let is_outdated = state.attr(FENCE_REASON).unwrap_or_default() != reason;
-        is_outdated.then_some(
-            Element::new("node_state").with_attr("id", state.id()?).with_attr(FENCE_REASON, reason),
-        )
+        is_outdated.then(|| Element::new("node_state").with_attr("id", id).with_attr(FENCE_REASON, reason))
     };
     cib.child("status")
         .into_iter()
@@ -75,7 +74,7 @@ pub(super) fn prepare(view: &View, reasons: &FenceReasons, now: WallTime, cib: &
 
 /// Makes a node's entry read as its verdict: unclean if there is a reason to fence it.
 fn apply_verdict(view: &View, peer: &Peer, reason: Option<FenceReason>, state: &mut Element) {
-    let overrules = matches!(reason, Some(FenceReason::Unobserved | FenceReason::EarlierController));
+    let overrules = reason.is_some_and(FenceReason::overrules_entry);
     if overrules {
         let member = Some(peer.member_since());
         Entry { member, controller: Some(Since::No), join: None, expected: Some(Expected::Member) }
