@@ -20,7 +20,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-const ONE_WINNER: &str = "at rest, each partition with an eligible node has one winner, whose loss would be noticed";
+const ONE_WINNER: &str =
+    "at rest, each partition with an eligible node has one winner, whose loss would be noticed";
 const NO_MUTUAL_LOSS: &str = "at rest, no two eligible nodes have lost to each other";
 
 /// More rounds of one process than this count as an election storm.

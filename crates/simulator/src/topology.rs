@@ -65,8 +65,11 @@ const NAMES: [(Feature, &str); 14] = [
     (Feature::PacemakerPeers, "pacemaker-peers"),
 ];
 
+/// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
+pub(crate) const REPLICA_PORT: u16 = 3122;
+
 /// Pairs that no topology has together.
-const CONFLICTS: [(Feature, Feature); 9] = [
+const CONFLICTS: [(Feature, Feature); 12] = [
     (Feature::TwoNode, Feature::QuorumDevice),
     (Feature::TwoNode, Feature::NodeList),
     (Feature::TwoNode, Feature::Watchdog),
@@ -76,6 +79,10 @@ const CONFLICTS: [(Feature, Feature); 9] = [
     (Feature::Watchdog, Feature::Unfencing),
     (Feature::SbdDisk, Feature::Levels),
     (Feature::SbdDisk, Feature::Unfencing),
+    // The fabric's agent unfences on the target, which needs a fencer there. Pacemaker plans the same impossible action.
+    (Feature::Unfencing, Feature::Remote),
+    (Feature::Unfencing, Feature::Guest),
+    (Feature::Unfencing, Feature::Bundle),
 ];
 
 impl Feature {

@@ -5,7 +5,7 @@
 use crate::chance::Dice;
 use crate::machines::Allowed;
 use crate::scenario::Scenario;
-use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICAS, Topology};
+use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
 use crate::world::WATCHDOG_S;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -220,7 +220,7 @@ impl Draft {
         if topology.has(Feature::Bundle) {
             let copies = REPLICAS.len();
             self.resources += &format!(
-                "<bundle id='b'><podman image='box' replicas='{copies}'/><network control-port='3121'/>"
+                "<bundle id='b'><podman image='box' replicas='{copies}'/><network control-port='{REPLICA_PORT}'/>"
             );
             self.agent("b-r", Allowed { copies, promoted: 0 });
             self.resources += "</bundle>";

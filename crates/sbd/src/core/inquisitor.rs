@@ -115,6 +115,8 @@ pub enum Event {
     Formed(usize),
     /// The CIB has no node with the name that SBD uses.
     UnknownNode,
+    /// The CIB shows this node as a remote node.
+    RemoteNode,
     /// Whether the CIB shows resources as active on this node.
     Active(bool),
     /// A servant is gone.
@@ -178,6 +180,9 @@ pub struct Inquisitor {
     has_cluster: bool,
     is_unknown_node: bool,
     has_resources: bool,
+    is_remote_node: bool,
+    /// A stop waits for the resources to stop.
+    is_stopping: bool,
     survives_on_cluster: bool,
     fed_at: Instant,
     has_warned: bool,
@@ -201,6 +206,8 @@ impl Inquisitor {
             has_cluster: false,
             is_unknown_node: false,
             has_resources: false,
+            is_remote_node: false,
+            is_stopping: false,
             survives_on_cluster: false,
             fed_at: now,
             has_warned: false,
@@ -291,6 +298,16 @@ impl Inquisitor {
         is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
     }
 
+    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with its
+    /// executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
+    fn must_watch_disks(&self) -> bool {
+        let mut servants = self.servants.iter().zip(&self.terms.subjects);
+        // A clean stop of Pacemaker resets `was_well`.
+        let is_in_cluster =
+            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_well);
+        self.is_remote_node && self.has_resources && is_in_cluster && self.state() == SbdState::UsesDisks
+    }
+
     /// Takes in what happened; the last order, if it is the end.
     fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Order>) -> Option<Order> {
         match event {
@@ -302,7 +319,16 @@ impl Inquisitor {
                 return Some(Order::Panic(Fate::Timeout));
             }
             Event::Active(is_active) => self.has_resources = is_active,
-            Event::Stop => return Some(Order::End { is_good: true }),
+            Event::RemoteNode => self.is_remote_node = true,
+            Event::Stop => {
+                if self.must_watch_disks() {
+                    orders.push(Order::Log(
+                        Level::Notice,
+                        "Waiting for resources to stop before exiting".to_owned(),
+                    ));
+                }
+                self.is_stopping = true;
+            }
             Event::NotArmed => return Some(Order::End { is_good: false }),
             Event::StartAll => {
                 self.servants
@@ -346,7 +372,7 @@ impl Inquisitor {
                 }
             }
         }
-        None
+        (self.is_stopping && !self.must_watch_disks()).then_some(Order::End { is_good: true })
     }
 
     fn name(&self, index: usize) -> String {

@@ -178,3 +178,24 @@ fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
         assert_eq!(diskless.handle(seconds(15), Event::Stop).last(), Some(&last));
     }
 }
+
+#[test]
+fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
+    let exit = Order::End { is_good: true };
+    for (is_remote, then, last) in [
+        (false, Event::Stop, exit.clone()),
+        (true, Event::Active(false), exit.clone()),
+        (true, Event::Ended(1, Ending::CleanStop), exit),
+        (true, Event::Ended(0, Ending::Told(Fate::Reset)), Order::Panic(Fate::Reset)),
+    ] {
+        let mut sbd = inquisitor(1, true, true);
+        pass(&mut sbd, 0, 10, &[0, 1, 2]);
+        sbd.handle(seconds(9), Event::Active(true));
+        if is_remote {
+            sbd.handle(seconds(9), Event::RemoteNode);
+            sbd.handle(seconds(9), Event::Stop);
+            assert_eq!(end(&pass(&mut sbd, 10, 100, &[0])), None);
+        }
+        assert_eq!(sbd.handle(seconds(100), then).last(), Some(&last));
+    }
+}

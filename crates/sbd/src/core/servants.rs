@@ -47,6 +47,8 @@ pub struct Findings {
     pub is_formed: bool,
     /// The CIB has no node with this name.
     pub is_unknown_node: bool,
+    /// The node is a remote node.
+    pub is_remote_node: bool,
     /// Resources are active on the node.
     pub is_active: bool,
     /// The opinion of the node, if it has changed.
@@ -95,6 +97,7 @@ impl PacemakerServant {
         Findings {
             is_formed: self.past.had_quorum,
             is_unknown_node: opinion == health::UNKNOWN_NODE,
+            is_remote_node: cluster.node_named(node).is_some_and(|id| cluster.node(id).connection.is_some()),
             is_active: cluster.node_named(node).is_some_and(|id| !cluster.node(id).state.running.is_empty()),
             new_opinion: (std::mem::replace(&mut self.opinion, opinion) != opinion).then_some(opinion),
         }

@@ -157,6 +157,9 @@ impl Servant<'_> {
         if findings.is_unknown_node {
             voice.unknown_node();
         }
+        if findings.is_remote_node {
+            voice.remote_node();
+        }
         voice.active(findings.is_active);
         if let Some(opinion) = findings.new_opinion {
             let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };

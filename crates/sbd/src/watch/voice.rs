@@ -12,6 +12,7 @@ const UNWELL: u8 = b'u';
 const STOP: u8 = b's';
 const FORMED: u8 = b'f';
 const UNKNOWN_NODE: u8 = b'n';
+const REMOTE_NODE: u8 = b'r';
 const ACTIVE: u8 = b'a';
 const IDLE: u8 = b'i';
 
@@ -32,6 +33,7 @@ pub fn understand(servant: usize, letter: u8) -> Option<Event> {
         STOP => Some(Event::Stop),
         FORMED => Some(Event::Formed(servant)),
         UNKNOWN_NODE => Some(Event::UnknownNode),
+        REMOTE_NODE => Some(Event::RemoteNode),
         ACTIVE | IDLE => Some(Event::Active(letter == ACTIVE)),
         _ => None,
     }
@@ -84,6 +86,11 @@ impl<'c> Voice<'c> {
     /// Reports that the CIB has no node with the name that SBD uses.
     pub fn unknown_node(&self) {
         self.say(UNKNOWN_NODE);
+    }
+
+    /// Reports that this is a remote node.
+    pub fn remote_node(&self) {
+        self.say(REMOTE_NODE);
     }
 
     /// Reports whether resources are active on this node.

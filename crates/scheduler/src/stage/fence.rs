@@ -136,6 +136,7 @@ impl Cluster {
             (None, _) => {
                 // It seems to be stopped already, perhaps only because its history was deleted: then a probe will tell,
                 // which the connection's stop waits for.
+                self.order_fencing_after_unprobed(launcher, fencing);
                 let connection = self.node(node).connection;
                 let close = connection.and_then(|id| self.find_first_action(id, "stop", None));
                 if let Some(close) = close {

@@ -3,8 +3,8 @@
 //!
 //! Only Systole's controller marks such entries, so nothing here changes the transition for an input that Pacemaker wrote.
 
-use crate::action::{FenceReason, relation};
-use crate::{Cluster, NodeId, NodeKind, ResourceId};
+use crate::action::{ActionId, FenceReason, relation};
+use crate::{Cluster, NodeId, ResourceId};
 
 impl Cluster {
     /// Whether a primitive may be active on a node that has not probed it since its history was erased.
@@ -17,29 +17,51 @@ impl Cluster {
             && (unprobed.contains(&resource.id) || base_name().is_some_and(|base| unprobed.contains(base)))
     }
 
-    /// Keeps the unprobed resources of unreachable remote nodes from being started elsewhere. Needs the other probes scheduled.
-    ///
-    /// A guest needs nothing of this: it is unreachable only while its container is stopped, or about to be.
+    /// Keeps the unprobed resources of unreachable nodes from being started elsewhere. Needs the other probes scheduled.
     pub(super) fn guard_unprobed_resources(&mut self) {
-        if !self.options.fencing_enabled {
-            return;
-        }
         for node in self.node_ids() {
-            let known = self.node(node);
-            let is_unreachable = known.kind == NodeKind::Remote && !known.state.online;
-            if !is_unreachable || known.state.unprobed.is_empty() || known.state.discovery_disabled {
+            let state = &self.node(node).state;
+            if state.unprobed.is_empty() || state.discovery_disabled {
                 continue;
             }
-            let mut resources = (0..self.resources.len()).map(ResourceId::new);
-            let unprobed = resources.find(|&id| self.is_unprobed_on(id, node) && self.state(id).managed);
-            let (Some(resource), Some(connection)) = (unprobed, known.connection) else { continue };
-            if self.state(connection).managed {
-                self.fence_unless_connected(node, connection, resource);
+            let resources = (0..self.resources.len()).map(ResourceId::new);
+            let unprobed: Vec<ResourceId> =
+                resources.filter(|&id| self.is_unprobed_on(id, node) && self.state(id).managed).collect();
+            let (Some(&first), Some(connection)) = (unprobed.first(), self.node(node).connection) else {
+                continue;
+            };
+            if let Some(launcher) = self.launcher_of(node) {
+                self.order_after_container(launcher, &unprobed);
+            } else if state.online || !self.options.fencing_enabled {
+                continue;
+            } else if self.state(connection).managed {
+                self.fence_unless_connected(node, connection, first);
             } else {
                 // The node must not be fenced. These probes cannot run, and so they block the starts.
                 for top in self.top.clone() {
                     self.probe(top, node);
                 }
+            }
+        }
+    }
+
+    /// A guest is not probed while its container seems stopped or is stopping. Pacemaker waits only for the container's probe on
+    /// its assigned node, which need not be where it runs.
+    fn order_after_container(&mut self, launcher: ResourceId, unprobed: &[ResourceId]) {
+        for first in self.required_actions(launcher, &["monitor", "stop"]) {
+            for &id in unprobed {
+                for then in self.required_actions(id, &["start", "promote"]) {
+                    self.order_actions(first, then, relation::ORDERED | relation::GUEST_ALLOWED);
+                }
+            }
+        }
+    }
+
+    /// Delays the implied fencing of a guest whose container only seems stopped, until the probes have confirmed that.
+    pub(super) fn order_fencing_after_unprobed(&mut self, launcher: ResourceId, fencing: ActionId) {
+        if self.node_ids().any(|node| self.is_unprobed_on(launcher, node)) {
+            for probe in self.required_actions(launcher, &["monitor"]) {
+                self.order_actions(probe, fencing, relation::ORDERED | relation::GUEST_ALLOWED);
             }
         }
     }

@@ -184,6 +184,12 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
             scenario.faults.push(Moment { at, fault });
         }
     }
+    // Pacemaker's fencer relies on the watchdog of a node that was stopped in maintenance, and so runs resources twice (rule F4).
+    if scenario.topology.has(Feature::Watchdog) && scenario.topology.has(Feature::PacemakerPeers) {
+        let maintenance =
+            scenario.faults.iter_mut().filter(|moment| moment.fault == Fault::Maintenance(true));
+        maintenance.for_each(|moment| moment.fault = Fault::Maintenance(false));
+    }
     scenario
 }
 

@@ -2,7 +2,7 @@
 //! Guest nodes and bundle replicas: machines that have power while their container resource runs.
 
 use super::Machines;
-use crate::topology::{RENAMED, REPLICAS};
+use crate::topology::{RENAMED, REPLICA_PORT, REPLICAS};
 use std::time::Duration;
 
 /// How long a container takes until its `pacemaker-remoted` listens.
@@ -23,9 +23,9 @@ impl Machines {
     }
 
     /// Returns the machine that listens at an address. A replica is reached at its host's address.
-    pub(crate) fn machine_at(&self, address: &str) -> String {
+    pub(crate) fn machine_at(&self, address: &str, port: Option<u16>) -> String {
         let host = address.trim_end_matches(RENAMED);
-        let mut replicas = REPLICAS.iter().map(|(_, node)| *node);
+        let mut replicas = REPLICAS.iter().map(|(_, node)| *node).filter(|_| port == Some(REPLICA_PORT));
         replicas
             .find(|replica| self.guest_hosts.get(*replica).is_some_and(|on| on == host))
             .unwrap_or(host)

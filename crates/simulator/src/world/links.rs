@@ -141,7 +141,7 @@ impl World {
 
     fn controller_effect(&mut self, place: Place, id: EffectId, effect: controller::Effect) {
         match effect {
-            controller::Effect::Open(RemoteEnd::Executor { host, .. }) => self.dial(place, id, &host),
+            controller::Effect::Open(RemoteEnd::Executor { host, port }) => self.dial(place, id, &host, port),
             controller::Effect::Open(RemoteEnd::Daemon { name }) => {
                 let mut names = Service::ALL
                     .into_iter()
@@ -214,8 +214,8 @@ impl World {
         }
     }
 
-    fn dial(&mut self, place: Place, effect: EffectId, address: &str) {
-        let name = self.physics.machine_at(address);
+    fn dial(&mut self, place: Place, effect: EffectId, address: &str, port: Option<u16>) {
+        let name = self.physics.machine_at(address, port);
         let node = self.node(&name).map(|node| node.id);
         let answers = |node: &u32| {
             !self.links.unplugged.contains(node)

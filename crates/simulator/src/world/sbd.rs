@@ -47,6 +47,8 @@ pub(super) struct Sbd {
     /// When the watchdog fires; `None` until it is armed.
     fires_at: Option<Duration>,
     watches_disk: bool,
+    /// A start was requested after the last stop; systemd runs it when this process has exited.
+    is_start_queued: bool,
     cluster: Option<ClusterServant>,
     pacemaker: Option<PacemakerProcess>,
 }
@@ -63,7 +65,11 @@ impl World {
     /// Starts SBD if the machine has one that does not run. Returns false if it cannot start, and so Pacemaker does not.
     pub(super) fn start_sbd(&mut self, node: u32) -> bool {
         let name = self.name(node);
-        if !self.physics.has_sbd(&name) || self.sbds.contains_key(&node) {
+        if let Some(sbd) = self.sbds.get_mut(&node) {
+            sbd.is_start_queued = true;
+            return true;
+        }
+        if !self.physics.has_sbd(&name) {
             return true;
         }
         let has_disk = self.physics.topology.has(Feature::SbdDisk);
@@ -81,6 +87,7 @@ impl World {
             subjects,
             fires_at: None,
             watches_disk: false,
+            is_start_queued: false,
             cluster: None,
             pacemaker: None,
         };
@@ -91,6 +98,7 @@ impl World {
     }
 
     pub(super) fn stop_sbd(&mut self, node: u32) {
+        self.sbds.entry(node).and_modify(|sbd| sbd.is_start_queued = false);
         self.inquire(node, Event::Stop);
     }
 
@@ -190,9 +198,13 @@ impl World {
                     self.reset(&name);
                 }
                 Order::End { .. } => {
+                    let restarts = sbd.is_start_queued;
                     self.hang_up_servant(node);
                     self.sbds.remove(&node);
                     self.physics.publish_sbd_state(&name, SbdState::Absent);
+                    if restarts && self.is_remote(node) {
+                        self.start_sbd(node);
+                    }
                 }
             }
         }
@@ -396,6 +408,9 @@ impl World {
             }
             if findings.is_unknown_node {
                 self.inquire(node, Event::UnknownNode);
+            }
+            if findings.is_remote_node {
+                self.inquire(node, Event::RemoteNode);
             }
             self.inquire(node, Event::Active(findings.is_active));
             if let Some((_, why)) = findings.new_opinion {

@@ -16,7 +16,9 @@ impl Fencer {
             if operation.is_owner && !self.is_local(&operation.origin) {
                 return Err(format!("operation {id} is owned here, but its origin is {}", operation.origin));
             }
-            if let Some(device) = operation.devices.iter().find(|id| !operation.level_devices.contains(id)) {
+            let is_planned =
+                |id: &&String| operation.level_devices.contains(id) || operation.automatic.contains(id);
+            if let Some(device) = operation.devices.iter().find(|id| !is_planned(id)) {
                 return Err(format!("operation {id} is to use {device}, which is not in its level"));
             }
         }

@@ -129,6 +129,8 @@ pub struct Fencer {
     local: Option<ClusterNode>,
     /// Active fencers, by their node's name; this one is among them.
     peers: BTreeSet<String>,
+    /// Lowercase names of the cluster layer's members that have no fencer.
+    members_without_fencer: BTreeSet<String>,
     /// Names of nodes that the cluster layer has seen, by number, and of those in the CIB.
     names: BTreeMap<u32, String>,
     configured_names: BTreeMap<u32, String>,
@@ -178,6 +180,7 @@ impl Fencer {
             peers: BTreeSet::new(),
             names: BTreeMap::new(),
             configured_names: BTreeMap::new(),
+            members_without_fencer: BTreeSet::new(),
             is_quorate: false,
             clients: BTreeMap::new(),
             admission: admission::Admission::default(),

@@ -64,6 +64,8 @@ pub(super) struct Operation {
     pub duplicates: Vec<String>,
     /// The target is back, though this goes on.
     pub has_returned: bool,
+    /// The target has been a member without a fencer since the wait for its watchdog began, so it was not reset (rule F4).
+    pub is_target_lingering: bool,
     pub total_timeout_s: u32,
     /// Its end has been broadcast, and will come back.
     pub is_ending: bool,
@@ -114,6 +116,7 @@ impl Operation {
             automatic: Vec::new(),
             duplicates: Vec::new(),
             has_returned: false,
+            is_target_lingering: false,
             total_timeout_s: 0,
             is_ending: false,
             is_told: false,

@@ -59,6 +59,7 @@ impl Fencer {
         let names = membership.nodes.iter().map(|m| (m.node.id, m.node.name.to_string())).collect();
         let listed_before = std::mem::replace(&mut self.names, names);
         self.is_quorate = membership.quorate;
+        self.track_lingering_targets(membership);
         if self.local.is_none() {
             return;
         }

@@ -156,7 +156,10 @@ impl Context {
         }
         self.io.log(Level::Critical, format!("We were allegedly just fenced by {by} for {origin}!"));
         self.io.inhibit_respawn();
-        let code = if view.options.panic_when_fenced { ExitCode::PANIC } else { ExitCode::FATAL };
+        // A node that has lost its SBD disk misses the message there, and a clean exit would disarm its watchdog (rule F5).
+        let owes_reset = view.config.have_watchdog && self.executor.active_resources() > 0;
+        let code =
+            if view.options.panic_when_fenced || owes_reset { ExitCode::PANIC } else { ExitCode::FATAL };
         self.io.raise_first(Signal::Exit(code));
     }
 }

@@ -13,7 +13,7 @@ use scheduler::WATCHDOG_PROBLEM;
 use std::time::Duration;
 use xml::Element;
 
-/// Time for the CIB's last changes to reach an armed SBD through the connection. SBD resets the node unless it has seen that the
+/// Time for the CIB's last changes to reach SBD through the connection. SBD resets the node unless it has seen that the
 /// resources have stopped, and the DC learns of that at the same moment.
 const STOP_DELAY: Duration = Duration::from_secs(1);
 
@@ -52,7 +52,10 @@ impl Watchdog {
 
     /// Returns how long the connection's stop has to wait.
     pub const fn stop_delay(self) -> Duration {
-        if matches!(self.state, SbdState::Armed { .. }) { STOP_DELAY } else { Duration::ZERO }
+        // `Stopped` is announced with the shutdown request, when an SBD with disks still waits for the resources to stop.
+        let is_watching =
+            matches!(self.state, SbdState::Armed { .. } | SbdState::UsesDisks | SbdState::Stopped);
+        if is_watching { STOP_DELAY } else { Duration::ZERO }
     }
 
     /// Returns why the node should get no resources if the watchdog is its only fencing.

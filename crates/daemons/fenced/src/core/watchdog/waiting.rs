@@ -6,13 +6,16 @@ use crate::core::Fencer;
 use crate::core::operation::{Operation, Phase};
 use crate::core::timeouts::with_margin;
 use crate::core::timers::Timer;
-use messages::core::Level;
+use messages::core::{Level, Membership};
 use messages::fencer::{ActionResult, OpState, WATCHDOG_ID, is_fencing_action};
 use model::{ExecStatus, Now};
 use std::time::Duration;
 
 /// Names under which controllers register: ours and Pacemaker 3's, and that of Pacemaker 2.
 const CONTROLLERS: [&str; 2] = ["pacemaker-controld", "crmd"];
+
+/// The time between checks of a target that is still a member when the wait has ended. It adds to the recovery time.
+const LINGER_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 impl Operation {
     fn requester(&self) -> Requester {
@@ -88,6 +91,8 @@ impl Fencer {
         let Some(operation) = self.operations.get_mut(id) else { return false };
         operation.state = OpState::Exec;
         operation.awaits_answers = false;
+        operation.is_target_lingering =
+            self.members_without_fencer.contains(&operation.target.to_ascii_lowercase());
         let age_s = u32::try_from(operation.age_s(now)).unwrap_or(u32::MAX);
         // Later levels keep their time.
         let left_s =
@@ -127,12 +132,26 @@ impl Fencer {
         }
     }
 
-    /// Ends the wait.
+    /// Notes which members have no fencer, and which targets are no longer among them.
+    pub(in crate::core) fn track_lingering_targets(&mut self, membership: &Membership) {
+        let lingering = membership.nodes.iter().filter(|member| member.is_member() && !member.in_group());
+        self.members_without_fencer = lingering.map(|member| member.node.name.to_ascii_lowercase()).collect();
+        for operation in self.operations.values_mut() {
+            operation.is_target_lingering &=
+                self.members_without_fencer.contains(&operation.target.to_ascii_lowercase());
+        }
+    }
+
+    /// Ends the wait, unless the target is visibly still up: it may have been stopped cleanly while this node was cut off.
     pub(in crate::core) fn self_fenced(&mut self, id: &str, now: Now) {
         if self.require_evidence(id, now).is_none() {
             return;
         }
         let Some(operation) = self.operations.get_mut(id) else { return };
+        if operation.is_target_lingering && self.watchdog.exchange.evidence.is_armed(&operation.target) {
+            // Corosync may only be late to report the reset. Otherwise the operation times out.
+            return self.timers.set(Timer::SelfFencing(id.to_owned()), now.instant, LINGER_CHECK_INTERVAL);
+        }
         operation.result = ActionResult::ok();
         operation.delegate = Some(operation.target.clone());
         let text = format!(
