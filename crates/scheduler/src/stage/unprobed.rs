@@ -48,11 +48,11 @@ impl Cluster {
     /// A guest is not probed while its container seems stopped or is stopping. Pacemaker waits only for the container's probe on
     /// its assigned node, which need not be where it runs.
     fn order_after_container(&mut self, launcher: ResourceId, unprobed: &[ResourceId]) {
-        for first in self.required_actions(launcher, &["monitor", "stop"]) {
-            for &id in unprobed {
-                for then in self.required_actions(id, &["start", "promote"]) {
-                    self.order_actions(first, then, relation::ORDERED | relation::GUEST_ALLOWED);
-                }
+        for &id in unprobed {
+            for (first, then) in
+                [("monitor", "start"), ("monitor", "promote"), ("stop", "start"), ("stop", "promote")]
+            {
+                self.order(launcher, first, id, then, relation::ORDERED);
             }
         }
     }

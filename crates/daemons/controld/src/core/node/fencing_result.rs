@@ -157,7 +157,8 @@ impl Context {
         self.io.log(Level::Critical, format!("We were allegedly just fenced by {by} for {origin}!"));
         self.io.inhibit_respawn();
         // A node that has lost its SBD disk misses the message there, and a clean exit would disarm its watchdog (rule F5).
-        let owes_reset = view.config.have_watchdog && self.executor.active_resources() > 0;
+        let may_have_resources = view.config.respawned || self.executor.active_resources() > 0;
+        let owes_reset = view.config.have_watchdog && may_have_resources;
         let code =
             if view.options.panic_when_fenced || owes_reset { ExitCode::PANIC } else { ExitCode::FATAL };
         self.io.raise_first(Signal::Exit(code));
