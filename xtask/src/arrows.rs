@@ -14,18 +14,18 @@ const ROOMS: [(&str, &[&str]); 27] = [
     ("rules", &["model", "xml"]),
     ("graph", &["model", "xml"]),
     ("scheduler", &["model", "xml", "cib", "rules", "graph"]),
-    ("advice", &["model", "xml", "cib", "rules", "graph", "scheduler", "levels"]),
+    ("advice", &["model", "xml", "cib", "rules", "graph", "scheduler", "fencing-topology"]),
     ("messages", &["model", "xml"]),
-    ("memory", &[]),
-    ("ipc", &["model", "compat", "xml", "messages", "memory"]),
+    ("sys", &[]),
+    ("ipc", &["model", "compat", "xml", "messages", "sys"]),
     ("cluster", &["model", "xml", "messages", "ipc"]),
-    ("agents", &["model", "xml", "memory"]),
+    ("agents", &["model", "xml", "sys"]),
     ("election", &["model", "xml", "messages"]),
     ("alerts", &["model", "xml", "rules", "messages"]),
-    ("levels", &["model", "xml", "rules", "messages"]),
-    ("remote", &["model", "xml", "messages", "memory"]),
+    ("fencing-topology", &["model", "xml", "rules", "messages"]),
+    ("remote", &["model", "xml", "messages", "sys"]),
     ("compat", &["model"]),
-    ("shell", &["model", "compat", "xml", "messages", "memory", "ipc", "cluster"]),
+    ("runtime", &["model", "compat", "xml", "messages", "sys", "ipc", "cluster"]),
     (
         "tools",
         &[
@@ -43,7 +43,7 @@ const ROOMS: [(&str, &[&str]); 27] = [
             "remote",
         ],
     ),
-    ("migrate", &["model", "xml", "cib", "graph", "scheduler", "agents", "compat", "shell", "tools"]),
+    ("migrate", &["model", "xml", "cib", "graph", "scheduler", "agents", "compat", "runtime", "tools"]),
     ("watch", &["model", "xml", "cib", "scheduler", "messages", "ipc", "tools"]),
     ("web", &["model", "xml", "messages", "remote", "sbd", "tools", "watch"]),
     ("top", &["model", "watch"]),
@@ -57,19 +57,19 @@ const ROOMS: [(&str, &[&str]); 27] = [
             "graph",
             "scheduler",
             "messages",
-            "memory",
+            "sys",
             "ipc",
             "cluster",
             "agents",
             "election",
             "alerts",
-            "levels",
+            "fencing-topology",
             "compat",
             "remote",
-            "shell",
+            "runtime",
         ],
     ),
-    ("sbd", &["model", "xml", "cib", "scheduler", "messages", "memory", "ipc", "cluster", "shell"]),
+    ("sbd", &["model", "xml", "cib", "scheduler", "messages", "sys", "ipc", "cluster", "runtime"]),
     ("fuzz_targets", &["model", "xml", "cib", "rules"]),
     ("xtask", &["model", "xml", "cib", "graph", "scheduler", "tools", "migrate", "fuzz_targets"]),
 ];
@@ -88,7 +88,7 @@ pub fn verify() -> Result<()> {
         let name = package["name"].as_str().context("a package without a name")?;
         let Some(may) = allowed.get(if DAEMONS.contains(&name) { "DAEMON" } else { name }) else {
             // The simulator, the lab and the binary put everything together: they may name any room below them.
-            if matches!(name, "simulator" | "lab" | "systole") {
+            if matches!(name, "simulator" | "demo" | "systole") {
                 continue;
             }
             bail!("{name} has no row in xtask/src/arrows.rs: say which rooms it may depend on");

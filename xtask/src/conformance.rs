@@ -13,7 +13,7 @@ mod given_up;
 mod mutation;
 mod random;
 #[allow(dead_code, clippy::unwrap_used)] // it is made for tests
-#[path = "../../crates/scheduler/tests/random_cib/mod.rs"]
+#[path = "../../crates/domain/scheduler/tests/random_cib/mod.rs"]
 pub mod random_cib;
 mod reduce;
 

@@ -2,7 +2,7 @@
 //! Fuzzing: builds libFuzzer's programs in `fuzz/` with stable Rust, runs a campaign, and keeps the few inputs that show
 //! most.
 //!
-//! What must hold is in `crates/fuzz_targets`; what was kept, in `fuzz/corpus`, is replayed by its tests. All that a
+//! What must hold is in `crates/testing/fuzz_targets`; what was kept, in `fuzz/corpus`, is replayed by its tests. All that a
 //! campaign tried stays below `fuzz/target`, so that the next one begins where it ended.
 
 mod corpus;

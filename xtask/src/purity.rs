@@ -6,18 +6,18 @@ use std::path::{Path, PathBuf};
 
 /// Folders of pure code, with the files in them that are not (the store does files, that is its job).
 const PURE: [(&str, &[&str]); 21] = [
-    ("crates/model/src", &[]),
-    ("crates/xml/src", &[]),
-    ("crates/cib/src", &["store.rs", "store"]),
-    ("crates/rules/src", &[]),
-    ("crates/fuzz_targets/src", &[]),
-    ("crates/graph/src", &[]),
-    ("crates/scheduler/src", &[]),
-    ("crates/advice/src", &[]),
-    ("crates/messages/src", &[]),
-    ("crates/election/src", &[]),
-    ("crates/alerts/src", &[]),
-    ("crates/levels/src", &[]),
+    ("crates/domain/model/src", &[]),
+    ("crates/domain/xml/src", &[]),
+    ("crates/domain/cib/src", &["store.rs", "store"]),
+    ("crates/domain/rules/src", &[]),
+    ("crates/testing/fuzz_targets/src", &[]),
+    ("crates/domain/graph/src", &[]),
+    ("crates/domain/scheduler/src", &[]),
+    ("crates/domain/advice/src", &[]),
+    ("crates/domain/messages/src", &[]),
+    ("crates/domain/election/src", &[]),
+    ("crates/domain/alerts/src", &[]),
+    ("crates/domain/fencing-topology/src", &[]),
     ("crates/daemons/pacemakerd/src/core", &[]),
     ("crates/daemons/based/src/core", &["released_stores.rs"]),
     ("crates/daemons/attrd/src/core", &[]),
@@ -25,8 +25,8 @@ const PURE: [(&str, &[&str]); 21] = [
     ("crates/daemons/fenced/src/core", &[]),
     ("crates/daemons/schedulerd/src/core", &[]),
     ("crates/daemons/controld/src/core", &[]),
-    ("crates/sbd/src/core", &[]),
-    ("crates/simulator/src", &["main.rs", "flaws.rs", "many.rs", "say.rs"]),
+    ("crates/daemons/sbd/src/core", &[]),
+    ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "say.rs"]),
 ];
 
 const FORBIDDEN: [&str; 14] = [

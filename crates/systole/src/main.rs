@@ -17,7 +17,7 @@ use std::path::Path;
 use tools::{fold, names, terminal};
 
 #[global_allocator]
-static ALLOCATOR: memory::Allocator = memory::Allocator::new();
+static ALLOCATOR: sys::Allocator = sys::Allocator::new();
 
 fn main() {
     let code = dispatch(std::env::args_os().collect());

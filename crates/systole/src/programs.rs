@@ -108,12 +108,12 @@ pub const ALL: &[Program] = &[
         .documented(top::command)
         .with_page("systole-top"),
     inner("as-user", "runs a tool as a user of this machine, for the page", web::as_user),
-    inner("demo", "three nodes, one service, one dead machine", lab::demo::main)
-        .documented(lab::demo::command)
+    inner("demo", "three nodes, one service, one dead machine", demo::demo::main)
+        .documented(demo::demo::command)
         .with_page("systole-demo"),
     inner("local-hub", "the hub by which several nodes of one machine meet", cluster::local::main),
-    inner("lab-guard", "ends a lab when its owner has ended", lab::cluster::guard),
-    inner("lab-service", "the service that a lab keeps alive", lab::service::main),
+    inner("lab-guard", "ends a lab when its owner has ended", demo::cluster::guard),
+    inner("lab-service", "the service that a lab keeps alive", demo::service::main),
 ];
 
 /// What `systole` answers itself: the name, what follows it, and what it is about.

@@ -6,8 +6,8 @@ mod common;
 
 use anyhow::{Context, Result, ensure};
 use common::Town;
-use lab::cluster::wait_for;
-use lab::trace::now_us;
+use demo::cluster::wait_for;
+use demo::trace::now_us;
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(40);
@@ -129,7 +129,7 @@ fn a_worn_switch_is_tried_again(town: &Town) -> Result<()> {
     town.cluster.crash(victim)?;
     wait_for("the service elsewhere", PATIENCE, || Ok(shop.served_by().filter(|node| node != victim)))?;
     shop.prove(victim, failure)?;
-    let attempts = lab::trace::Trace::new(town.cluster.layout().shared("switch.trace")).entries()?;
+    let attempts = demo::trace::Trace::new(town.cluster.layout().shared("switch.trace")).entries()?;
     let failed = attempts.iter().filter(|entry| entry.at_us > failure && entry.rc != 0).count();
     ensure!(failed == 2, "the switch failed {failed} times");
     town.cluster.boot(victim)?;

@@ -2,7 +2,7 @@
 //! The compatibility level with real daemons: a new cluster takes its distribution's, and only a command raises it.
 
 use anyhow::{Result, ensure};
-use lab::cluster::{Cluster, Options, wait_for};
+use demo::cluster::{Cluster, Options, wait_for};
 use std::fs;
 use std::time::Duration;
 

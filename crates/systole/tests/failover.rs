@@ -6,8 +6,8 @@ mod common;
 
 use anyhow::{Context, Result, ensure};
 use common::Town;
-use lab::cluster::wait_for;
-use lab::trace::now_us;
+use demo::cluster::wait_for;
+use demo::trace::now_us;
 use std::time::Duration;
 
 const RUNS: usize = 20;

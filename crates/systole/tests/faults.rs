@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used)] // a test may
 
 #[allow(dead_code)]
-#[path = "../../scheduler/tests/random_cib/choices.rs"]
+#[path = "../../domain/scheduler/tests/random_cib/choices.rs"]
 mod choices;
 #[path = "faults/mod.rs"]
 mod judge;

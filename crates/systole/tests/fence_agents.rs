@@ -9,9 +9,9 @@
 #[path = "common/not_run.rs"]
 mod not_run;
 
-use lab::cluster::{Cluster, Options, wait_for};
-use lab::layout::Layout;
-use lab::scenario;
+use demo::cluster::{Cluster, Options, wait_for};
+use demo::layout::Layout;
+use demo::scenario;
 use not_run::not_run;
 use std::collections::BTreeMap;
 use std::fs;

@@ -6,7 +6,7 @@
 mod common;
 
 use common::Town;
-use lab::cluster::wait_for;
+use demo::cluster::wait_for;
 use std::time::Duration;
 
 #[test]

@@ -3,9 +3,9 @@
 //! answer any more.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-use lab::cluster::{Cluster, Options, wait_for};
-use lab::layout::Layout;
-use lab::{machine, scenario};
+use demo::cluster::{Cluster, Options, wait_for};
+use demo::layout::Layout;
+use demo::{machine, scenario};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::path::PathBuf;

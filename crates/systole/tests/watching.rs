@@ -6,7 +6,7 @@ mod common;
 
 use anyhow::{Context, Result, ensure};
 use common::Town;
-use lab::cluster::wait_for;
+use demo::cluster::wait_for;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -73,7 +73,7 @@ fn agent(town: &Town) -> Result<(PathBuf, PathBuf)> {
         "#!/bin/sh\necho \"$CRM_notify_node $CRM_notify_rsc $CRM_notify_task $CRM_notify_rc $CRM_notify_recipient\" >> '{}'\n",
         told.display()
     );
-    lab::layout::write_executable(&script, &text)?;
+    demo::layout::write_executable(&script, &text)?;
     Ok((script, told))
 }
 

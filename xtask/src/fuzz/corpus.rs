@@ -14,7 +14,7 @@ const MOST_KEPT: usize = 200;
 const LONGEST_KEPT_BYTES: u64 = 3_000;
 
 /// Configurations with everything in them.
-const EXAMPLES: &str = "crates/cib/tests/verdicts/cibs";
+const EXAMPLES: &str = "crates/domain/cib/tests/verdicts/cibs";
 
 /// The folders and files of a campaign.
 pub struct Work {

@@ -3,7 +3,7 @@
 
 use crate::core::{Attrd, Effect, Event};
 use messages::core::EffectId;
-use shell::{Effects, Outcomes};
+use runtime::{Effects, Outcomes};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;

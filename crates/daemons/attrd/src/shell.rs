@@ -5,7 +5,7 @@ use crate::core::{Attrd, Config};
 use crate::journal_file::JournalFile;
 use messages::core::Service;
 use model::ExitCode;
-use shell::{Daemon, Environment, command_line, flag};
+use runtime::{Daemon, Environment, command_line, flag};
 use std::ffi::OsString;
 
 /// The program; `args[0]` is the name it was called by.
@@ -23,6 +23,6 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let inherited = if config.stand_alone { String::new() } else { journal.inherit(environment.respawned) };
     let core = Attrd::new(config)
         .with_journal(&inherited)
-        .with_local_time(alerts::LocalTime::new(shell::utc_offsets()));
-    shell::run(daemon, &environment, core, journal)
+        .with_local_time(alerts::LocalTime::new(runtime::utc_offsets()));
+    runtime::run(daemon, &environment, core, journal)
 }

@@ -9,7 +9,7 @@ use ipc::ServerEvent;
 use messages::cib;
 use messages::core::{ClientId, Credentials};
 use remote::{CIB_KEYS, Connection, Guests, Host, Settings, TlsTrust, login};
-use shell::FIRST_GUEST;
+use runtime::FIRST_GUEST;
 use std::ffi::CString;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use ipc::ServerEvent;
 use messages::core::{ClientId, EffectId, Service};
 use model::ExitCode;
 use model::options::Reader;
-use shell::{Daemon, Effects, Environment, Outcomes, command_line, flag};
+use runtime::{Daemon, Effects, Environment, Outcomes, command_line, flag};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use tokio::sync::mpsc;
@@ -99,7 +99,7 @@ struct Options {
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-based");
     let metadata = || option_list::of_daemon(Reader::Manager, environment.level.release());
-    if let Some(code) = shell::answer(&args, "metadata", metadata) {
+    if let Some(code) = runtime::answer(&args, "metadata", metadata) {
         return code;
     }
     let folder = Arg::new("cib-root").short('r').long("cib-root").value_name("DIR");
@@ -165,7 +165,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
-    shell::run(daemon, environment, Based::new(config), Writer { store, jobs: None, doors })
+    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, doors })
 }
 
 fn host_name() -> Option<String> {

@@ -8,7 +8,7 @@ use crate::core::{Effect, Event, RemoteEnd};
 use ::remote::{Connection, LinkError, Settings, TlsSide};
 use ipc::{Client, ClientEvent, ClientOptions};
 use messages::core::EffectId;
-use shell::Outcomes;
+use runtime::Outcomes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::net::TcpStream;

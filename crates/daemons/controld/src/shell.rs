@@ -4,11 +4,11 @@
 use crate::core::{Config, Controld, Effect, Event};
 use crate::lines::Lines;
 use crate::load;
-use ::shell::{Daemon, Effects, Environment, Outcomes, command_line};
 use agents::option_list;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use model::options::Reader;
+use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
 
 /// Which build it is.
@@ -34,11 +34,11 @@ impl Effects<Controld> for Machine {
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Controld.program());
     let metadata = || option_list::of_daemon(Reader::Controller, environment.level.release());
-    if let Some(code) = shell::answer(&args, "metadata", metadata) {
+    if let Some(code) = runtime::answer(&args, "metadata", metadata) {
         return code;
     }
     let version = || format!("CRM Version: {} ({BUILD})\n", environment.level.release());
-    if let Some(code) = shell::answer(&args, "version", version) {
+    if let Some(code) = runtime::answer(&args, "version", version) {
         return code;
     }
     let about = "Daemon for coordinating a Pacemaker cluster's response to events";
@@ -56,7 +56,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         uuid: uuid::Uuid::new_v4().to_string(),
         readable_level: Some(environment.host.highest_readable_level().min(compat.ceiling())),
         infrastructure: "corosync".to_owned(),
-        have_watchdog: ::shell::sbd::locate(&environment.paths).is_some(),
+        have_watchdog: runtime::sbd::locate(&environment.paths).is_some(),
         start_in_standby: match start_state.as_deref() {
             Some("standby") => Some(true),
             Some("online") => Some(false),
@@ -67,9 +67,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
             .and_then(|text| text.trim().parse::<i64>().ok())
             .map(|limit| u32::try_from(limit.max(0)).unwrap_or(u32::MAX)),
     };
-    let local_time = alerts::LocalTime::new(::shell::utc_offsets());
+    let local_time = alerts::LocalTime::new(runtime::utc_offsets());
     let core = Controld::new(config, environment.now()).with_local_time(local_time);
-    ::shell::run(
+    runtime::run(
         Daemon::of(Service::Controld),
         &environment,
         core,

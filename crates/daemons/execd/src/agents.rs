@@ -8,7 +8,7 @@ use agents::{Ended, Finder, Surroundings, Verdict};
 use messages::core::EffectId;
 use messages::execd::ParameterLists;
 use model::{ExecStatus, OcfCode};
-use shell::Environment;
+use runtime::Environment;
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use tokio::sync::oneshot;

@@ -7,7 +7,7 @@ use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
 use nix::sys::socket::{setsockopt, sockopt};
 use remote::{Connection, Guests, Host, LinkError, Settings, TlsSide};
-use shell::{Outcomes, Paths};
+use runtime::{Outcomes, Paths};
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -80,8 +80,8 @@ impl Host for Door {
     }
 
     async fn admit(&self, stream: TcpStream, _from: SocketAddr) -> Result<(Connection, ()), String> {
-        if shell::sbd::locate(&self.paths).is_some() {
-            keep_alive(&stream, shell::sbd::watchdog_timeout())
+        if runtime::sbd::locate(&self.paths).is_some() {
+            keep_alive(&stream, runtime::sbd::watchdog_timeout())
                 .map_err(|error| format!("TCP keepalive: {error}"))?;
         }
         // Read for each, so that a new key needs no restart.

@@ -9,7 +9,7 @@ use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use remote::Settings;
-use shell::{Daemon, Effects, Environment, Guise, Outcomes, Paths, command_line};
+use runtime::{Daemon, Effects, Environment, Guise, Outcomes, Paths, command_line};
 use std::ffi::OsString;
 
 const GUISE: Guise = Guise {
@@ -43,7 +43,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         .into_iter()
         .find_map(|prefix| std::env::var(format!("{prefix}_node_start_state")).ok());
     let (agents, orphans) = Agents::new(&environment, GUISE.program);
-    let sbd = Some(shell::sbd::state(&environment.paths));
+    let sbd = Some(runtime::sbd::state(&environment.paths));
     let compat = environment.compat();
     let sbd_limit =
         Some(compat.ceiling()).filter(|limit| *limit < model::CompatLevel::NEWEST && !compat.is_pinned());
@@ -51,7 +51,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let core = Remoted::new(config, environment.now());
     let machine = Machine { agents, links: Links::default(), settings, paths: environment.paths.clone() };
     let daemon = Daemon { service: Service::Execd, clients_of: &[], cluster: false };
-    shell::run_as(GUISE, daemon, &environment, core, machine)
+    runtime::run_as(GUISE, daemon, &environment, core, machine)
 }
 
 struct Machine {
@@ -68,7 +68,7 @@ impl Effects<Remoted> for Machine {
                 let outcomes = outcomes.clone();
                 self.agents.start(id, effect, move |id, event| outcomes.send(id, Event::Agent(event)));
             }
-            Effect::InspectSbd => outcomes.send(id, Event::SbdInspected(shell::sbd::state(&self.paths))),
+            Effect::InspectSbd => outcomes.send(id, Event::SbdInspected(runtime::sbd::state(&self.paths))),
             Effect::Listen => self.links.listen(id, self.settings.clone(), self.paths.clone(), outcomes),
             Effect::StopListening => self.links.stop_listening(),
             Effect::Send { to, message } => self.links.send(to, message),

@@ -5,7 +5,7 @@ use crate::agents::Agents;
 use crate::core::{Config, Effect, Event, Executor};
 use messages::core::{EffectId, Service};
 use model::ExitCode;
-use shell::{Daemon, Effects, Environment, Outcomes, command_line};
+use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
 
 /// Runs the executor to its end.
@@ -19,7 +19,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let (agents, orphans) = Agents::new(&environment, Service::Execd.program());
     let node_name = environment.node_name.clone().unwrap_or_default();
     let core = Executor::new(Config { node_name, orphans }, environment.now());
-    shell::run(Daemon::of(Service::Execd), &environment, core, agents)
+    runtime::run(Daemon::of(Service::Execd), &environment, core, agents)
 }
 
 impl Effects<Executor> for Agents {

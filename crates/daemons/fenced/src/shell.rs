@@ -11,14 +11,14 @@ use messages::core::{EffectId, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
 use model::{ExecStatus, ExitCode};
-use shell::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
+use runtime::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
 use std::ffi::OsString;
 
 /// Runs the fencer to its end.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Fenced.program());
     let metadata = || option_list::of_daemon(Reader::Fencer, environment.level.release());
-    if let Some(code) = shell::answer(&args, "metadata", metadata) {
+    if let Some(code) = runtime::answer(&args, "metadata", metadata) {
         return code;
     }
     let own = [flag('s', "stand-alone", "Without a CIB: devices and levels are registered by clients alone")];
@@ -31,9 +31,9 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     // What agents write is not for everybody, as with all of Pacemaker's daemons.
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
     let mut core = Fencer::new(Config { pid: std::process::id() }, environment.now());
-    let sbd = shell::sbd::state(&environment.paths);
+    let sbd = runtime::sbd::state(&environment.paths);
     if sbd != SbdState::Absent {
-        core = core.with_sbd(shell::sbd::watchdog_timeout(), sbd);
+        core = core.with_sbd(runtime::sbd::watchdog_timeout(), sbd);
     }
     core = core.with_saved_watchdogs(WatchdogFile::of(&environment.paths).read());
     let finder = Finder {
@@ -44,7 +44,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let log = &environment.log;
     let surroundings = Surroundings::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
     let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node() };
-    shell::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
+    runtime::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
 }
 
 /// Carries out the core's effects.
@@ -68,7 +68,7 @@ impl Effects<Fencer> for Machine {
             let event = match effect {
                 Effect::Run(wanted) => agents.perform(&wanted).await,
                 Effect::Describe { agent } => Event::Described(describe(agents.finder, &agent).await),
-                Effect::InspectSbd => Event::SbdInspected(shell::sbd::state(&paths)),
+                Effect::InspectSbd => Event::SbdInspected(runtime::sbd::state(&paths)),
                 Effect::SaveWatchdogs(list) => {
                     let saved =
                         tokio::task::spawn_blocking(move || WatchdogFile::of(&paths).write(&list)).await;

@@ -2,7 +2,7 @@
 //! The file in which the fencer keeps the nodes' watchdog announcements across restarts.
 
 use messages::fencer::Announcement;
-use shell::Paths;
+use runtime::Paths;
 use std::fs::File;
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};

@@ -4,7 +4,7 @@
 use compat::{Host, PIN_VARIABLE, Pin, Severity};
 use messages::core::{Level, Service};
 use model::CompatLevel;
-use shell::{Environment, Log};
+use runtime::{Environment, Log};
 
 /// Logs each problem, and returns whether the node may start.
 pub(crate) fn may_start(environment: &Environment) -> bool {

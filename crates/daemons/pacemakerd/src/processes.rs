@@ -9,7 +9,7 @@ use model::ExitCode;
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Gid, Pid, User, geteuid, getgrouplist};
-use shell::{Effects, Environment, Outcomes, Paths};
+use runtime::{Effects, Environment, Outcomes, Paths};
 use std::ffi::CString;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -72,7 +72,7 @@ impl Processes {
             command.env("PCMK_node_start_state", "standby");
         }
         if let Some(user) = self.cluster_user.as_ref().filter(|_| !needs_root(service)) {
-            memory::process::run_as(command.as_std_mut(), user.uid, user.gid, groups(user));
+            sys::process::run_as(command.as_std_mut(), user.uid, user.gid, groups(user));
         }
         command
     }
@@ -148,7 +148,7 @@ impl Processes {
     /// Ends the machine; where it is not ours to end, everything of the node.
     fn panic(&self, pids: &[u32]) -> Result<(), String> {
         // Who feeds the watchdog must not any more, in case all that follows fails.
-        if let Some(sbd) = shell::sbd::locate(&self.paths) {
+        if let Some(sbd) = runtime::sbd::locate(&self.paths) {
             let _ = send_signal(sbd, StopSignal::Kill);
         }
         let restarted = if self.is_machine { end_machine(PanicAction::from_environment()) } else { Ok(()) };

@@ -10,7 +10,7 @@ use messages::core::Service;
 use messages::pacemakerd::{QuitResponse, Request, SUBSYSTEM};
 use model::{CompatLevel, ExitCode};
 use nix::unistd::chown;
-use shell::{Daemon, Environment};
+use runtime::{Daemon, Environment};
 use std::ffi::OsString;
 use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -132,11 +132,11 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     let fail_fast =
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);
     let mut core = Pacemakerd::new(Config { compat: environment.level, fail_fast });
-    if shell::sbd::locate(&environment.paths).is_some() && shell::sbd::syncs_startup() {
+    if runtime::sbd::locate(&environment.paths).is_some() && runtime::sbd::syncs_startup() {
         core = core.in_step_with_sbd();
     }
     let processes = Processes::new(libexec, environment, address, standby);
-    shell::run(Daemon::of(Service::Pacemakerd), environment, core, processes)
+    runtime::run(Daemon::of(Service::Pacemakerd), environment, core, processes)
 }
 
 /// The folder of the daemons: as the environment says, or beside this program or in the installation's other folder.
@@ -219,7 +219,7 @@ fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
 
 fn ask_to_quit(client: &mut Client, compat: CompatLevel) -> Result<ExitCode, Box<dyn std::error::Error>> {
     let from = format!("{}_pacemakerd", std::process::id());
-    let now = shell::Clock::default().now().wall;
+    let now = runtime::Clock::default().now().wall;
     let reference = References::default().next(Request::Quit.task(), &from, now);
     let request = Envelope::request(Request::Quit.task(), reference.clone(), SUBSYSTEM, &from);
     client.request(&request.to_xml("pacemakerd", compat.feature_set()), None)?;

@@ -13,7 +13,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use pacemakerd::core::SUBDAEMONS;
-use shell::{Daemon, Effects, Environment, Outcomes, Paths};
+use runtime::{Daemon, Effects, Environment, Outcomes, Paths};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -29,7 +29,7 @@ fn main() {
     if let Some(service) = SUBDAEMONS.into_iter().find(|service| service.program() == name) {
         let environment = Environment::load(service.program());
         let daemon = Daemon { service, clients_of: &[], cluster: false };
-        std::process::exit(shell::run(daemon, &environment, Dummy::default(), Nothing).value());
+        std::process::exit(runtime::run(daemon, &environment, Dummy::default(), Nothing).value());
     }
     // What test runners ask of a program of tests.
     if args.iter().any(|arg| arg == "--list") {

@@ -7,7 +7,7 @@ use agents::option_list;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use model::options::Reader;
-use shell::{Daemon, Effects, Environment, Outcomes, command_line};
+use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use tokio::sync::mpsc;
@@ -48,7 +48,7 @@ fn save_all(directory: &std::path::Path, mut jobs: mpsc::UnboundedReceiver<Job>)
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-schedulerd");
     let metadata = || option_list::of_daemon(Reader::Scheduler, environment.level.release());
-    if let Some(code) = shell::answer(&args, "metadata", metadata) {
+    if let Some(code) = runtime::answer(&args, "metadata", metadata) {
         return code;
     }
     let about = "Daemon for calculating a Pacemaker cluster's response to events";
@@ -61,7 +61,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         directory: directory.display().to_string(),
         numbers: save::read_numbers(&directory),
     };
-    shell::run(
+    runtime::run(
         Daemon::of(Service::Schedulerd),
         &environment,
         Schedulerd::new(config),

@@ -2,9 +2,9 @@
 //! What the tests on real clusters share.
 
 use anyhow::{Context, Result};
-use lab::cluster::{Cluster, Options, wait_for};
-use lab::layout::Layout;
-use lab::scenario::{self, Shop};
+use demo::cluster::{Cluster, Options, wait_for};
+use demo::layout::Layout;
+use demo::scenario::{self, Shop};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

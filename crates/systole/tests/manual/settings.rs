@@ -10,7 +10,7 @@ use std::path::Path;
 const PAGE: &str = "docs/settings.md";
 const INSTALLED: &str = "packaging/root/usr/share/systole/etc/default/pacemaker";
 /// Who reads the environment of a daemon.
-const READERS: [&str; 6] = ["shell", "daemons", "ipc", "cluster", "agents", "remote"];
+const READERS: [&str; 6] = ["io/runtime", "daemons", "io/ipc", "io/cluster", "io/agents", "io/remote"];
 /// How pacemakerd tells its daemons what is no administrator's affair.
 const INTERNAL: [&str; 3] = ["PCMK_mcp", "PCMK_respawned", "PCMK_service"];
 

@@ -37,7 +37,7 @@ impl Configuration {
         let found = scheduler::fence_devices(cib, now, node);
         let configuration =
             if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
-        let (levels, issues) = configuration.map(levels::configured).unwrap_or_default();
+        let (levels, issues) = configuration.map(fencing_topology::configured).unwrap_or_default();
         let nodes = configuration.and_then(|configuration| configuration.child("nodes"));
         let nodes = nodes.iter().flat_map(|nodes| nodes.elements_named("node"));
         let names = nodes.filter_map(|node| Some((node.id()?.parse().ok()?, node.attr("uname")?.to_owned())));

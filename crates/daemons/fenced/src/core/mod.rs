@@ -5,7 +5,7 @@
 //! `parameters`, `devices`, their `agent`s) from the CIB (`configuration`, `cib`) and from clients; what is done with them here (`jobs`,
 //! `queue`, `replies`), which of them can fence somebody (`search`, `probing`); operations of the whole cluster, from the
 //! request to the broadcast of their outcome (`operation`, `fencing`, `relay`, `asking`, `progress`, `outcome`, `returned` targets), with levels
-//! (`levels::Topology`), peers (`peer`) and `timeouts`; what was fenced (`history`). Requests pass `admission` first; `watchdog`
+//! (`fencing_topology::Topology`), peers (`peer`) and `timeouts`; what was fenced (`history`). Requests pass `admission` first; `watchdog`
 //! fences without a device.
 //!
 //! Everything between fencers goes through the cluster's messages, to this node itself, too: so all nodes record the same.
@@ -44,8 +44,8 @@ pub use device::Capabilities;
 
 use clients::Client;
 use device::Device;
+use fencing_topology::Topology;
 use job::Job;
-use levels::Topology;
 use messages::core::{ClientId, ClusterNode, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::Parameters;
 use messages::fencer::{ActionResult, SbdState};

@@ -2,7 +2,7 @@
 //! One fencing operation of the cluster: who asked, who can do it, how far it is.
 
 use super::peer::Peer;
-use levels::Topology;
+use fencing_topology::Topology;
 use messages::fencer::{
     ActionResult, ClientStamp, Command, ConfigVersion, FenceNotice, HistoryEntry, OpState, options,
 };

@@ -2,7 +2,7 @@
 //! What peers can do for an operation, and which of them is asked.
 
 use super::operation::{Operation, Phase};
-use levels::Topology;
+use fencing_topology::Topology;
 use messages::fencer::{ActionLimits, PeerDevice, SupportFlags};
 
 /// A device that a peer can use.

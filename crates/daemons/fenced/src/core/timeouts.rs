@@ -3,7 +3,7 @@
 
 use super::operation::Operation;
 use super::peer::Peer;
-use levels::Topology;
+use fencing_topology::Topology;
 
 /// Everything takes a bit longer than the agent: the answers have to travel.
 const MARGIN: f64 = 1.2;

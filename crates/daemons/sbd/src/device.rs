@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A shared disk, sector by sector, past every cache: what another node has written is seen, and what is written is there.
+
+use crate::core::disk::{
+    self, FormatError, Header, SECTOR_BYTES_MAX, Word, mailbox_sector, read_mailbox, read_slot, slot_sector,
+};
+use nix::libc::{O_DIRECT, O_SYNC};
+use std::fs::{File, OpenOptions};
+use std::io::{self, Seek as _, SeekFrom};
+use std::os::unix::fs::{FileExt as _, FileTypeExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+/// The alignment of buffers for direct I/O. With 64 KiB pages a sector can be that large, see open(2).
+const ALIGNMENT: usize = SECTOR_BYTES_MAX;
+/// A file that stands for a disk has sectors of this size.
+const FILE_SECTOR: usize = 512;
+
+/// How often something is written until it is there to be read.
+const WRITES: u32 = 3;
+
+/// The disk cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum DiskError {
+    /// It is not there, or not ours to use.
+    #[error("{path}: {source}", path = .path.display())]
+    Open {
+        /// Which.
+        path: PathBuf,
+        /// The system's reason.
+        source: io::Error,
+    },
+    /// It is no disk.
+    #[error("{} is no disk: expected a block device, such as /dev/disk/by-id/...", .0.display())]
+    Kind(PathBuf),
+    /// There is no room on it.
+    #[error("{path} has {found} bytes, expected {needed} at least", path = .path.display())]
+    Small {
+        /// Which.
+        path: PathBuf,
+        /// How much there is.
+        found: u64,
+        /// How much there has to be.
+        needed: u64,
+    },
+    /// A sector could not be read or written.
+    #[error("{path}, sector {sector}: {source}", path = .path.display())]
+    Sector {
+        /// Which disk.
+        path: PathBuf,
+        /// Which of it.
+        sector: u64,
+        /// The system's reason.
+        source: io::Error,
+    },
+    /// What was written is not what is read.
+    #[error("{path}, sector {sector}: what was written is not there", path = .path.display())]
+    Verify {
+        /// Which disk.
+        path: PathBuf,
+        /// Which of it.
+        sector: u64,
+    },
+    /// What is on it is not for sbd.
+    #[error("{path}: {source}", path = .path.display())]
+    Format {
+        /// Which.
+        path: PathBuf,
+        /// What is wrong.
+        source: FormatError,
+    },
+}
+
+/// A disk, open.
+#[derive(Debug)]
+pub struct Disk {
+    path: PathBuf,
+    file: File,
+    sector: usize,
+    /// Holds a sector at an aligned place.
+    buffer: Vec<u8>,
+}
+
+impl Disk {
+    /// Opens it. `exclusively`: not if something on this machine is mounted from it or built upon it.
+    pub fn open(path: &Path, exclusively: bool) -> Result<Disk, DiskError> {
+        let failed = |source| DiskError::Open { path: path.to_owned(), source };
+        let kind = std::fs::metadata(path).map_err(failed)?.file_type();
+        if !kind.is_block_device() && !kind.is_file() {
+            return Err(DiskError::Kind(path.to_owned()));
+        }
+        // For a block device, this flag means what `exclusively` does, see open(2).
+        let exclusive = if exclusively && kind.is_block_device() { nix::libc::O_EXCL } else { 0 };
+        let open =
+            |flags| OpenOptions::new().read(true).write(true).custom_flags(flags | exclusive).open(path);
+        let file = match open(O_DIRECT | O_SYNC) {
+            // A file of a file system that has no direct access.
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput && kind.is_file() => open(O_SYNC),
+            opened => opened,
+        }
+        .map_err(failed)?;
+        let sector =
+            if kind.is_file() { FILE_SECTOR } else { sys::device::sector_size(&file).map_err(failed)? };
+        if !sector.is_power_of_two() || !(FILE_SECTOR..=SECTOR_BYTES_MAX).contains(&sector) {
+            return Err(DiskError::Kind(path.to_owned()));
+        }
+        Ok(Disk { path: path.to_owned(), file, sector, buffer: vec![0; sector + ALIGNMENT] })
+    }
+
+    /// The size of a sector, in bytes.
+    pub const fn sector(&self) -> usize {
+        self.sector
+    }
+
+    /// The descriptor's number, which C's sbd tells.
+    pub fn descriptor(&self) -> i32 {
+        std::os::fd::AsRawFd::as_raw_fd(&self.file)
+    }
+
+    fn place(&mut self) -> &mut [u8] {
+        // Vectors that do not grow do not move; if there is no aligned place, the system will refuse.
+        let start = self.buffer.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
+        self.buffer.get_mut(start..start + self.sector).unwrap_or_default()
+    }
+
+    fn failed(&self, sector: u64, source: io::Error) -> DiskError {
+        DiskError::Sector { path: self.path.clone(), sector, source }
+    }
+
+    fn format(&self, source: FormatError) -> DiskError {
+        DiskError::Format { path: self.path.clone(), source }
+    }
+
+    /// Reads a sector.
+    pub fn read(&mut self, sector: u64) -> Result<Vec<u8>, DiskError> {
+        let offset = sector * self.sector as u64;
+        let file = self.file.try_clone().map_err(|error| self.failed(sector, error))?;
+        let place = self.place();
+        let read = file.read_exact_at(place, offset).map(|()| place.to_vec());
+        read.map_err(|error| self.failed(sector, error))
+    }
+
+    /// Writes a sector, and returns when the disk has it.
+    pub fn write(&mut self, sector: u64, bytes: &[u8]) -> Result<(), DiskError> {
+        let offset = sector * self.sector as u64;
+        let file = self.file.try_clone().map_err(|error| self.failed(sector, error))?;
+        let place = self.place();
+        place.fill(0);
+        place.iter_mut().zip(bytes).for_each(|(to, from)| *to = *from);
+        let written = file.write_all_at(place, offset);
+        written.map_err(|error| self.failed(sector, error))
+    }
+
+    /// What holds for all nodes.
+    pub fn header(&mut self) -> Result<Header, DiskError> {
+        let bytes = self.read(0)?;
+        Header::read(&bytes).map_err(|error| self.format(error))
+    }
+
+    /// Whose slot that is.
+    pub fn slot(&mut self, slot: u8) -> Result<Option<String>, DiskError> {
+        let bytes = self.read(slot_sector(slot))?;
+        read_slot(slot, &bytes).map_err(|error| self.format(error))
+    }
+
+    /// What a slot's node is told, and by whom.
+    pub fn mailbox(&mut self, slot: u8) -> Result<(Word, String), DiskError> {
+        self.read(mailbox_sector(slot)).map(|bytes| read_mailbox(&bytes))
+    }
+
+    /// Tells a slot's node something, and makes sure that it is there to be read.
+    pub fn tell(&mut self, slot: u8, word: Word, from: &str) -> Result<(), DiskError> {
+        let sector = mailbox_sector(slot);
+        let bytes = disk::write_mailbox(word, from, self.sector);
+        // The node may clear its slot in between, as it answers somebody else. A disk that loses what is written does so each time.
+        for _ in 0..WRITES {
+            self.write(sector, &bytes)?;
+            if self.read(sector)? == bytes {
+                return Ok(());
+            }
+        }
+        Err(DiskError::Verify { path: self.path.clone(), sector })
+    }
+
+    /// Answers what was read in a slot. Whatever has been written there since is read next.
+    pub fn clear(&mut self, slot: u8) -> Result<(), DiskError> {
+        self.write(mailbox_sector(slot), &[])
+    }
+
+    /// Makes sure that there is room for everything.
+    pub fn check_size(&mut self) -> Result<(), DiskError> {
+        let needed = (mailbox_sector(disk::SLOTS - 1) + 1) * self.sector as u64;
+        let found = self.file.seek(SeekFrom::End(0)).map_err(|error| self.failed(0, error))?;
+        if found < needed {
+            return Err(DiskError::Small { path: self.path.clone(), found, needed });
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sectors_are_written_where_they_belong() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("disk");
+        File::create(&path).unwrap().set_len(4096).unwrap();
+        let mut disk = Disk::open(&path, true).unwrap();
+        disk.tell(1, Word::Test, "n1").unwrap();
+        assert_eq!(disk.mailbox(1).unwrap(), (Word::Test, "n1".into()));
+        let bytes = std::fs::read(&path).unwrap();
+        assert!(bytes[2048..].starts_with(b"\x01n1\0") && bytes[..2048].iter().all(|byte| *byte == 0));
+        assert!(disk.read(9).unwrap_err().to_string().contains("sector 9"));
+        assert!(
+            disk.check_size().unwrap_err().to_string().ends_with("has 4096 bytes, expected 261632 at least")
+        );
+    }
+
+    #[test]
+    fn what_is_no_disk_is_named() {
+        assert!(matches!(Disk::open(Path::new("/dev/null"), false), Err(DiskError::Kind(_))));
+        assert!(matches!(Disk::open(Path::new("/nowhere"), false), Err(DiskError::Open { .. })));
+    }
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `sbd`: nodes are fenced by what others write into their slot on a shared disk, and by their watchdogs.
+//!
+//! Decides (in `core`): what is on the disk, when the watchdog is fed, when this machine ends itself. Given: disks, a
+//! watchdog, Pacemaker and Corosync to ask. Leaves to others: when a node is to be fenced (the fencer, by way of `fence_sbd`).
+
+pub mod agent;
+mod command;
+pub mod core;
+mod device;
+mod machine;
+mod role;
+mod test_watchdog;
+mod watch;
+mod watchdog;
+mod work;
+mod workers;
+
+use crate::core::disk::Timeouts;
+use crate::core::settings::{CommandLine, FILE_BYTES_MAX, Settings, disks, read_file};
+use clap::Parser as _;
+use ipc::ClientOptions;
+use model::{ExitCode, Level, Now};
+use role::Role;
+use runtime::{Environment, Log};
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io::{Read as _, Write as _};
+use std::path::{Path, PathBuf};
+use work::Task;
+
+/// Where settings are, on one distribution or another.
+const FILES: [&str; 2] = ["etc/default/sbd", "etc/sysconfig/sbd"];
+
+/// What all processes of ours know.
+#[derive(Clone, Debug)]
+struct Context {
+    line: CommandLine,
+    settings: Settings,
+    /// This node's name.
+    node: String,
+    log: Log,
+    machine: machine::Machine,
+    client_options: ClientOptions,
+    cluster: cluster::Address,
+    /// Where the inquisitor's process is written unless somebody says otherwise.
+    pid_file: Option<PathBuf>,
+    /// Where the inquisitor publishes its state.
+    state_file: PathBuf,
+    clock: runtime::Clock,
+}
+
+impl Context {
+    fn now(&self) -> Now {
+        self.clock.now()
+    }
+
+    /// Something that keeps it from watching: for the log, and for whoever has started it and still waits.
+    fn complain(&self, problem: &str) {
+        self.log.write("sbd", Level::Error, problem);
+        let _ = writeln!(std::io::stderr(), "{problem}");
+    }
+
+    /// What holds for all nodes: a disk has said it.
+    fn know(&mut self, times: Timeouts) {
+        self.settings.timeouts = times;
+        self.machine.know(times);
+    }
+}
+
+/// Its command line, for man page and completion.
+pub fn command() -> clap::Command {
+    <CommandLine as clap::CommandFactory>::command()
+}
+
+/// The program; the first argument is the name it was called by.
+pub fn main(arguments: Vec<OsString>) -> ExitCode {
+    // Pacemaker's daemons look for a process of this name.
+    let _ = std::fs::write("/proc/self/comm", "sbd");
+    let line = match CommandLine::try_parse_from(arguments) {
+        Ok(line) => line,
+        Err(error) => {
+            // If nobody can be told, the exit code has to do.
+            let _ = error.print();
+            return if error.use_stderr() { ExitCode::ERROR } else { ExitCode::OK };
+        }
+    };
+    let done = context(line).and_then(|context| perform(context, Role::from_environment()));
+    match done {
+        Ok(()) => ExitCode::OK,
+        Err(problem) => {
+            if !problem.is_empty() {
+                eprintln!("sbd: {problem}");
+            }
+            ExitCode::ERROR
+        }
+    }
+}
+
+fn context(line: CommandLine) -> Result<Context, String> {
+    let mut environment = Environment::load("sbd");
+    let root = environment.paths.root.clone();
+    let file = settings_file(&root);
+    let settings = Settings::new(&line, |name| match std::env::var(name) {
+        Ok(value) => Some((value, false)),
+        Err(_) => file.get(name).map(|value| (value.clone(), true)),
+    })?;
+    if root.as_os_str().is_empty() {
+        // As C's: what it says is for the system's log.
+        environment.log.file = None;
+    }
+    environment.log.debug |= line.verbose > 1;
+    environment.log.blackbox = None;
+    // The disk knows nodes by names in small letters, unless somebody wants it otherwise.
+    let node = line.node.clone().unwrap_or_else(|| environment.local_node_name().to_lowercase());
+    if node.len() > core::disk::NAME_BYTES_MAX {
+        let longest = core::disk::NAME_BYTES_MAX;
+        return Err(format!(
+            "node name '{node}' is too long for the disk: expected {longest} bytes at most (option -n)"
+        ));
+    }
+    let log = Log::open(&environment.log, &node, "sbd");
+    let address = environment.cluster.as_deref().unwrap_or_default();
+    Ok(Context {
+        machine: machine::Machine::new(&root, &log, &settings, line.debug),
+        client_options: environment.client_options(),
+        cluster: address.parse().map_err(|error: cluster::AddressError| error.to_string())?,
+        pid_file: (!root.as_os_str().is_empty()).then(|| environment.paths.run.join("sbd.pid")),
+        state_file: runtime::sbd::state_file(&environment.paths),
+        clock: environment.clock,
+        line,
+        settings,
+        node,
+        log,
+    })
+}
+
+/// The disks that this node's settings name: other programs look after them, too.
+pub fn configured_disks() -> Vec<String> {
+    settings_file(Path::new("")).get("SBD_DEVICE").map(|line| disks(line)).unwrap_or_default()
+}
+
+fn settings_file(root: &Path) -> BTreeMap<String, String> {
+    let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
+    let read = |name: &&str| {
+        let mut text = String::new();
+        let file = std::fs::File::open(root.join(name)).ok()?;
+        file.take(FILE_BYTES_MAX).read_to_string(&mut text).ok().map(|_length| text)
+    };
+    FILES.iter().find_map(read).map(|text| read_file(&text)).unwrap_or_default()
+}
+
+fn perform(mut context: Context, role: Role) -> Result<(), String> {
+    let well = |is_good: bool| if is_good { Ok(()) } else { Err(String::new()) };
+    match role {
+        Role::Worker(path) => {
+            let task = command::task(&context)?.unwrap_or(Task::Times);
+            let mut teller = workers::Teller::default();
+            let is_good =
+                work::perform(&task, Path::new(&path), &context.node, &context.settings, &mut teller);
+            teller.end(is_good);
+            return well(is_good);
+        }
+        Role::Inquisitor => {
+            // If it leads a group already, it is as free of terminals as it needs to be.
+            let _ = nix::unistd::setsid();
+            return well(watch::inquisitor::run(context));
+        }
+        Role::Servant { parent, times, subject, is_first, was_formed } => {
+            context.know(times);
+            if !context.line.not_realtime {
+                machine::be_first(&context.settings, &context.log);
+            }
+            let voice = watch::voice::Voice::new(&context, parent);
+            match subject.as_str() {
+                "pcmk" => watch::pacemaker::watch(&context, &voice, was_formed),
+                "cluster" => watch::cluster::watch(&context, &voice, was_formed),
+                disk => watch::disk::watch(&context, &voice, disk, is_first),
+            }
+        }
+        Role::Command => {}
+    }
+    match context.line.command.as_deref() {
+        Some("watch") => watch::start(&context),
+        Some("query-watchdog") => {
+            test_watchdog::query();
+            Ok(())
+        }
+        Some("test-watchdog") => test_watchdog::test(&context),
+        Some(other) => match command::task(&context)? {
+            Some(task) => command::run(&context, &task),
+            None => Err(format!("'{other}' is no command ('sbd -h' lists all)")),
+        },
+        None => Err("what to do? Expected a command ('sbd -h' lists all)".to_owned()),
+    }
+}
+
+#[cfg(test)]
+#[path = "../../../io/sys/tests/abi/mod.rs"]
+mod abi;

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How this machine ends itself, and what a process has to be so that it can.
+//!
+//! A node that is only a folder of this machine (`SYSTOLE_ROOT`) ends by writing so into that folder.
+
+use crate::core::disk::Timeouts;
+use crate::core::inquisitor::Fate;
+use crate::core::settings::Settings;
+use crate::watchdog::Watchdog;
+use model::Level;
+use nix::sys::mman::{MlockAllFlags, mlockall};
+use nix::sys::reboot::{RebootMode, reboot};
+use runtime::Log;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+/// What there is to end, and how.
+#[derive(Clone, Debug)]
+pub struct Machine {
+    /// Empty for the machine itself.
+    root: PathBuf,
+    log: Log,
+    timeout_fate: Fate,
+    flushes: bool,
+    crashdump_s: u32,
+    debug: u8,
+    watchdog_s: u32,
+}
+
+impl Machine {
+    /// This one.
+    pub fn new(root: &Path, log: &Log, settings: &Settings, debug: u8) -> Machine {
+        Machine {
+            root: root.to_owned(),
+            log: log.clone(),
+            timeout_fate: settings.timeout_fate,
+            flushes: settings.flushes,
+            crashdump_s: settings.crashdump_s,
+            debug,
+            watchdog_s: settings.timeouts.watchdog,
+        }
+    }
+
+    /// The disk says how long a watchdog waits.
+    pub const fn know(&mut self, times: Timeouts) {
+        self.watchdog_s = times.watchdog;
+    }
+
+    fn is_real(&self) -> bool {
+        self.root.as_os_str().is_empty()
+    }
+
+    /// Ends it, at once.
+    pub fn end(&self, fate: Fate, watchdog: Option<Watchdog>) -> ! {
+        let (mut fate, flushes) = match fate {
+            Fate::Timeout => (self.timeout_fate, self.flushes),
+            fate => (fate, true),
+        };
+        match self.debug {
+            0 => {}
+            1 => fate = Fate::Crashdump,
+            2 => {
+                self.log.write(
+                    "sbd",
+                    Level::Warning,
+                    "Debug mode: stopping to watch instead of ending the machine",
+                );
+                watchdog.into_iter().for_each(Watchdog::disarm);
+                std::process::exit(0);
+            }
+            _ => {
+                self.log.write("sbd", Level::Warning, "Debug mode: the machine ends in 10s");
+                std::thread::sleep(Duration::from_secs(10));
+            }
+        }
+        let (letter, word) = match fate {
+            Fate::Off => ("o", "off"),
+            Fate::Crashdump => ("c", "crashdump"),
+            Fate::Reset | Fate::Timeout => ("b", "reboot"),
+        };
+        self.log.write("sbd", Level::Critical, &format!("Ending this machine: {word}"));
+        if flushes {
+            self.flush();
+        }
+        match watchdog {
+            // Dumping memory takes longer than a watchdog usually waits.
+            Some(watchdog) if fate == Fate::Crashdump && self.crashdump_s == 0 => watchdog.disarm(),
+            Some(watchdog) => {
+                if fate == Fate::Crashdump {
+                    watchdog.set_timeout(self.crashdump_s);
+                }
+                // Left armed: if all else fails, it ends the machine.
+                watchdog.abandon();
+            }
+            None => {}
+        }
+        if let Err(error) = std::fs::write(self.trigger(), format!("{letter}\n")) {
+            self.log.write("sbd", Level::Error, &format!("{}: {error}", self.trigger().display()));
+        }
+        if self.is_real() && fate != Fate::Crashdump {
+            let mode = if fate == Fate::Off { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
+            let Err(error) = reboot(mode);
+            self.log.write("sbd", Level::Error, &format!("reboot: {}", error.desc()));
+        }
+        std::process::exit(1)
+    }
+
+    fn trigger(&self) -> PathBuf {
+        if self.is_real() { PathBuf::from("/proc/sysrq-trigger") } else { self.root.join("sysrq-trigger") }
+    }
+
+    /// Lets what was written reach the disks, but a disk that is gone must not keep this machine alive.
+    fn flush(&self) {
+        let (done, is_done) = channel();
+        std::thread::spawn(move || {
+            nix::unistd::sync();
+            // Too late is fine, too.
+            let _ = done.send(());
+        });
+        let _ = is_done.recv_timeout(Duration::from_secs(self.watchdog_s.into()) / 2);
+    }
+
+    /// Makes sure that the kernel lets us end the machine: 128 is for restarts, 8 for dumps, see its "magic SysRq".
+    pub fn prepare(&self) {
+        const PATH: &str = "/proc/sys/kernel/sysrq";
+        if !self.is_real() {
+            return;
+        }
+        let allowed = std::fs::read_to_string(PATH).ok().and_then(|text| text.trim().parse::<u32>().ok());
+        if let Some(allowed) = allowed.filter(|allowed| *allowed != 1 && allowed & 136 != 136)
+            && let Err(error) = std::fs::write(PATH, (allowed | 136).to_string())
+        {
+            self.log.write("sbd", Level::Info, &format!("{PATH}: {error}"));
+        }
+    }
+}
+
+/// Puts this process before all others, and keeps it in memory: what waits for a disk to page it in cannot feed a watchdog.
+pub fn be_first(settings: &Settings, log: &Log) {
+    leave_control_group(settings.leaves_control_group, log);
+    for (step, error) in sys::process::maximize_priority() {
+        log.write("sbd", Level::Warning, &format!("Cannot set {step}: {error}"));
+    }
+    if let Err(error) = mlockall(MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE) {
+        log.write("sbd", Level::Warning, &format!("Cannot stay in memory: {}", error.desc()));
+    }
+}
+
+/// Where control groups of version 1 share out time for such processes, a service's group has none.
+fn leave_control_group(leaves: Option<bool>, log: &Log) {
+    const GROUPS: &str = "/sys/fs/cgroup/cpu";
+    let has_time = || {
+        let own = std::fs::read_to_string("/proc/self/cgroup").ok()?;
+        let of_processor =
+            |line: &&str| line.split(':').nth(1).is_some_and(|kinds| kinds.contains("cpuacct"));
+        let group = own.lines().find(of_processor)?.splitn(3, ':').nth(2)?;
+        let time = std::fs::read_to_string(format!("{GROUPS}{group}/cpu.rt_runtime_us")).ok()?;
+        time.trim().parse::<i64>().ok().map(|time| time > 0)
+    };
+    if !Path::new(GROUPS).join("cpu.rt_runtime_us").exists() || leaves == Some(false) {
+        return;
+    }
+    if leaves.is_none() && has_time() == Some(true) {
+        return;
+    }
+    if let Err(error) = std::fs::write(format!("{GROUPS}/tasks"), std::process::id().to_string()) {
+        log.write("sbd", Level::Warning, &format!("Cannot leave the control group: {error}"));
+    }
+}

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The process that feeds the watchdog: does what its core wants, and tells it what servants say.
+
+use super::pid_file::{self, PidFile};
+use super::{DOWN, UP, voice};
+use crate::core::disk::Timeouts;
+use crate::core::inquisitor::{Event, Fate, Inquisitor, Order, Subject, Terms};
+use crate::role::Role;
+use crate::watchdog::Watchdog;
+use crate::workers::{self, Outcome};
+use crate::{Context, machine};
+use messages::fencer::SbdState;
+use model::Level;
+use nix::sys::signal::{SigSet, Signal, kill};
+use nix::unistd::Pid;
+use std::io::Write as _;
+use std::os::fd::AsFd as _;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::time::{Duration, Instant};
+
+/// How long servants may take to be gone when all is over. One that waits for a disk in the kernel is left behind.
+const FAREWELL: Duration = Duration::from_secs(2);
+
+struct Process {
+    context: Context,
+    subjects: Vec<Subject>,
+    /// Processes of servants, as far as they run.
+    servants: Vec<Option<Pid>>,
+    events: Sender<Event>,
+    watchdog: Option<Watchdog>,
+    pid_file: Option<PidFile>,
+    is_up: bool,
+}
+
+/// Runs until it is told to stop, or the machine ends.
+pub fn run(mut context: Context) -> bool {
+    let mut signals = SigSet::empty();
+    [Signal::SIGTERM, Signal::SIGINT, Signal::SIGUSR1].into_iter().for_each(|signal| signals.add(signal));
+    // Before there is any thread: all are to leave them to the one that waits for them.
+    if signals.thread_block().is_err() {
+        return false;
+    }
+    if !context.line.not_realtime {
+        machine::be_first(&context.settings, &context.log);
+    }
+    context.machine.prepare();
+    let begun = find_times(&mut context).and_then(|()| {
+        let path = context.settings.pid_file.as_deref().map(PathBuf::from);
+        path.or_else(|| context.pid_file.clone()).map(|path| PidFile::take(&path)).transpose()
+    });
+    let pid_file = match begun {
+        Ok(pid_file) => pid_file,
+        Err(problem) => {
+            context.log.write("sbd", Level::Error, &problem);
+            println!("{problem}");
+            return false;
+        }
+    };
+    let (events, incoming) = channel();
+    listen(signals, events.clone());
+    let subjects = Terms::of(&context.settings).subjects;
+    let servants = vec![None; subjects.len()];
+    Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
+}
+
+/// Who has started us, and waits until we watch: what keeps servants from it is to be heard there.
+fn starter() -> Stdio {
+    std::io::stdout().as_fd().try_clone_to_owned().map_or_else(|_| Stdio::null(), Stdio::from)
+}
+
+/// Turns signals into events.
+fn listen(signals: SigSet, events: Sender<Event>) {
+    std::thread::spawn(move || {
+        while let Ok(signal) = signals.wait() {
+            let event = if signal == Signal::SIGUSR1 { Event::StartAll } else { Event::Stop };
+            if events.send(event).is_err() {
+                return;
+            }
+        }
+    });
+}
+
+/// The first disk that can be read says what holds for all; then waits, if this node is to come up late.
+fn find_times(context: &mut Context) -> Result<(), String> {
+    let end = Instant::now() + Duration::from_secs(context.settings.startup_s.into());
+    let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
+    let mut found = None;
+    while found.is_none() && !disks.is_empty() {
+        let mut hear = |line: &str| found = found.or_else(|| Timeouts::read(line));
+        let mut enough = |outcome: Outcome| !outcome.is_good;
+        workers::work(&context.settings, &disks, &mut hear, &mut enough);
+        if found.is_none() {
+            if Instant::now() > end {
+                let waited = context.settings.startup_s;
+                return Err(format!("none of the disks could be read within {waited}s"));
+            }
+            std::thread::sleep(Duration::from_secs(context.settings.timeouts.every.into()));
+        }
+    }
+    if let Some(times) = found {
+        context.know(times);
+    }
+    if let Some(delay) = context.settings.delay {
+        let times = context.settings.timeouts;
+        let others_wait = if disks.is_empty() { times.watchdog.saturating_mul(2) } else { times.msgwait };
+        let delay = if delay.is_zero() { Duration::from_secs(others_wait.into()) } else { delay };
+        context.log.write("sbd", Level::Notice, &format!("Waiting {}s before watching", delay.as_secs()));
+        std::thread::sleep(delay);
+    }
+    Ok(())
+}
+
+impl Process {
+    fn watch(mut self, incoming: &Receiver<Event>) -> bool {
+        let settings = &self.context.settings;
+        let every = Duration::from_secs(settings.timeouts.every.into());
+        let terms = Terms::of(settings);
+        let clock = runtime::Clock::default();
+        let mut core = Inquisitor::new(terms, clock.now().instant);
+        let (mut event, mut published) = (Event::Tick, None);
+        loop {
+            let mut follows = None;
+            for order in core.handle(clock.now().instant, event) {
+                match order {
+                    Order::Log(level, text) => self.log(level, &text),
+                    Order::Start { servant, is_first, was_formed } => {
+                        self.start(servant, is_first, was_formed)
+                    }
+                    Order::Feed => self.feed(),
+                    Order::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
+                    Order::Panic(fate) => self.end_machine(fate),
+                    Order::End { is_good } => return self.end(is_good),
+                }
+            }
+            let state = core.state();
+            if follows.is_none() && published.replace(state) != Some(state) {
+                self.publish(state);
+            }
+            event = match follows {
+                Some(event) => event,
+                None => match incoming.recv_timeout(every) {
+                    Ok(event) => event,
+                    Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => Event::Tick,
+                },
+            };
+            if let Event::Ended(servant, _) = event {
+                self.servants.get_mut(servant).into_iter().for_each(|pid| *pid = None);
+            }
+        }
+    }
+
+    fn log(&self, level: Level, text: &str) {
+        self.context.log.write("sbd", level, text);
+        if !self.is_up && matches!(level, Level::Critical | Level::Error | Level::Warning) {
+            // For whoever has started us; nobody listens any more if that took too long.
+            let _ = writeln!(std::io::stdout(), "{text}");
+        }
+    }
+
+    /// Writes the state for the fencer, or the executor of a remote node, to announce.
+    fn publish(&self, state: SbdState) {
+        let path = &self.context.state_file;
+        if let Err(error) = pid_file::replace(path, &format!("{} {state}", std::process::id())) {
+            self.log(Level::Error, &format!("Cannot write {}: {error}", path.display()));
+        }
+    }
+
+    fn feed(&mut self) {
+        let fed = self.watchdog.as_mut().map(Watchdog::feed);
+        if let Some(Err(error)) = fed {
+            self.log(Level::Error, &format!("Cannot feed the watchdog: {error}"));
+        }
+    }
+
+    fn arm(&mut self) -> bool {
+        let settings = &self.context.settings;
+        if let Some(path) = &settings.watchdog {
+            let timeout = settings.sets_watchdog_time.then_some(settings.timeouts.watchdog);
+            match Watchdog::arm(Path::new(path), timeout) {
+                Ok(watchdog) => {
+                    self.log(Level::Notice, &format!("Using watchdog device '{path}'"));
+                    self.watchdog = Some(watchdog);
+                }
+                Err(problem) => {
+                    self.log(Level::Critical, &problem);
+                    return false;
+                }
+            }
+        }
+        self.is_up = true;
+        // As above.
+        let _ = writeln!(std::io::stdout(), "{UP}").and_then(|()| std::io::stdout().flush());
+        true
+    }
+
+    fn start(&mut self, index: usize, is_first: bool, was_formed: bool) {
+        let Some(subject) = self.subjects.get(index) else { return };
+        let (parent, times) = (Pid::this().as_raw(), self.context.settings.timeouts);
+        let mut command =
+            Role::Servant { parent, times, subject: subject.name().to_owned(), is_first, was_formed }
+                .command();
+        let spawned = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(starter()).spawn();
+        let events = self.events.clone();
+        let mut child = match spawned {
+            Ok(child) => child,
+            Err(error) => {
+                self.log(Level::Error, &format!("Cannot start a servant for {}: {error}", subject.name()));
+                // Nobody hears this only if all is over.
+                let _ = events.send(Event::Ended(index, voice::ending(None)));
+                return;
+            }
+        };
+        let pid = i32::try_from(child.id()).ok().map(Pid::from_raw);
+        self.servants.get_mut(index).into_iter().for_each(|known| *known = pid);
+        std::thread::spawn(move || {
+            for letter in child.stdout.take().into_iter().flat_map(std::io::Read::bytes) {
+                let Ok(letter) = letter else { break };
+                if voice::understand(index, letter).is_some_and(|event| events.send(event).is_err()) {
+                    return;
+                }
+            }
+            let _ = events.send(Event::Ended(index, voice::ending(child.wait().ok())));
+        });
+    }
+
+    fn end_machine(&mut self, fate: Fate) -> ! {
+        self.context.machine.end(fate, self.watchdog.take())
+    }
+
+    /// Servants first: without us, they would end the machine.
+    fn end(mut self, is_good: bool) -> bool {
+        self.publish(SbdState::Stopped);
+        for pid in self.servants.iter().flatten() {
+            // One that is gone is what we want.
+            let _ = kill(*pid, Signal::SIGKILL);
+        }
+        let until = Instant::now() + FAREWELL;
+        while self.servants.iter().flatten().any(|pid| kill(*pid, None).is_ok()) && Instant::now() < until {
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        self.watchdog.take().into_iter().for_each(Watchdog::disarm);
+        self.pid_file.take().into_iter().for_each(PidFile::remove);
+        self.log(Level::Notice, "Not watching any more");
+        let _ = writeln!(std::io::stdout(), "{DOWN}");
+        is_good
+    }
+}

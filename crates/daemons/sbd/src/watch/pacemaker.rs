@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Watches Pacemaker: whether its daemons live, and what the cluster thinks of this node.
+
+use super::cluster::{is_remoted, remoted};
+use super::voice::Voice;
+use crate::Context;
+use crate::core::health::Health;
+use crate::core::inquisitor::Ending;
+use crate::core::servants::{CLIENT_NAME, PacemakerServant, PacemakerTerms, REPLY_TIMEOUT, Stack};
+use ipc::blocking::Client;
+use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
+use messages::controller::{Envelope, References};
+use messages::pacemakerd::{PingResponse, Request, SUBSYSTEM};
+use model::{CompatLevel, Level};
+use std::time::{Duration, Instant};
+use xml::Element;
+
+/// How long the query for the whole CIB may take.
+const WHOLE_CIB: Duration = Duration::from_secs(10);
+
+/// The connection to the CIB's manager, and what came by it.
+struct Source {
+    client: Client,
+    cib: Element,
+    /// It has changed since it was judged.
+    is_new: bool,
+}
+
+struct Servant<'c> {
+    context: &'c Context,
+    daemon: Option<Client>,
+    /// On a remote node, which has no pacemakerd: the process that there is instead, or was.
+    remoted: Option<u32>,
+    references: References,
+    source: Option<Source>,
+    core: PacemakerServant,
+    clock: runtime::Clock,
+}
+
+/// Watches until Pacemaker has stopped in an orderly way, or for ever. `had_quorum`: a predecessor has seen quorum.
+pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
+    context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
+    let settings = &context.settings;
+    let terms = PacemakerTerms {
+        node: context.node.clone(),
+        has_disks: !settings.disks.is_empty(),
+        syncs_startup: settings.syncs_startup,
+        watchdog: Duration::from_secs(settings.timeouts.watchdog.into()),
+    };
+    let mut servant = Servant {
+        context,
+        daemon: None,
+        remoted: None,
+        references: References::default(),
+        source: None,
+        core: PacemakerServant::new(terms, had_quorum),
+        clock: runtime::Clock::default(),
+    };
+    let every = Duration::from_secs(settings.timeouts.every.into());
+    loop {
+        let next = Instant::now() + every;
+        if servant.ping().is_some_and(|reply| servant.core.pinged(servant.clock.now(), &reply)) {
+            voice.end(Ending::CleanStop);
+        }
+        servant.follow_cib(next, voice);
+        let stack = servant.stack();
+        if servant.source.is_none() && servant.core.disconnect_is_clean(stack) {
+            voice.end(Ending::CleanStop);
+        }
+        let now = servant.clock.now().instant;
+        // The query can block, so it is made only if its reply can change the report or the connection.
+        let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Open;
+        let has_replied = matters && servant.cib_answers(stack);
+        voice.tell(servant.core.health(now, stack, has_replied));
+        std::thread::sleep(next.saturating_duration_since(Instant::now()));
+    }
+}
+
+impl Servant<'_> {
+    fn stack(&self) -> Stack {
+        self.remoted.map_or(Stack::Cluster, |pid| Stack::Remote { is_running: is_remoted(pid) })
+    }
+
+    /// Pings pacemakerd; where none answers, this may be a remote node.
+    fn ping(&mut self) -> Option<PingResponse> {
+        if self.remoted.is_some_and(is_remoted) {
+            return None;
+        }
+        let reply = self.ask_daemon();
+        if reply.is_none() {
+            self.remoted = remoted().or(self.remoted);
+        }
+        reply
+    }
+
+    fn ask_daemon(&mut self) -> Option<PingResponse> {
+        if self.daemon.is_none() {
+            self.daemon = Client::connect(SUBSYSTEM, &self.context.client_options).ok();
+        }
+        let client = self.daemon.as_mut()?;
+        let from = format!("{}_{CLIENT_NAME}", std::process::id());
+        let reference = self.references.next(Request::Ping.task(), &from, self.context.now().wall);
+        let request = Envelope::request(Request::Ping.task(), reference.clone(), SUBSYSTEM, &from);
+        let asked = client
+            .request(&request.to_xml(CLIENT_NAME, CompatLevel::NEWEST.feature_set()), Some(REPLY_TIMEOUT));
+        let answer = asked.ok().and_then(|_ack| {
+            loop {
+                let reply = Envelope::from_xml(&client.next_event(Some(REPLY_TIMEOUT)).ok()??).ok()?;
+                if reply.reference == reference {
+                    break PingResponse::from_xml(&reply.payload?).ok();
+                }
+            }
+        });
+        if answer.is_none() {
+            self.daemon = None;
+        }
+        answer
+    }
+
+    /// Checks that the CIB manager answers.
+    fn cib_answers(&mut self, stack: Stack) -> bool {
+        let Some(source) = &mut self.source else { return false };
+        let answers = query(&mut source.client, option::NO_CHILDREN, REPLY_TIMEOUT).is_some();
+        if !answers {
+            self.context.log.write("sbd", Level::Warning, "The CIB manager does not answer");
+            if self.core.reconnects_after_timeout(stack) {
+                self.source = None;
+            }
+        }
+        answers
+    }
+
+    /// Applies the changes that arrive until then, and judges the result.
+    fn follow_cib(&mut self, until: Instant, voice: &Voice<'_>) {
+        // A remote node's connection that has migrated is usable at once, and may be stopped within the second.
+        for _attempt in 0..2 {
+            let source = self.source.take().or_else(|| Source::open(&self.context.client_options));
+            let Some(mut source) = source else { return };
+            let is_connected = source.follow(until);
+            // The last changes before a disconnect tell whether it is a clean stop.
+            if std::mem::take(&mut source.is_new) {
+                self.judge(&source.cib, voice);
+            }
+            if is_connected {
+                self.source = Some(source);
+                return;
+            }
+            self.context.log.write("sbd", Level::Warning, "Disconnected from CIB");
+        }
+    }
+
+    fn judge(&mut self, cib: &Element, voice: &Voice<'_>) {
+        let findings = self.core.judge(cib, self.context.now().wall);
+        if findings.is_formed {
+            voice.formed();
+        }
+        if findings.is_unknown_node {
+            voice.unknown_node();
+        }
+        if findings.is_remote_node {
+            voice.remote_node();
+        }
+        voice.active(findings.is_active);
+        if let Some(opinion) = findings.new_opinion {
+            let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
+            self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
+        }
+    }
+}
+
+impl Source {
+    fn open(options: &ipc::ClientOptions) -> Option<Source> {
+        let mut client = Client::connect("cib_ro", options).ok()?;
+        client.request(&cib::register(CLIENT_NAME, 1), Some(REPLY_TIMEOUT)).ok()?;
+        client.request(&cib::subscribe(DIFF_NOTIFY, true), Some(REPLY_TIMEOUT)).ok()?;
+        let cib = query(&mut client, option::NONE, WHOLE_CIB)?;
+        Some(Source { client, cib, is_new: true })
+    }
+
+    /// False if the connection is lost.
+    fn follow(&mut self, until: Instant) -> bool {
+        loop {
+            let left = until.saturating_duration_since(Instant::now());
+            match self.client.next_event(Some(left)) {
+                Ok(Some(event)) => {
+                    let Ok(change) = Notification::from_xml(&event) else { continue };
+                    if !change.rc.is_ok() {
+                        continue;
+                    }
+                    let applied = ::cib::patch::apply(&self.cib, &change.patch, xml::Escaping::default());
+                    match applied {
+                        Ok(applied) => self.cib = applied.cib,
+                        // What was answered to the query may have it already.
+                        Err(error) if error.is_old_news() => continue,
+                        Err(_) => match query(&mut self.client, option::NONE, WHOLE_CIB) {
+                            Some(cib) => self.cib = cib,
+                            None => return false,
+                        },
+                    }
+                    self.is_new = true;
+                }
+                Ok(None) => return true,
+                Err(_) => return false,
+            }
+        }
+    }
+}
+
+fn query(client: &mut Client, options: u32, timeout: Duration) -> Option<Element> {
+    let query = Command::new("cib_query", 2, option::SYNC | option::SCOPE_LOCAL | options).to_xml();
+    let reply = Reply::from_xml(&client.request(&query, Some(timeout)).ok()?).ok()?;
+    reply.data.filter(|_| reply.rc.is_ok())
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The watchdog: opening arms it, writing feeds it, a 'V' before closing disarms it (the kernel's "watchdog API").
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+/// An armed one. What is only dropped stays armed.
+#[derive(Debug)]
+pub struct Watchdog {
+    file: File,
+}
+
+impl Watchdog {
+    /// Arms it. `timeout_s`: how long it is to wait for food, if it is to be told.
+    pub fn arm(path: &Path, timeout_s: Option<u32>) -> Result<Watchdog, String> {
+        let file = OpenOptions::new().write(true).open(path);
+        let file = file.map_err(|error| format!("Cannot open watchdog {}: {error}", path.display()))?;
+        let mut watchdog = Watchdog { file };
+        if let Some(seconds) = timeout_s {
+            let told = sys::device::set_watchdog_timeout(&watchdog.file, seconds);
+            let problem = match told {
+                // Some count in steps of their own. Others wait twice as long before they take this node for dead.
+                Ok(taken) if taken <= seconds + seconds / 2 => None,
+                Ok(taken) => Some(format!("takes {taken}s")),
+                Err(error) => Some(error.to_string()),
+            };
+            if let Some(problem) = problem {
+                watchdog.disarm();
+                return Err(format!(
+                    "Cannot tell watchdog {} to wait {seconds}s: {problem} (choose another time or watchdog; if you know how \
+                     long it waits, option -T leaves that as it is)",
+                    path.display()
+                ));
+            }
+        }
+        watchdog.feed().map_err(|error| format!("Cannot feed watchdog {}: {error}", path.display()))?;
+        Ok(watchdog)
+    }
+
+    /// Feeds it.
+    pub fn feed(&mut self) -> io::Result<()> {
+        self.file.write_all(&[0])
+    }
+
+    /// Tells it how long to wait from now on. If it cannot, it is as it was.
+    pub fn set_timeout(&self, seconds: u32) {
+        let _ = sys::device::set_watchdog_timeout(&self.file, seconds);
+    }
+
+    /// Turns it off.
+    pub fn disarm(mut self) {
+        // Not all have this; all have the 'V', unless they are built never to stop.
+        let _ = sys::device::disable_watchdog(&self.file);
+        let _ = self.file.write_all(b"V");
+    }
+
+    /// Leaves it armed.
+    pub fn abandon(self) {}
+}
+
+/// A watchdog of this machine.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Found {
+    /// Its device.
+    pub path: PathBuf,
+    /// What it calls itself; who has it open instead.
+    pub identity: Result<String, (u32, String)>,
+    /// Its driver.
+    pub driver: Option<String>,
+}
+
+/// The watchdogs in /dev, and links to them.
+pub fn find() -> Vec<Found> {
+    use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _};
+    /// The number that `/dev/watchdog` has on every Linux, see the kernel's `admin-guide/devices.txt`.
+    const OLD: (u64, u64) = (10, 130);
+    let mut numbers = vec![OLD];
+    for class in std::fs::read_dir("/sys/class/watchdog").into_iter().flatten().flatten() {
+        let text = std::fs::read_to_string(class.path().join("dev")).unwrap_or_default();
+        let number = text.trim().split_once(':');
+        numbers.extend(number.and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?))));
+    }
+    let mut paths: Vec<PathBuf> =
+        std::fs::read_dir("/dev").into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    paths.sort();
+    let mut found = Vec::new();
+    for path in paths {
+        let Ok(about) = std::fs::metadata(&path) else { continue };
+        let (major, minor) = (nix::sys::stat::major(about.rdev()), nix::sys::stat::minor(about.rdev()));
+        if !about.file_type().is_char_device() || !numbers.contains(&(major, minor)) {
+            continue;
+        }
+        let identity = match holder(about.rdev()) {
+            Some(holder) => Err(holder),
+            None => Ok(known(major, minor).unwrap_or_else(|| ask(&path))),
+        };
+        let driver = std::fs::read_link(format!("/sys/dev/char/{major}:{minor}/device/driver")).ok();
+        let driver = driver.and_then(|link| Some(link.file_name()?.to_string_lossy().into_owned()));
+        let is_soft = identity.as_deref() == Ok("Software Watchdog");
+        found.push(Found {
+            path,
+            identity,
+            driver: driver.or_else(|| is_soft.then(|| "softdog".to_owned())),
+        });
+    }
+    found
+}
+
+/// What the system knows of one's name.
+fn known(major: u64, minor: u64) -> Option<String> {
+    let identity = std::fs::read_to_string(format!("/sys/dev/char/{major}:{minor}/identity")).ok()?;
+    Some(identity.trim().to_owned()).filter(|identity| !identity.is_empty())
+}
+
+/// Asks one who it is. That arms it for a moment.
+fn ask(path: &Path) -> String {
+    let Ok(watchdog) = Watchdog::arm(path, None) else { return String::new() };
+    let identity = sys::device::watchdog_identity(&watchdog.file).unwrap_or_default();
+    watchdog.disarm();
+    identity
+}
+
+/// The process that has a device open, and its name.
+fn holder(device: u64) -> Option<(u32, String)> {
+    use std::os::unix::fs::MetadataExt as _;
+    for process in std::fs::read_dir("/proc").ok()?.flatten() {
+        let Some(pid) = process.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
+        for descriptor in std::fs::read_dir(process.path().join("fd")).into_iter().flatten().flatten() {
+            if std::fs::metadata(descriptor.path()).is_ok_and(|about| about.rdev() == device && device != 0) {
+                let name = std::fs::read_to_string(process.path().join("comm")).unwrap_or_default();
+                return Some((pid, name.trim().to_owned()));
+            }
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_is_armed_fed_and_disarmed() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("watchdog");
+        std::fs::write(&path, "").unwrap();
+        // This one cannot be told how long to wait.
+        assert!(Watchdog::arm(&path, Some(5)).unwrap_err().contains("option -T"));
+        std::fs::write(&path, "").unwrap();
+        let mut watchdog = Watchdog::arm(&path, None).unwrap();
+        watchdog.feed().unwrap();
+        watchdog.disarm();
+        assert_eq!(std::fs::read(&path).unwrap(), b"\0\0V");
+        Watchdog::arm(&path, None).unwrap().abandon();
+        assert_eq!(std::fs::read(&path).unwrap(), b"\0\0V", "one that is left alone says nothing");
+    }
+}

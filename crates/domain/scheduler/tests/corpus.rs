@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Real CIBs, each with something missing: whatever it is, there is no panic, and the rest is scheduled.
+//!
+//! The CIBs are those of the corpus, found by `SYSTOLE_CORPUS` or beside the workspace at `../shared/corpus`. Where there is none
+//! the test says so and, under `CI=true`, fails. `SYSTOLE_ROUNDS` says how many times more is tried.
+#![allow(clippy::unwrap_used, clippy::panic)] // a test may
+
+#[allow(dead_code)] // others damage more
+mod damage;
+
+use damage::Numbers;
+use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use xml::Element;
+
+/// The corpus' CIBs; `None` if they are not here, which has been said then.
+fn files() -> Option<Vec<PathBuf>> {
+    let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
+        Some(folder) => PathBuf::from(folder),
+        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
+    };
+    let entries = fs::read_dir(corpus.join("scheduler/xml")).into_iter().flatten();
+    let mut files: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    if !files.is_empty() {
+        return Some(files);
+    }
+    let missing = format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", corpus.display());
+    eprintln!("\n*** NOT RUN: real CIBs with something missing: {missing} ***\n");
+    assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
+    None
+}
+
+/// Takes away an element, any but the CIB itself; says which.
+fn remove_one(cib: &mut Element, numbers: &mut Numbers) -> String {
+    let mut which = numbers.next(cib.descendants().count() - 1);
+    let mut at = cib;
+    loop {
+        let mut inside = None;
+        for (index, child) in at.children().iter().enumerate() {
+            let size = child.element().map_or(0, |element| element.descendants().count());
+            if which < size {
+                inside = Some(index);
+                break;
+            }
+            which -= size;
+        }
+        let index = inside.unwrap();
+        if which == 0 {
+            return at.remove(index).unwrap().element().unwrap().without_children().to_string();
+        }
+        which -= 1;
+        at = at.element_at_mut(index).unwrap();
+    }
+}
+
+/// Plans as a scheduler does that is asked once more.
+fn plan(cib: &Element) {
+    let now = cib.attr("execution-date").and_then(|date| date.parse().ok()).unwrap_or(1_700_000_000);
+    let (cluster, _) = scheduler::unpack(cib, model::WallTime::from_secs(now));
+    let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+    assert_eq!(schedule.placements.len(), cluster.resources.len());
+    assert!(!schedule.graph.to_xml().to_string().is_empty());
+}
+
+#[test]
+fn whatever_is_missing_the_rest_is_scheduled() {
+    let Some(files) = files() else { return };
+    let rounds = std::env::var("SYSTOLE_ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
+    let next = AtomicUsize::new(0);
+    let work = || {
+        loop {
+            let place = next.fetch_add(1, Ordering::Relaxed);
+            let Some(file) = files.get(place) else { return };
+            let cib = xml::parse(&fs::read_to_string(file).unwrap()).unwrap();
+            for round in 0..rounds {
+                let mut numbers = Numbers::new((place * 1_000 + round) as u64);
+                let mut damaged = cib.clone();
+                let gone = remove_one(&mut damaged, &mut numbers);
+                let ended = catch_unwind(AssertUnwindSafe(|| plan(&damaged)));
+                assert!(ended.is_ok(), "{} without {gone}", file.display());
+            }
+        }
+    };
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+}
+
+#[test]
+fn nothing_is_started_while_it_may_run_elsewhere() {
+    let Some(files) = files() else { return };
+    let mut found = Vec::new();
+    for file in files {
+        let cib = xml::parse(&fs::read_to_string(&file).unwrap()).unwrap();
+        let now = cib.attr("execution-date").and_then(|date| date.parse().ok()).unwrap_or(1_700_000_000);
+        let (cluster, _) = scheduler::unpack(&cib, model::WallTime::from_secs(now));
+        let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+        let texts = schedule.unsafe_actions(&cluster).into_iter().map(|start| start.text(&cluster));
+        found.extend(texts.map(|text| format!("{}: {text}", file.display())));
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}

@@ -1,0 +1,509 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! A libqb connection from the side of the one who connects: whole messages there and back, whatever they mean.
+//!
+//! Before a byte is said, the server's credentials are checked: a name is anybody's to take. The server chooses how it
+//! talks: by datagrams (our daemons), or by rings in shared memory (C programs, unless told otherwise).
+
+use crate::address::{address, datagram_socket};
+use crate::datagram::{receive, receive_now};
+use crate::sockets::{Sockets, called};
+use crate::trust::{Peer, Trust};
+use crate::wire::{self, SETUP_ANSWER_BYTES, SetupAnswer, TRANSPORT_SHARED_MEMORY, TRANSPORT_SOCKET, i32_at};
+use crate::{ConnectError, RequestError};
+use messages::core::Credentials;
+use std::collections::VecDeque;
+use std::fs::{File, OpenOptions};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use sys::Ring;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{UnixDatagram, UnixStream};
+use tokio::time::{Instant, sleep};
+
+/// How long to wait before trying again what a busy server could not take.
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
+/// The same for a ring without room, and the pause between looks for a response that no byte announces.
+const RING_PAUSE: Duration = Duration::from_millis(1);
+/// How long a response may stay out before nobody looks for it any more unasked.
+const DUE_MAX: Duration = Duration::from_secs(60);
+/// The largest message size a server may speak of: what Corosync's clients have, and some room.
+const MESSAGE_SIZE_MAX: u32 = 4 << 20;
+
+/// What comes from a server.
+#[derive(Debug)]
+pub enum Heard {
+    /// The next response.
+    Response(Vec<u8>),
+    /// Something it says on its own, or answers later.
+    Event(Vec<u8>),
+}
+
+/// A connection. Dropping it hangs up.
+#[derive(Debug)]
+pub struct Link {
+    name: String,
+    server: Credentials,
+    message_size: usize,
+    answer: SetupAnswer,
+    /// Open for life; its end is the connection's.
+    stream: UnixStream,
+    channels: Channels,
+    /// Responses that are due (rings do not announce them), and since when the last of them.
+    due: usize,
+    due_since: Instant,
+    /// The most that a ring's reader may say of its load and still be written to.
+    patience: i32,
+    /// Received while something else was waited for.
+    waiting: VecDeque<Heard>,
+    /// The channels are out of step, or the server is gone.
+    broken: bool,
+}
+
+#[derive(Debug)]
+enum Channels {
+    Sockets {
+        /// Requests out, responses in.
+        requests: UnixDatagram,
+        events: UnixDatagram,
+        /// Only read, for the server's wish that we wait: its counters of messages on the way are hints that libqb works
+        /// without.
+        control: File,
+    },
+    Rings {
+        requests: Ring,
+        responses: Ring,
+        events: Ring,
+        /// Requests whose waking byte did not fit into the stream yet.
+        unannounced: AtomicUsize,
+    },
+}
+
+impl Link {
+    /// Connects to the server of a name, checks that it is who may serve it, and shakes hands. `message_size` is what we wish
+    /// the largest message to be, in bytes.
+    pub async fn connect(name: &str, message_size: u32, timeout: Duration) -> Result<Link, ConnectError> {
+        Link::connect_in(Sockets::AsLibqb.folders(""), name, message_size, timeout).await
+    }
+
+    /// The same, where the server is found by a file in one of these folders, if there are any.
+    pub(crate) async fn connect_in(
+        folders: &[PathBuf],
+        name: &str,
+        message_size: u32,
+        timeout: Duration,
+    ) -> Result<Link, ConnectError> {
+        match tokio::time::timeout(timeout, connect(folders, name, message_size)).await {
+            Ok(result) => result,
+            Err(_elapsed) => Err(ConnectError::Timeout { name: name.to_owned(), timeout }),
+        }
+    }
+
+    /// Who serves, from the kernel.
+    pub fn server(&self) -> &Credentials {
+        &self.server
+    }
+
+    /// The largest message that was agreed on, in bytes.
+    pub fn message_size(&self) -> usize {
+        self.message_size
+    }
+
+    /// What the server has put where sockets need no name: our own daemons say there how they frame.
+    pub(crate) fn remark(&self) -> &str {
+        &self.answer.event
+    }
+
+    /// Has requests wait as long as the server is busy at all: what Corosync wants of those who send to a group.
+    pub fn be_patient(&mut self) {
+        self.patience = 2;
+    }
+
+    /// A response will come.
+    pub fn expect_response(&mut self) {
+        self.due += 1;
+        self.due_since = Instant::now();
+    }
+
+    fn is_due(&self) -> bool {
+        self.due > 0 && self.due_since.elapsed() < DUE_MAX
+    }
+
+    /// It has come, all of it.
+    pub fn response_is_there(&mut self) {
+        self.due = self.due.saturating_sub(1);
+    }
+
+    /// Nothing that is said from now on would be understood.
+    pub(crate) fn give_up(&mut self) {
+        self.broken = true;
+    }
+
+    pub(crate) fn disconnected(&self) -> RequestError {
+        RequestError::Disconnected(self.name.clone())
+    }
+
+    /// Sends a message when the server can take it, listening meanwhile: it may not take more from us before we take
+    /// something from it. Nothing is sent if the future is dropped before it is ready.
+    pub async fn send(&mut self, message: &[u8]) -> Result<(), RequestError> {
+        loop {
+            if self.try_send(message)? {
+                return Ok(());
+            }
+            let is_due = self.is_due();
+            tokio::select! {
+                ready = room(&self.channels) => ready.map_err(|error| self.failed(error))?,
+                heard = hear(&self.stream, &self.channels, is_due) => {
+                    let heard = self.take(heard)?;
+                    self.waiting.push_back(heard);
+                }
+            }
+        }
+    }
+
+    /// Sends a message if the server can take it now.
+    pub fn try_send(&mut self, message: &[u8]) -> Result<bool, RequestError> {
+        if self.broken {
+            return Err(self.disconnected());
+        }
+        let sent = match &self.channels {
+            Channels::Sockets { control, .. } if is_held_off(control) => return Ok(false),
+            Channels::Sockets { requests, .. } => requests.try_send(message).map(drop),
+            Channels::Rings { requests, unannounced, .. } => {
+                let load = requests.flow_control();
+                if load > 0 && load <= self.patience {
+                    return Ok(false);
+                }
+                if !requests.is_shared() {
+                    return Err(self.failed(io::ErrorKind::BrokenPipe.into()));
+                }
+                requests.write(message).and_then(|()| {
+                    unannounced.fetch_add(1, Ordering::Relaxed);
+                    announce(&self.stream, unannounced)
+                })
+            }
+        };
+        match sent {
+            Ok(()) => Ok(true),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
+            Err(error) if error.raw_os_error() == Some(nix::libc::ENOBUFS) => Ok(false),
+            Err(error) => Err(self.failed(error)),
+        }
+    }
+
+    /// Waits for whatever the server says next. Nothing is lost if the future is dropped.
+    pub async fn receive(&mut self) -> Result<Heard, RequestError> {
+        if let Some(heard) = self.waiting.pop_front() {
+            return Ok(heard);
+        }
+        if self.broken {
+            return Err(self.disconnected());
+        }
+        let is_due = self.is_due();
+        let heard = hear(&self.stream, &self.channels, is_due).await;
+        self.take(heard)
+    }
+
+    /// Asks and waits for the next response, for services that answer in order. What comes meanwhile is kept.
+    pub async fn call(&mut self, request: &[u8]) -> Result<Vec<u8>, RequestError> {
+        self.expect_response();
+        self.send(request).await?;
+        let mut others = VecDeque::new();
+        let response = loop {
+            match self.receive().await? {
+                Heard::Response(bytes) => break bytes,
+                event @ Heard::Event(_) => others.push_back(event),
+            }
+        };
+        self.response_is_there();
+        others.append(&mut self.waiting);
+        self.waiting = others;
+        Ok(response)
+    }
+
+    fn take(&mut self, heard: io::Result<Option<Heard>>) -> Result<Heard, RequestError> {
+        match heard {
+            Ok(Some(heard)) => Ok(heard),
+            Ok(None) => {
+                self.broken = true;
+                Err(self.disconnected())
+            }
+            Err(error) => Err(self.failed(error)),
+        }
+    }
+
+    fn failed(&mut self, source: io::Error) -> RequestError {
+        self.broken = true;
+        use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected};
+        match source.kind() {
+            BrokenPipe | ConnectionRefused | ConnectionReset | NotConnected => self.disconnected(),
+            _ => RequestError::Io { name: self.name.clone(), source },
+        }
+    }
+}
+
+/// Says who serves a name, if it may and answers; and hangs up.
+pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Credentials, ConnectError> {
+    let look = async {
+        let mut stream = dial(folders, name).await?;
+        let server = check_server(name, &stream).await?;
+        let answer = shake_hands(name, &mut stream, crate::options::MESSAGE_SIZE).await?;
+        match answer.error {
+            0 => Ok(server),
+            error if error == -nix::libc::EAGAIN => Ok(server),
+            error => Err(refused(name, error)),
+        }
+    };
+    let result = tokio::time::timeout(timeout, look).await;
+    result.unwrap_or_else(|_elapsed| Err(ConnectError::Timeout { name: name.to_owned(), timeout }))
+}
+
+/// The server has set the request channel's flow control. A control file that is gone or cut holds nobody off.
+fn is_held_off(control: &File) -> bool {
+    let mut word = [0; 4];
+    control.read_exact_at(&mut word, 4).is_ok() && i32_at(&word, 0) == Some(1)
+}
+
+/// Wakes the server with a byte for each request, as far as the stream has room.
+fn announce(stream: &UnixStream, unannounced: &AtomicUsize) -> io::Result<()> {
+    while unannounced.load(Ordering::Relaxed) > 0 {
+        match stream.try_write(&[1]) {
+            Ok(_) => {
+                unannounced.fetch_sub(1, Ordering::Relaxed);
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(()),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// Waits until it is worth trying again to send.
+async fn room(channels: &Channels) -> io::Result<()> {
+    match channels {
+        Channels::Sockets { requests, control, .. } => {
+            if !is_held_off(control) {
+                requests.writable().await?;
+                // Writable, but too little for a large message.
+                sleep(RING_PAUSE).await;
+                return Ok(());
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        Channels::Rings { .. } => sleep(RING_PAUSE).await,
+    }
+    Ok(())
+}
+
+/// Waits for what comes first; `None` if that is the end. Nothing is lost if the future is dropped.
+async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Heard>> {
+    match channels {
+        Channels::Sockets { requests, events, .. } => {
+            tokio::select! {
+                biased;
+                datagram = receive(requests) => Ok(Some(Heard::Response(datagram?.bytes))),
+                datagram = receive(events) => Ok(Some(Heard::Event(datagram?.bytes))),
+                () = hang_up(stream) => {
+                    // What was said before the hang-up is heard before it.
+                    if let Ok(datagram) = receive_now(requests.as_raw_fd()) {
+                        return Ok(Some(Heard::Response(datagram.bytes)));
+                    }
+                    Ok(receive_now(events.as_raw_fd()).ok().map(|datagram| Heard::Event(datagram.bytes)))
+                }
+            }
+        }
+        Channels::Rings { responses, events, unannounced, .. } => {
+            let mut is_over = false;
+            loop {
+                if let Some(bytes) = responses.read()? {
+                    return Ok(Some(Heard::Response(bytes)));
+                }
+                if let Some(bytes) = events.read()? {
+                    return Ok(Some(Heard::Event(bytes)));
+                }
+                if is_over {
+                    return Ok(None);
+                }
+                announce(stream, unannounced)?;
+                // A byte announces an event. How many there are does not matter: all rings are looked at before the next wait.
+                let mut announced = [0; 64];
+                match stream.try_read(&mut announced) {
+                    Ok(0) => is_over = true,
+                    Ok(_) => {}
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                        tokio::select! {
+                            ready = stream.readable() => ready?,
+                            ready = stream.writable(), if unannounced.load(Ordering::Relaxed) > 0 => ready?,
+                            () = sleep(RING_PAUSE), if is_due => {}
+                        }
+                    }
+                    Err(_) => is_over = true,
+                }
+            }
+        }
+    }
+}
+
+/// Waits until the other end of the stream is closed, ignoring what comes by it.
+pub(crate) async fn hang_up(stream: &UnixStream) {
+    let mut ignored = [0; 64];
+    loop {
+        if stream.readable().await.is_err() {
+            return;
+        }
+        match stream.try_read(&mut ignored) {
+            Ok(0) => return,
+            Ok(_) => {}
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            Err(_) => return,
+        }
+    }
+}
+
+async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<Link, ConnectError> {
+    loop {
+        let mut stream = dial(folders, name).await?;
+        let server = check_server(name, &stream).await?;
+        let answer = shake_hands(name, &mut stream, message_size).await?;
+        if answer.error == -nix::libc::EAGAIN {
+            sleep(RETRY_PAUSE).await;
+            continue;
+        }
+        if answer.error != 0 {
+            return Err(refused(name, answer.error));
+        }
+        if !(4096..=MESSAGE_SIZE_MAX).contains(&answer.message_size) {
+            let what = "its message size is out of bounds";
+            return Err(ConnectError::Protocol { name: name.to_owned(), what });
+        }
+        return Ok(Link {
+            name: name.to_owned(),
+            server,
+            message_size: answer.message_size as usize,
+            channels: open(name, &answer)?,
+            answer,
+            stream,
+            due: 0,
+            due_since: Instant::now(),
+            patience: 1,
+            waiting: VecDeque::new(),
+            broken: false,
+        });
+    }
+}
+
+fn refused(name: &str, error: i32) -> ConnectError {
+    let reason = io::Error::from_raw_os_error(error.saturating_neg());
+    ConnectError::Refused { name: name.to_owned(), reason }
+}
+
+/// Connects the stream, waiting while the server has no room for more.
+async fn dial(folders: &[PathBuf], name: &str) -> Result<UnixStream, ConnectError> {
+    let calls = called(name, folders).ok_or_else(|| ConnectError::NameTooLong(name.to_owned()))?;
+    let mut left = calls.iter().peekable();
+    while let Some(call) = left.peek() {
+        match UnixStream::connect(call).await {
+            Ok(stream) => return Ok(stream),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => sleep(RETRY_PAUSE).await,
+            // A file is left by a server that was killed, and gone after one that has ended.
+            Err(error)
+                if [io::ErrorKind::ConnectionRefused, io::ErrorKind::NotFound].contains(&error.kind()) =>
+            {
+                left.next();
+            }
+            Err(source) => return Err(ConnectError::Io { name: name.to_owned(), source }),
+        }
+    }
+    Err(ConnectError::NotRunning { name: name.to_owned() })
+}
+
+async fn check_server(name: &str, stream: &UnixStream) -> Result<Credentials, ConnectError> {
+    let io = |source| ConnectError::Io { name: name.to_owned(), source };
+    let kernel = stream.peer_cred().map_err(io)?;
+    let pid = kernel.pid().and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
+    let peer = Peer { uid: kernel.uid(), gid: kernel.gid(), pid };
+    let looked_up = tokio::task::spawn_blocking(move || {
+        let trust = Trust::look_up();
+        (trust.believes(peer), trust.admit(peer))
+    });
+    let (believed, credentials) = looked_up.await.map_err(|error| io(io::Error::other(error)))?;
+    if !believed {
+        return Err(ConnectError::Untrusted { name: name.to_owned(), pid, uid: peer.uid, gid: peer.gid });
+    }
+    Ok(credentials.unwrap_or_else(|| Credentials {
+        uid: peer.uid,
+        gid: peer.gid,
+        pid,
+        user: Arc::from("#unprivileged"),
+        privileged: false,
+    }))
+}
+
+async fn shake_hands(
+    name: &str,
+    stream: &mut UnixStream,
+    message_size: u32,
+) -> Result<SetupAnswer, ConnectError> {
+    let io = |source| ConnectError::Io { name: name.to_owned(), source };
+    stream.write_all(&wire::setup_request(message_size)).await.map_err(io)?;
+    let mut bytes = Vec::with_capacity(SETUP_ANSWER_BYTES);
+    let mut limited = (&mut *stream).take(SETUP_ANSWER_BYTES as u64);
+    while bytes.len() < SETUP_ANSWER_BYTES {
+        match limited.read_buf(&mut bytes).await {
+            Ok(0) => break,
+            Ok(_) => {}
+            Err(error) if bytes.is_empty() => return Err(io(error)),
+            Err(_) => break,
+        }
+    }
+    SetupAnswer::from_bytes(&bytes).map_err(|what| ConnectError::Protocol { name: name.to_owned(), what })
+}
+
+/// Opens what the handshake named.
+fn open(name: &str, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
+    let io = |source: io::Error| match source.kind() {
+        io::ErrorKind::PermissionDenied => ConnectError::Refused { name: name.to_owned(), reason: source },
+        _ => ConnectError::Io { name: name.to_owned(), source },
+    };
+    match answer.transport {
+        TRANSPORT_SOCKET => open_sockets(name, answer, io),
+        TRANSPORT_SHARED_MEMORY => {
+            let ring = |name: &str| Ring::open(name).map_err(io);
+            Ok(Channels::Rings {
+                requests: ring(&answer.request)?,
+                responses: ring(&answer.response)?,
+                events: ring(&answer.event)?,
+                unannounced: AtomicUsize::new(0),
+            })
+        }
+        transport => Err(ConnectError::Transport { name: name.to_owned(), transport }),
+    }
+}
+
+fn open_sockets(
+    name: &str,
+    answer: &SetupAnswer,
+    io: impl Fn(io::Error) -> ConnectError,
+) -> Result<Channels, ConnectError> {
+    if !answer.response.starts_with('/') {
+        // Libqb's begin with the path of their folder on Linux, and so are abstract.
+        let what = "the names of its sockets do not begin with a slash";
+        return Err(ConnectError::Protocol { name: name.to_owned(), what });
+    }
+    let flags = nix::libc::O_NOFOLLOW | nix::libc::O_CLOEXEC | nix::libc::O_NONBLOCK;
+    let control = OpenOptions::new().read(true).custom_flags(flags).open(&answer.request).map_err(&io)?;
+    let channel = |own: &str, theirs: &str| {
+        let socket = datagram_socket(&format!("{}-{own}", answer.response), answer.message_size)?;
+        socket.connect_addr(&address(&format!("{}-{theirs}", answer.response))?)?;
+        UnixDatagram::from_std(socket)
+    };
+    Ok(Channels::Sockets {
+        requests: channel("response", "request").map_err(&io)?,
+        events: channel("event", "event-tx").map_err(&io)?,
+        control,
+    })
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How a CIB manager and a tool on another machine know each other, before anybody logs in: by certificates, by a key for each
+//! user, or, if nothing of that is there, not at all.
+//!
+//! A key that is there but open to others is an error. To go on without one would give up protection that somebody has asked for.
+
+use crate::settings::{Settings, SettingsError};
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::sync::Arc;
+use sys::{TlsCredentials, TlsSide};
+
+/// Where a CIB manager has the users' keys, in the form of GnuTLS's `psktool`: `NAME:KEY`, keys in hexadecimal digits.
+pub const CIB_KEYS: &str = "etc/pacemaker/cib-credentials";
+
+/// No file of keys is longer.
+const KEYS_BYTES_MAX: u64 = 1 << 20;
+
+impl Settings {
+    /// From the environment of a tool: `CIB_ca_file` and its like, before those of the daemons.
+    pub fn of_cib_client() -> Settings {
+        let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+        let own = ["ca_file", "cert_file", "key_file", "crl_file"];
+        Settings::read(|name| {
+            let found = own.contains(&name).then(|| set(&format!("CIB_{name}"))).flatten();
+            found.or_else(|| set(&format!("PCMK_{name}")))
+        })
+    }
+
+    /// By what a CIB manager knows its clients. Reads files.
+    pub fn cib_server(&self, keys: &Path) -> Result<Arc<TlsCredentials>, SettingsError> {
+        if let Some(credentials) = self.certificates(TlsSide::Server)? {
+            return Ok(credentials);
+        }
+        let Some(text) = read_private(keys)? else {
+            return Ok(Arc::new(TlsCredentials::anonymous(TlsSide::Server)?));
+        };
+        let wrong = |line: usize| {
+            let problem =
+                format!("line {line} is no NAME:KEY with a key in hexadecimal digits (psktool writes such)");
+            SettingsError::Credentials(keys.to_owned(), problem)
+        };
+        let mut known = Vec::new();
+        for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
+            let (name, key) = line.trim().split_once(':').ok_or_else(|| wrong(number + 1))?;
+            known.push((name, from_hex(key).ok_or_else(|| wrong(number + 1))?));
+        }
+        let known = known.iter().map(|(name, key)| (*name, key.as_slice()));
+        Ok(Arc::new(TlsCredentials::known_keys(known)?))
+    }
+
+    /// By what a user shows a CIB manager who calls: `key` is the file of the user's key, if there is one. Reads files.
+    pub fn cib_client(&self, user: &str, key: Option<&Path>) -> Result<Arc<TlsCredentials>, SettingsError> {
+        if let Some(credentials) = self.certificates(TlsSide::Client)? {
+            return Ok(credentials);
+        }
+        let found = match key {
+            Some(path) => read_private(path)?.map(|text| (path, text)),
+            None => None,
+        };
+        let Some((path, text)) = found else {
+            return Ok(Arc::new(TlsCredentials::anonymous(TlsSide::Client)?));
+        };
+        let wrong = || SettingsError::Credentials(path.to_owned(), "expected hexadecimal digits only".into());
+        let key = from_hex(text.trim()).ok_or_else(wrong)?;
+        Ok(Arc::new(TlsCredentials::shared_key(TlsSide::Client, user, &key)?))
+    }
+}
+
+/// Reads what only its owner may, who has to be us. `None` if it is not there.
+fn read_private(path: &Path) -> Result<Option<String>, SettingsError> {
+    let refuse = |problem: String| Err(SettingsError::Credentials(path.to_owned(), problem));
+    let file = match std::fs::File::open(path) {
+        Ok(file) => file,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => return refuse(error.to_string()),
+    };
+    let about = match file.metadata() {
+        Ok(about) => about,
+        Err(error) => return refuse(error.to_string()),
+    };
+    let own = nix::unistd::geteuid().as_raw();
+    if !about.is_file() || about.uid() != own || about.mode() & 0o077 != 0 {
+        return refuse(format!("expected a file that belongs to user {own} and has mode 600"));
+    }
+    let mut text = String::new();
+    match file.take(KEYS_BYTES_MAX).read_to_string(&mut text) {
+        Ok(_) => Ok(Some(text)),
+        Err(error) => refuse(error.to_string()),
+    }
+}
+
+fn from_hex(text: &str) -> Option<Vec<u8>> {
+    let digits: Option<Vec<u32>> = text.chars().map(|digit| digit.to_digit(16)).collect();
+    let digits = digits.filter(|digits| !digits.is_empty() && digits.len() % 2 == 0)?;
+    digits
+        .chunks(2)
+        .map(|pair| u8::try_from(pair.iter().fold(0, |sum, digit| sum * 16 + digit)).ok())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+    use sys::TlsTrust;
+
+    #[test]
+    fn keys_are_used_if_they_are_there_and_nobody_else_can_read_them() {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, settings) = (folder.path().join("keys"), Settings::default());
+        let mode = |mode| std::fs::set_permissions(&file, std::fs::Permissions::from_mode(mode)).unwrap();
+        assert_eq!(settings.cib_server(&file).unwrap().trust(), TlsTrust::None);
+        assert_eq!(settings.cib_client("ann", Some(&file)).unwrap().trust(), TlsTrust::None);
+        std::fs::write(&file, "ann:00ff\nbob:C4966\n").unwrap();
+        mode(0o640);
+        let refusal = settings.cib_server(&file).unwrap_err().to_string();
+        assert!(refusal.contains("mode 600"), "{refusal}");
+        mode(0o600);
+        let refusal = settings.cib_server(&file).unwrap_err().to_string();
+        assert!(refusal.contains("line 2"), "{refusal}");
+        std::fs::write(&file, "ann:00ff\n\nbob:C496\n").unwrap();
+        assert_eq!(settings.cib_server(&file).unwrap().trust(), TlsTrust::SharedKey);
+        assert!(settings.cib_client("ann", Some(&file)).is_err(), "a tool's file has the key only");
+        std::fs::write(&file, "00fF\n").unwrap();
+        assert_eq!(settings.cib_client("ann", Some(&file)).unwrap().trust(), TlsTrust::SharedKey);
+        assert_eq!(from_hex("00fF"), Some(vec![0, 255]));
+    }
+}

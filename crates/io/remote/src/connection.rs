@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! One connection: introduces itself, sends and takes messages.
+
+use crate::channel::Channel;
+use crate::frame::{Assembler, FrameError, HEADER, encode};
+use crate::settings::Settings;
+use messages::execd::{Proxied, ProxiedWhat};
+use std::collections::VecDeque;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+use sys::{TlsCredentials, TlsError, TlsSession, TlsSide};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use xml::Element;
+
+/// So much a peer may leave untaken before it counts as gone.
+const UNSENT_BYTES_MAX: usize = 128 << 20;
+
+/// Why a connection has ended, or has never come about.
+#[derive(Debug, thiserror::Error)]
+pub enum LinkError {
+    /// The network.
+    #[error("{0}")]
+    Io(#[from] io::Error),
+    /// Encryption: another key, say.
+    #[error("TLS: {0}")]
+    Tls(#[from] TlsError),
+    /// The other side talks nonsense.
+    #[error(transparent)]
+    Frame(#[from] FrameError),
+    /// It took too long to introduce itself.
+    #[error("no introduction within {} s", .0.as_secs())]
+    Silent(Duration),
+    /// The other side has hung up on a client before both knew each other. Who has another key may do that without a word.
+    #[error("the other side has refused the connection")]
+    Refused,
+    /// The other side has hung up.
+    #[error("the other side has closed the connection")]
+    Closed,
+    /// The other side does not listen.
+    #[error("{0} bytes wait to be taken by the other side")]
+    Stuck(usize),
+}
+
+/// A connection that has been agreed on by both sides.
+#[derive(Debug)]
+pub struct Connection {
+    stream: TcpStream,
+    session: Channel,
+    assembler: Assembler,
+    last_id: u64,
+    /// What has come and is not looked at yet.
+    may_have_more: bool,
+    /// Notifications for the local side about proxy sessions that [`Connection::send`] has closed.
+    closed_sessions: VecDeque<Element>,
+}
+
+impl Connection {
+    /// Introduces both sides to each other.
+    pub async fn agree(
+        stream: TcpStream,
+        side: TlsSide,
+        credentials: &Arc<TlsCredentials>,
+        settings: &Settings,
+        patience: Duration,
+    ) -> Result<Connection, LinkError> {
+        let bits = settings.min_prime_bits(side);
+        let session = TlsSession::new(credentials, &settings.priorities(credentials.trust()), bits)?;
+        let mut connection = Connection::over(stream, Channel::Tls(session))?;
+        let agreed = timeout(patience, connection.shake_hands()).await;
+        match agreed.map_err(|_| LinkError::Silent(patience))? {
+            Err(LinkError::Closed) if side == TlsSide::Client => Err(LinkError::Refused),
+            agreed => agreed.map(|()| connection),
+        }
+    }
+
+    /// One that anybody between the two sides can read and change.
+    pub fn in_clear_text(stream: TcpStream) -> Result<Connection, LinkError> {
+        Connection::over(stream, Channel::CLEAR)
+    }
+
+    fn over(stream: TcpStream, session: Channel) -> Result<Connection, LinkError> {
+        // Messages are small and waited for.
+        stream.set_nodelay(true)?;
+        Ok(Connection {
+            stream,
+            session,
+            assembler: Assembler::default(),
+            last_id: 0,
+            may_have_more: true,
+            closed_sessions: VecDeque::new(),
+        })
+    }
+
+    /// Believes no larger messages from now on.
+    pub fn limit(&mut self, bytes_max: usize) {
+        self.assembler.limit(bytes_max);
+    }
+
+    async fn shake_hands(&mut self) -> Result<(), LinkError> {
+        loop {
+            let done = self.session.shake_hands();
+            // Also if it has failed: the other side is told why.
+            while !self.session.outgoing().is_empty() {
+                self.stream.writable().await?;
+                self.flush()?;
+            }
+            if done? {
+                return Ok(());
+            }
+            self.stream.readable().await?;
+            if !self.pull()? {
+                return Err(LinkError::Closed);
+            }
+        }
+    }
+
+    /// Queues a message. It goes out while [`Connection::next_message`] runs.
+    ///
+    /// A message that the peer would not accept is an error, unless it belongs to a proxied client. Then only that client's
+    /// session is closed, since the loss of the connection would get a remote node fenced.
+    pub fn send(&mut self, message: &Element) -> Result<(), LinkError> {
+        self.last_id += 1;
+        let max = self.assembler.peer_limit();
+        let frame = match encode(self.last_id, message, max) {
+            Ok(frame) => frame,
+            Err(error) => {
+                let Some(Proxied { session, .. }) = Proxied::from_xml(message) else {
+                    return Err(error.into());
+                };
+                tracing::error!("Disconnecting proxied client {session}: {error}");
+                let destroy = Proxied::new(&session, ProxiedWhat::Destroy).to_xml();
+                // The replacement keeps the message's ID and type, for which the sender may expect a reply.
+                let mut replacement = destroy.clone();
+                for name in ["lrmd_op", "lrmd_remote_msg_id", "lrmd_remote_msg_type"] {
+                    if let Some(value) = message.attr(name) {
+                        replacement.set_attr(name, value);
+                    }
+                }
+                self.closed_sessions.push_back(destroy);
+                encode(self.last_id, &replacement, max)?
+            }
+        };
+        let (header, text) = frame.split_at(HEADER);
+        // Each encrypted by itself: Pacemaker reads the header first, and then waits for the network to bring more, also when
+        // the text has come with it.
+        self.session.write(header)?;
+        self.session.write(text)?;
+        let waiting = self.session.outgoing().len();
+        if waiting > UNSENT_BYTES_MAX { Err(LinkError::Stuck(waiting)) } else { Ok(()) }
+    }
+
+    /// Sends what is queued, and waits for a message. Nothing is lost if nobody waits for it any longer.
+    pub async fn next_message(&mut self) -> Result<Element, LinkError> {
+        if let Some(destroy) = self.closed_sessions.pop_front() {
+            return Ok(destroy);
+        }
+        loop {
+            if self.may_have_more {
+                if let Some(message) = self.read()? {
+                    return Ok(message);
+                }
+                self.may_have_more = false;
+            }
+            let has_more_to_say = !self.session.outgoing().is_empty();
+            tokio::select! {
+                ready = self.stream.writable(), if has_more_to_say => {
+                    ready?;
+                    self.flush()?;
+                }
+                ready = self.stream.readable() => {
+                    ready?;
+                    self.pull()?;
+                }
+            }
+        }
+    }
+
+    /// Sends all that is queued, and says goodbye.
+    pub async fn close(mut self) {
+        self.session.finish();
+        while !self.session.outgoing().is_empty() {
+            if self.stream.writable().await.is_err() || self.flush().is_err() {
+                return;
+            }
+        }
+    }
+
+    /// The next message among what has come.
+    fn read(&mut self) -> Result<Option<Element>, LinkError> {
+        let mut room = [0; 16 << 10];
+        loop {
+            if let Some(message) = self.assembler.next_message()? {
+                return Ok(Some(message));
+            }
+            match self.session.read(&mut room)? {
+                None => return Ok(None),
+                Some(0) => return Err(LinkError::Closed),
+                Some(count) => self.assembler.take(room.get(..count).unwrap_or_default()),
+            }
+        }
+    }
+
+    /// Takes what has come by the network; false if that has ended.
+    fn pull(&mut self) -> Result<bool, LinkError> {
+        let mut room = [0; 16 << 10];
+        match self.stream.try_read(&mut room) {
+            Ok(count) => {
+                self.session.received(room.get(..count).unwrap_or_default());
+                self.may_have_more = true;
+                Ok(count > 0)
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(true),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn flush(&mut self) -> Result<(), LinkError> {
+        match self.stream.try_write(self.session.outgoing()) {
+            Ok(count) => {
+                self.session.outgoing().drain(..count);
+                Ok(())
+            }
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(()),
+            Err(error) => Err(error.into()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sys::TlsCredentials;
+    use tokio::net::TcpListener;
+
+    const PATIENCE: Duration = Duration::from_secs(5);
+
+    type Agreed = Result<Connection, LinkError>;
+
+    async fn pair(client_key: &str) -> (Agreed, Agreed) {
+        pair_with(client_key, &Settings::default(), &Settings::default()).await
+    }
+
+    async fn pair_with(client_key: &str, of_client: &Settings, of_server: &Settings) -> (Agreed, Agreed) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let to = listener.local_addr().unwrap();
+        let agree = async |stream, side, key: &str| {
+            let credentials = Arc::new(TlsCredentials::shared_key(side, "lrmd", key.as_bytes()).unwrap());
+            let settings = if side == TlsSide::Client { of_client } else { of_server };
+            Connection::agree(stream, side, &credentials, settings, PATIENCE).await
+        };
+        let client = async {
+            let stream = TcpStream::connect(to).await.unwrap();
+            agree(stream, TlsSide::Client, client_key).await
+        };
+        let server = async {
+            let (stream, _) = listener.accept().await.unwrap();
+            agree(stream, TlsSide::Server, "key").await
+        };
+        tokio::join!(client, server)
+    }
+
+    fn message(size: usize) -> Element {
+        Element::new("lrmd_command").with_attr("text", "x".repeat(size))
+    }
+
+    #[tokio::test]
+    async fn messages_go_both_ways_whatever_their_size() {
+        let (client, server) = pair("key").await;
+        let (mut client, mut server) = (client.unwrap(), server.unwrap());
+        let echo = tokio::spawn(async move {
+            loop {
+                match server.next_message().await {
+                    Ok(message) => server.send(&message).unwrap(),
+                    Err(end) => return end,
+                }
+            }
+        });
+        for size in [0, 100, 3_000_000] {
+            // Both have more to say than the network holds.
+            client.send(&message(size)).unwrap();
+            client.send(&message(1)).unwrap();
+            for expected in [size, 1] {
+                let heard = timeout(PATIENCE, client.next_message()).await.unwrap();
+                assert_eq!(heard.unwrap(), message(expected));
+            }
+        }
+        client.close().await;
+        assert!(matches!(echo.await.unwrap(), LinkError::Closed));
+    }
+
+    #[tokio::test]
+    async fn who_has_another_key_is_told_so() {
+        let (client, server) = pair("wrong").await;
+        assert!(matches!(server.unwrap_err(), LinkError::Tls(_)));
+        let refusal = client.unwrap_err();
+        assert!(matches!(refusal, LinkError::Refused), "{refusal}");
+    }
+
+    #[tokio::test]
+    async fn who_says_nothing_is_not_waited_for() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _silent = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
+        let credentials = Arc::new(TlsCredentials::shared_key(TlsSide::Server, "lrmd", b"key").unwrap());
+        let short = Duration::from_millis(100);
+        let end = Connection::agree(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
+        assert!(matches!(end, Err(LinkError::Silent(_))));
+    }
+
+    #[tokio::test]
+    async fn an_oversized_proxied_message_closes_only_its_session() {
+        // Until the server has sent something, the client treats it as Pacemaker.
+        let (client, server) = pair("key").await;
+        let (mut client, mut server) = (client.unwrap(), server.unwrap());
+        let large = message(20 << 20);
+        assert!(matches!(client.send(&large), Err(LinkError::Frame(FrameError::TooLarge { .. }))));
+        let event = Proxied::new("session", ProxiedWhat::Event { message: large });
+        client.send(&event.to_request().with_attr("lrmd_remote_msg_id", 9)).unwrap();
+        client.send(&message(1)).unwrap();
+        let destroy = Proxied::new("session", ProxiedWhat::Destroy);
+        assert_eq!(client.next_message().await.unwrap(), destroy.to_xml());
+        client.close().await;
+        assert_eq!(
+            server.next_message().await.unwrap(),
+            destroy.to_request().with_attr("lrmd_remote_msg_id", 9)
+        );
+        assert_eq!(server.next_message().await.unwrap(), message(1));
+    }
+
+    #[tokio::test]
+    async fn the_system_policy_applies_unless_priorities_are_set() {
+        const TEST: &str = "connection::tests::the_system_policy_applies_unless_priorities_are_set";
+        const POLICY_FILE: &str = "GNUTLS_SYSTEM_PRIORITY_FILE";
+        const POLICY: &str = "[priorities]\nSYSTEM=NORMAL:-CIPHER-ALL:+CHACHA20-POLY1305\n";
+        // GnuTLS reads the variable when it is loaded, so the checks run in child processes.
+        let Ok(file) = std::env::var(POLICY_FILE) else {
+            for policy in [POLICY, ""] {
+                let file = tempfile::NamedTempFile::new().unwrap();
+                std::fs::write(&file, policy).unwrap();
+                let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+                let ended = command.args(["--exact", TEST]).env(POLICY_FILE, file.path()).output().unwrap();
+                let report = String::from_utf8_lossy(&ended.stdout);
+                assert!(report.contains(" 1 passed"), "{policy}{report}");
+            }
+            return;
+        };
+        let has_policy = std::fs::read_to_string(file).unwrap() == POLICY;
+        let default = Settings::default();
+        let forbidden = Settings::read(|name| {
+            (name == "tls_priorities").then(|| "NORMAL:-CIPHER-ALL:+AES-128-GCM".to_owned())
+        });
+        let connects =
+            async |client, server| matches!(pair_with("key", client, server).await, (Ok(_), Ok(_)));
+        assert!(connects(&default, &default).await && connects(&forbidden, &forbidden).await);
+        assert_eq!(connects(&forbidden, &default).await, !has_policy);
+        assert_eq!(connects(&default, &forbidden).await, !has_policy);
+    }
+}

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What `/etc/default/pacemaker` says of connections between machines: port, address, key or certificates.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use sys::{CertificateFiles, TlsCredentials, TlsSide, TlsTrust};
+
+/// The port that remote nodes listen on unless somebody says otherwise.
+pub const PORT: u16 = 3121;
+
+/// Where the key is unless somebody says otherwise.
+const KEY: &str = "/etc/pacemaker/authkey";
+
+/// The name that the key goes by, the same for all.
+const IDENTITY: &str = "lrmd";
+
+/// No key is longer. Pacemaker's manual makes one of 4096 bytes.
+const KEY_BYTES_MAX: u64 = 1 << 16;
+
+/// Something is wrong with what is set, or with the files it names.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SettingsError {
+    /// No key.
+    #[error(
+        "there is no key to know remote nodes by: {0}. All nodes need the same one: make it with \
+         'dd if=/dev/urandom of={KEY} bs=4096 count=1', and copy it to the others"
+    )]
+    Key(String),
+    /// A key for CIBs cannot be used.
+    #[error("{0}: {1}")]
+    Credentials(PathBuf, String),
+    /// TLS cannot be had so.
+    #[error(transparent)]
+    Tls(#[from] sys::TlsError),
+}
+
+/// The settings.
+#[derive(Clone, Debug, Default)]
+pub struct Settings {
+    /// `PCMK_remote_address`: where a remote node listens; everywhere without it.
+    pub address: Option<String>,
+    /// `PCMK_remote_port`.
+    pub port: Option<u16>,
+    priorities: Option<String>,
+    min_prime_bits: Option<u32>,
+    key: Option<PathBuf>,
+    /// Authority, certificate, its key.
+    certificates: Option<[PathBuf; 3]>,
+    revoked: Option<PathBuf>,
+}
+
+impl Settings {
+    /// From the environment.
+    pub fn load() -> Settings {
+        Settings::read(|name| {
+            let found =
+                ["PCMK", "HA"].into_iter().find_map(|prefix| std::env::var(format!("{prefix}_{name}")).ok());
+            found.filter(|value| !value.is_empty())
+        })
+    }
+
+    pub(crate) fn read(setting: impl Fn(&str) -> Option<String>) -> Settings {
+        let path = |name| setting(name).map(PathBuf::from);
+        let certificates = (path("ca_file"), path("cert_file"), path("key_file"));
+        Settings {
+            address: setting("remote_address"),
+            port: setting("remote_port").and_then(|text| {
+                let port = text.trim().parse().ok().filter(|port| *port != 0);
+                if port.is_none() {
+                    tracing::warn!("PCMK_remote_port is '{text}', expected 1 to 65535: using {PORT}");
+                }
+                port
+            }),
+            priorities: setting("tls_priorities"),
+            min_prime_bits: setting("dh_min_bits").and_then(|text| text.trim().parse().ok()),
+            key: path("authkey_location"),
+            // One without the others is none, as in Pacemaker.
+            certificates: match certificates {
+                (Some(authority), Some(certificate), Some(key)) => Some([authority, certificate, key]),
+                _ => None,
+            },
+            revoked: path("crl_file"),
+        }
+    }
+
+    /// The port that remote nodes listen on.
+    pub fn port(&self) -> u16 {
+        self.port.unwrap_or(PORT)
+    }
+
+    /// Returns GnuTLS's priority string. The default is the system's crypto policy, which Pacemaker's RPMs select at build time
+    /// (`pacemaker.spec.in`), or `NORMAL` where none is defined.
+    pub(crate) fn priorities(&self, trust: TlsTrust) -> String {
+        let default = || if sys::has_system_tls_policy() { "@SYSTEM" } else { "NORMAL" };
+        let base = self.priorities.as_deref().unwrap_or_else(default);
+        match trust {
+            TlsTrust::Certificates => base.to_owned(),
+            TlsTrust::SharedKey => format!("{base}:+DHE-PSK:+PSK"),
+            TlsTrust::None => format!("{base}:+ANON-ECDH:+ANON-DH"),
+        }
+    }
+
+    pub(crate) fn min_prime_bits(&self, side: TlsSide) -> Option<u32> {
+        self.min_prime_bits.filter(|_| side == TlsSide::Client)
+    }
+
+    /// By what the other side is known. Reads files.
+    pub fn credentials(&self, side: TlsSide) -> Result<Arc<TlsCredentials>, SettingsError> {
+        if let Some(credentials) = self.certificates(side)? {
+            return Ok(credentials);
+        }
+        let file = self.key.as_deref().unwrap_or(Path::new(KEY));
+        let key =
+            read_key(file).map_err(|error| SettingsError::Key(format!("{}: {error}", file.display())))?;
+        Ok(Arc::new(TlsCredentials::shared_key(side, IDENTITY, &key)?))
+    }
+}
+
+impl Settings {
+    /// The certificates, if there are any.
+    pub(crate) fn certificates(&self, side: TlsSide) -> Result<Option<Arc<TlsCredentials>>, SettingsError> {
+        let Some([authority, certificate, key]) = &self.certificates else { return Ok(None) };
+        let files = CertificateFiles { authority, certificate, key, revoked: self.revoked.as_deref() };
+        Ok(Some(Arc::new(TlsCredentials::certificates(side, &files)?)))
+    }
+}
+
+fn read_key(file: &Path) -> std::io::Result<Vec<u8>> {
+    let about = std::fs::metadata(file)?;
+    let refuse = |text: String| Err(std::io::Error::other(text));
+    if !about.is_file() || about.len() == 0 || about.len() > KEY_BYTES_MAX {
+        return refuse(format!("expected a file of 1 to {KEY_BYTES_MAX} bytes"));
+    }
+    if about.mode() & 0o007 != 0 {
+        tracing::warn!(
+            "Everybody on this machine may read or change {}, and with it command remote nodes: mend that with \
+             'chmod o= {0}'",
+            file.display()
+        );
+    }
+    std::fs::read(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settings(pairs: &[(&str, &str)]) -> Settings {
+        let find = |name: &str| pairs.iter().find(|(known, _)| *known == name);
+        Settings::read(|name| find(name).map(|(_, value)| (*value).to_owned()))
+    }
+
+    #[test]
+    fn what_is_not_set_is_as_usual() {
+        assert_eq!(settings(&[]).port(), 3121);
+        assert_eq!(settings(&[("remote_port", "many")]).port(), 3121);
+        assert_eq!(settings(&[("remote_port", "4000")]).port(), 4000);
+        let default = settings(&[]).priorities(TlsTrust::Certificates);
+        assert_eq!(settings(&[]).priorities(TlsTrust::SharedKey), format!("{default}:+DHE-PSK:+PSK"));
+        assert_eq!(settings(&[]).priorities(TlsTrust::None), format!("{default}:+ANON-ECDH:+ANON-DH"));
+        let strict = settings(&[("tls_priorities", "SECURE256")]);
+        assert_eq!(strict.priorities(TlsTrust::SharedKey), "SECURE256:+DHE-PSK:+PSK");
+        let certificates = [("ca_file", "/a"), ("cert_file", "/b"), ("key_file", "/c")];
+        assert!(settings(&certificates).certificates.is_some());
+        assert!(settings(&certificates[..2]).certificates.is_none());
+    }
+
+    #[test]
+    fn without_a_key_it_is_said_how_to_make_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("authkey");
+        let settings = settings(&[("authkey_location", file.to_str().unwrap())]);
+        let refusal = settings.credentials(TlsSide::Client).unwrap_err().to_string();
+        assert!(refusal.contains(&format!("{}: No such file", file.display())), "{refusal}");
+        assert!(refusal.contains("dd if=/dev/urandom of=/etc/pacemaker/authkey"), "{refusal}");
+        std::fs::write(&file, "").unwrap();
+        assert!(settings.credentials(TlsSide::Server).is_err());
+        std::fs::write(&file, "secret").unwrap();
+        assert!(settings.credentials(TlsSide::Server).is_ok());
+    }
+}

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Runs clusters in virtual time until one of them does something wrong.
+
+#[cfg(feature = "flaws")]
+mod flaws;
+mod many;
+mod say;
+
+use clap::Parser;
+use many::{many, new_seeds};
+use say::say;
+use simulator::checks::Kind;
+use simulator::{Coverage, Outcome, Scenario, generate, keep_inputs, run, shrink, timeline, vary, watch};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A quarter of the time would go into glibc's.
+#[global_allocator]
+static ALLOCATOR: sys::Allocator = sys::Allocator::new();
+
+/// A whole cluster under faults, in virtual time. Exits with 10 if the cluster did not do its work, with 11 if it did what
+/// must never be done, with 12 if a daemon crashed.
+#[derive(Parser)]
+#[command(name = "simulator")]
+struct Options {
+    /// Run the plan of one seed
+    #[arg(long, value_name = "N", conflicts_with_all = ["seeds", "hours", "scenario", "replay"])]
+    seed: Option<u64>,
+    /// Show the plan of a seed as a scenario, to be changed and run with --scenario
+    #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds", "hours", "scenario", "replay"])]
+    plan: Option<u64>,
+    /// Run those of many, the last not included
+    #[arg(long, value_name = "A..B", value_parser = range, conflicts_with_all = ["hours", "scenario", "replay"])]
+    seeds: Option<Range<u64>>,
+    /// Run so many new ones
+    #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds", "hours", "scenario", "replay"])]
+    new: Option<u64>,
+    /// Run new seeds for so long
+    #[arg(long, value_name = "H", value_parser = hours, conflicts_with_all = ["scenario", "replay"])]
+    hours: Option<Duration>,
+    /// Run the plan in a file
+    #[arg(long, value_name = "FILE", conflicts_with = "replay")]
+    scenario: Option<PathBuf>,
+    /// The same, and show all that was logged and done
+    #[arg(long, value_name = "FILE")]
+    replay: Option<PathBuf>,
+    /// How many nodes the clusters of seeds have
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(2..=32))]
+    nodes: u64,
+    /// How many faults happen to them
+    #[arg(long, value_name = "N", default_value_t = 200)]
+    faults: usize,
+    /// Their compatibility level
+    #[arg(long, value_name = "RELEASE", default_value_t = model::CompatLevel::NEWEST)]
+    level: model::CompatLevel,
+    /// Their topology: default, all (drawn from all features), plain, or features such as watchdog,remote
+    #[arg(long, value_name = "NAMES", default_value = "default")]
+    topology: generate::Choice,
+    /// Instead of plans without a model, have seeds make variations of those in a file, or in the scenarios of a folder
+    #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
+    near: Option<Known>,
+    /// How many of them are run at once
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    jobs: usize,
+    /// Write the timeline of what was run last into a file, as a page for a browser
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    /// Write what the scheduler was given into a folder, for crm_simulate and 'systole explain'
+    #[arg(long, value_name = "FOLDER")]
+    inputs: Option<PathBuf>,
+    /// Show which states of the daemons were reached, which of them each fault has met, and which never
+    #[arg(long, conflicts_with = "html")]
+    coverage: bool,
+    /// Put a mistake back into the product and run a plan, or seeds until it is found, the most of --seeds at most; `all` for one
+    /// after the other
+    #[cfg(feature = "flaws")]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "hours", "plan"])]
+    flaw: Option<String>,
+    /// Make what fails as short as it can be, and show it as a scenario
+    #[arg(long)]
+    shrink: bool,
+    /// Print a hash of all outputs except log messages for each seed of --seeds and each scenario in PATH, to compare two builds
+    #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["seed", "hours", "scenario", "replay"])]
+    digest: Option<Known>,
+}
+
+impl Options {
+    fn scenario_of(&self, seed: u64) -> Scenario {
+        if let Some(known) = &self.near {
+            return vary(known, seed);
+        }
+        let nodes = usize::try_from(self.nodes).unwrap_or(5);
+        Scenario { level: self.level, ..generate::scenario_in(&self.topology, seed, nodes, self.faults) }
+    }
+}
+
+fn range(text: &str) -> Result<Range<u64>, String> {
+    let (from, to) = text.split_once("..").ok_or("should be like 0..1000")?;
+    let number = |text: &str| text.parse::<u64>().map_err(|_| format!("'{text}' is no number"));
+    Ok(number(from)?..number(to)?)
+}
+
+fn hours(text: &str) -> Result<Duration, &'static str> {
+    let span = text.parse::<f64>().ok().and_then(|hours| Duration::try_from_secs_f64(hours * 3600.0).ok());
+    span.ok_or("should be a number of hours, like 8 or 0.5")
+}
+
+/// Plans that have once broken something.
+type Known = Arc<[Scenario]>;
+
+/// Those in a file or a folder.
+fn known(path: &str) -> Result<Known, String> {
+    let mut files = vec![PathBuf::from(path)];
+    if files.iter().all(|path| path.is_dir()) {
+        let inside = std::fs::read_dir(path).map_err(|error| error.to_string())?;
+        let names = inside.map(|entry| entry.map(|entry| entry.path()));
+        files = names.collect::<Result<_, _>>().map_err(|error| error.to_string())?;
+        files.retain(|path| path.extension().is_some_and(|extension| extension == "scenario"));
+        files.sort();
+    }
+    if files.is_empty() {
+        return Err("there is no file called *.scenario in this folder".to_owned());
+    }
+    files.iter().map(|path| read(path)).collect()
+}
+
+fn read(path: &Path) -> Result<Scenario, String> {
+    let text = std::fs::read_to_string(path).map_err(|error| error.to_string());
+    text.and_then(|text| text.parse()).map_err(|problem| format!("{}: {problem}", path.display()))
+}
+
+/// What a run came to, from good to bad.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Verdict {
+    Well,
+    Idle,
+    Unsafe,
+    Crashed,
+}
+
+impl Verdict {
+    fn code(self) -> ExitCode {
+        match self {
+            Verdict::Well => ExitCode::SUCCESS,
+            Verdict::Idle => ExitCode::from(10),
+            Verdict::Unsafe => ExitCode::from(11),
+            Verdict::Crashed => ExitCode::from(12),
+        }
+    }
+}
+
+/// A run that may crash, which is an outcome, too.
+fn attempt(scenario: &Scenario, play: fn(&Scenario) -> Outcome) -> (Verdict, Option<Outcome>) {
+    let Ok(outcome) = std::panic::catch_unwind(|| play(scenario)) else { return (Verdict::Crashed, None) };
+    let worst = outcome.violations.iter().map(|violation| violation.kind).min();
+    let verdict = match worst {
+        None => Verdict::Well,
+        Some(Kind::Liveness) => Verdict::Idle,
+        Some(Kind::Safety) => Verdict::Unsafe,
+    };
+    (verdict, Some(outcome))
+}
+
+/// The same in one word: what a shorter scenario has to break, too.
+fn broken(scenario: &Scenario) -> Vec<&'static str> {
+    match attempt(scenario, run) {
+        (_, Some(outcome)) => outcome.violations.iter().map(|violation| violation.check).collect(),
+        (_, None) => vec!["crash"],
+    }
+}
+
+fn write_all(folder: &Path, files: &BTreeMap<String, String>) -> std::io::Result<()> {
+    std::fs::create_dir_all(folder)?;
+    files.iter().try_for_each(|(name, text)| std::fs::write(folder.join(name), text))
+}
+
+fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (Verdict, Duration) {
+    let is_watched = options.html.is_some() || options.replay.is_some() || options.coverage;
+    let play = match (&options.inputs, is_watched) {
+        (Some(_), _) => keep_inputs,
+        (None, true) => watch,
+        (None, false) => run,
+    };
+    let (verdict, outcome) = attempt(scenario, play);
+    if let Some(outcome) = &outcome {
+        coverage.add(scenario, outcome);
+    }
+    if let Some(outcome) = outcome.as_ref().filter(|_| options.replay.is_some()) {
+        say(outcome.record.join("\n") + "\n");
+    }
+    if let (Some(path), Some(outcome)) = (&options.html, &outcome)
+        && let Err(error) = std::fs::write(path, timeline::page(scenario, outcome))
+    {
+        eprintln!("{}: {error}", path.display());
+    }
+    if let (Some(folder), Some(outcome)) = (&options.inputs, &outcome)
+        && let Err(error) = write_all(folder, &outcome.inputs)
+    {
+        eprintln!("{}: {error}", folder.display());
+    }
+    if options.html.is_some() && outcome.is_none() {
+        eprintln!("The run has crashed, and there is no page of it.");
+    }
+    if verdict != Verdict::Well {
+        let found = outcome.iter().flat_map(|outcome| &outcome.violations);
+        let lines: String = found.map(|violation| format!("  {violation}\n")).collect();
+        // At once: others may have something to say, too.
+        say(format_args!("{}\n{lines}", scenario.guards));
+        if options.shrink {
+            let first = broken(scenario).first().copied();
+            let short = shrink(scenario, |shorter| broken(shorter).first().copied() == first);
+            say(format_args!("{short}\n"));
+        }
+    }
+    (verdict, outcome.map_or(Duration::ZERO, |outcome| outcome.lasted))
+}
+
+fn main() -> ExitCode {
+    let options = Options::parse();
+    #[cfg(feature = "flaws")]
+    if let Some(name) = &options.flaw {
+        let flaws = match flaws::called(name) {
+            Ok(flaws) => flaws,
+            Err(code) => return code,
+        };
+        match (options.scenario.as_ref().or(options.replay.as_ref()), flaws.as_slice()) {
+            (Some(_), [flaw]) => model::flaw::put_back(Some(*flaw)),
+            _ => return flaws::look_for(&flaws, &options),
+        }
+    }
+    if let Some(known) = &options.digest {
+        let seeds = options.seeds.clone().unwrap_or_default().map(|seed| options.scenario_of(seed));
+        for scenario in known.iter().cloned().chain(seeds) {
+            say(format_args!("{:016x} {}\n", simulator::digest(&scenario), scenario.guards));
+        }
+        return ExitCode::SUCCESS;
+    }
+    if let Some(seed) = options.plan {
+        say(options.scenario_of(seed));
+        return ExitCode::SUCCESS;
+    }
+    let Some(path) = options.scenario.as_ref().or(options.replay.as_ref()) else {
+        let seeds = match (options.seed, options.seeds.clone()) {
+            (Some(seed), _) => seed..seed.saturating_add(1),
+            (None, Some(seeds)) => seeds,
+            (None, None) => match (options.new, options.hours) {
+                (Some(count), _) => {
+                    let first = new_seeds().start;
+                    first..first.saturating_add(count)
+                }
+                (None, Some(_)) => new_seeds(),
+                (None, None) => 0..100,
+            },
+        };
+        return many(seeds, &options).code();
+    };
+    match read(path) {
+        Ok(scenario) => {
+            let mut coverage = Coverage::default();
+            let (verdict, lasted) = report(&scenario, &options, &mut coverage);
+            if options.coverage {
+                say(coverage);
+            }
+            eprintln!("{verdict:?} after {:.0} virtual seconds", lasted.as_secs_f64());
+            verdict.code()
+        }
+        Err(problem) => {
+            eprintln!("{problem}");
+            ExitCode::from(2)
+        }
+    }
+}

@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Virtual time, and what travels in it.
+//!
+//! Here is what is on its way, and what happens when it arrives. What daemons want done is carried out in `outputs`,
+//! who talks with whom is in `connections`, what happens to whole nodes in `nodes`, and what pacemakerd does to processes in
+//! `supervisor`. Corosync is in `membership`, connections to remote nodes are in `links`, and SBD is in `sbd`.
+
+mod clock;
+mod connections;
+mod links;
+mod membership;
+mod nodes;
+mod outputs;
+mod queue;
+mod sbd;
+mod supervisor;
+mod walks;
+
+pub(crate) use sbd::{SYNC_TIMEOUT_S, WATCHDOG_S};
+
+use crate::corosync::Corosync;
+use crate::digest::Digest;
+use crate::erased::{AnyCore, AnyEvent};
+use crate::machines::Machines;
+use crate::network::Network;
+use crate::timeline::{Entry, Event, Journal};
+use clock::Clock;
+use messages::core::{ClientId, ClusterNode, EffectId, Input, Service};
+use model::{Instant, MachineState, Now, WallTime};
+use queue::Queue;
+use runtime::CoreClock;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+use walks::Walks;
+use xml::Element;
+
+/// How long a message between processes of one node takes.
+const IPC_DELAY: Duration = Duration::from_micros(50);
+/// How long a message between nodes takes.
+const CLUSTER_DELAY: Duration = Duration::from_micros(300);
+/// How long the cluster layer takes to see that a node is gone.
+const DETECTION_DELAY: Duration = Duration::from_secs(1);
+/// More inputs to one node because of one other than any honest exchange needs in that virtual time: somebody answers somebody for
+/// ever. What one does, all are told, and a few do as much as five.
+const INPUTS_MAX: usize = 8_000;
+/// More plans than anybody needs in that time: thirty may fail without a pause, each followed by a few that are interrupted, and as
+/// many again under the next DC.
+const PLANS_MAX: usize = 350;
+const STORM_SECONDS: u64 = 20;
+
+/// How often something happens.
+#[derive(Clone, Copy, Debug, Default)]
+struct Rate {
+    since: u64,
+    count: usize,
+}
+
+impl Rate {
+    /// Counts one more; how many there are in the present span of time.
+    fn count(&mut self, clock: Duration) -> usize {
+        let since = clock.as_secs() / STORM_SECONDS * STORM_SECONDS;
+        self.count = if self.since == since { self.count + 1 } else { 1 };
+        self.since = since;
+        self.count
+    }
+}
+
+/// Where a daemon is.
+type Place = (u32, Service);
+
+/// Who is at the other end of an IPC connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Caller {
+    Daemon(Place),
+    /// Somebody with a command line.
+    Outside,
+    /// The Pacemaker servant of this node's SBD.
+    Sbd(u32),
+    /// This node's controller, for a program on a remote node; by the effect that opened the connection.
+    Proxy(u32, EffectId),
+}
+
+struct Process {
+    core: Box<dyn AnyCore>,
+    incarnation: u64,
+    core_clock: CoreClock,
+    /// When it is to be woken, by its node's clock.
+    wake: Option<Instant>,
+    /// The life of pacemakerd that started it, and by which effect.
+    parent: Option<(u64, EffectId)>,
+    /// It was told to end.
+    called_off: bool,
+    /// What the journal says of its machines.
+    states: BTreeSet<MachineState>,
+}
+
+enum Delivery {
+    Input {
+        to: Place,
+        incarnation: u64,
+        input: Input<AnyEvent>,
+    },
+    Wake {
+        to: Place,
+        incarnation: u64,
+    },
+    Detected {
+        node: u32,
+    },
+    /// The cluster layer tells who is there.
+    Announce,
+    /// A process begins.
+    Spawn {
+        place: Place,
+        parent: Option<(u64, EffectId)>,
+        respawned: bool,
+    },
+    /// This life of a node's scheduler is over.
+    WornOut {
+        node: u32,
+        incarnation: u64,
+    },
+    /// A machine has power again, and starts its cluster software.
+    PowerOn {
+        node: u32,
+    },
+    /// An input for this life of a node's SBD.
+    Sbd {
+        node: u32,
+        life: u64,
+        input: sbd::SbdInput,
+    },
+}
+
+/// Nodes, their daemons, and what is on its way.
+pub struct World {
+    /// The outside.
+    pub physics: Machines,
+    /// What happens, as data. Kept if there is one.
+    pub journal: Option<Journal>,
+    /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
+    pub keeps_record: bool,
+    /// The hash of the cores' outputs; `None` unless it was asked for.
+    pub digest: Option<Digest>,
+    /// All machines: first the cluster nodes, then the others. A machine keeps its name when its node is renamed.
+    machines: Vec<ClusterNode>,
+    network: Network,
+    /// `None` for a plain cluster.
+    corosync: Option<Corosync>,
+    links: links::Links,
+    sbds: BTreeMap<u32, sbd::Sbd>,
+    /// Nodes whose partition has quorum, whatever their daemons know.
+    quorate: BTreeSet<u32>,
+    /// Nodes that have lost it since the last question.
+    outvoted: BTreeSet<u32>,
+    epoch: WallTime,
+    clock: Duration,
+    /// Those of nodes, if they were ever wrong.
+    clocks: BTreeMap<u32, Clock>,
+    queue: Queue<Delivery>,
+    processes: BTreeMap<Place, Process>,
+    /// Nodes that stand still, and what they will find when they go on.
+    frozen: BTreeMap<u32, Vec<Delivery>>,
+    /// Partitions in which the token is lost, and nobody has been told yet.
+    without_token: BTreeSet<u32>,
+    /// Messages that wait for a new ring: sender, its incarnation, recipient.
+    unsent: Vec<(Place, u64, Option<Arc<str>>, Element)>,
+    /// Those of them whose cluster layer goes on.
+    starved: BTreeSet<u32>,
+    /// Daemons that end as soon as they are started.
+    doomed: BTreeSet<Place>,
+    /// Nodes whose scheduler dies whenever it has made a plan.
+    short_lived: BTreeSet<u32>,
+    /// Nodes that the cluster layer reaches late.
+    lag: BTreeMap<u32, Duration>,
+    /// When the last thing arrives that the cluster layer has on its way to a node: nothing overtakes.
+    line: BTreeMap<u32, Duration>,
+    /// Daemons that take longer than usual to come up next time.
+    late: BTreeMap<Place, Duration>,
+    connections: BTreeMap<ClientId, (Caller, Place)>,
+    clients: BTreeMap<(Caller, Place), ClientId>,
+    next_client: u64,
+    next_incarnation: u64,
+    /// Requests from outside that have no answer yet.
+    asked: BTreeSet<i32>,
+    answers: BTreeMap<i32, Element>,
+    /// What daemons have said to those outside without waiting for a request's answer, and on which node.
+    heard: Vec<(String, Element)>,
+    next_call: i32,
+    record: Vec<String>,
+    inputs: Rate,
+    plans: Rate,
+    storm: Option<String>,
+    ended_uncalled: Vec<String>,
+    unsafe_plans: Vec<String>,
+    /// Only the first: a core that is corrupt stays so.
+    broken_invariant: Option<String>,
+    /// What each node's controller knows of quorum.
+    quorum: BTreeMap<u32, bool>,
+    walks: Walks,
+}
+
+impl World {
+    /// A world of nodes without power, at a moment of the calendar.
+    pub fn new<N: AsRef<str>>(nodes: &[N], epoch: WallTime, physics: Machines) -> World {
+        let names = nodes.iter().map(AsRef::as_ref).chain(physics.topology.remote_nodes());
+        let machines: Vec<_> =
+            (1..).zip(names).map(|(id, name)| ClusterNode { id, name: Arc::from(name) }).collect();
+        let members: Vec<ClusterNode> = machines.iter().take(nodes.len()).cloned().collect();
+        World {
+            corosync: (!physics.topology.is_plain()).then(|| Corosync::new(&members, &physics.topology)),
+            physics,
+            journal: None,
+            keeps_record: true,
+            digest: None,
+            machines,
+            network: Network::new(members),
+            links: links::Links::default(),
+            sbds: BTreeMap::new(),
+            quorate: BTreeSet::new(),
+            outvoted: BTreeSet::new(),
+            epoch,
+            clock: Duration::ZERO,
+            clocks: BTreeMap::new(),
+            queue: Queue::default(),
+            processes: BTreeMap::new(),
+            frozen: BTreeMap::new(),
+            without_token: BTreeSet::new(),
+            unsent: Vec::new(),
+            starved: BTreeSet::new(),
+            doomed: BTreeSet::new(),
+            short_lived: BTreeSet::new(),
+            lag: BTreeMap::new(),
+            line: BTreeMap::new(),
+            late: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            next_client: 1,
+            next_incarnation: 1,
+            asked: BTreeSet::new(),
+            answers: BTreeMap::new(),
+            heard: Vec::new(),
+            next_call: 1,
+            record: Vec::new(),
+            inputs: Rate::default(),
+            plans: Rate::default(),
+            storm: None,
+            ended_uncalled: Vec::new(),
+            unsafe_plans: Vec::new(),
+            broken_invariant: None,
+            quorum: BTreeMap::new(),
+            walks: Walks::default(),
+        }
+    }
+
+    /// The present moment, as a node with a good clock would read it.
+    pub fn now(&self) -> Now {
+        Clock::default().read(self.epoch, self.clock)
+    }
+
+    fn now_on(&self, node: u32) -> Now {
+        self.clock_of(node).read(self.epoch, self.clock)
+    }
+
+    fn clock_of(&self, node: u32) -> Clock {
+        self.clocks.get(&node).copied().unwrap_or_default()
+    }
+
+    /// All that was logged and done, a line each, with its virtual time.
+    pub fn record(&self) -> &[String] {
+        &self.record
+    }
+
+    /// What daemons did without an end, if they did: time does not go on after that.
+    pub fn storm(&self) -> Option<&str> {
+        self.storm.as_deref()
+    }
+
+    /// Daemons that have ended as if somebody had told them to.
+    pub fn ended_uncalled(&self) -> &[String] {
+        &self.ended_uncalled
+    }
+
+    /// What schedulers have found when they looked for unsafe starts in their own graphs.
+    pub fn unsafe_plans(&self) -> &[String] {
+        &self.unsafe_plans
+    }
+
+    /// The first invariant of a core that did not hold.
+    pub fn broken_invariants(&self) -> &[String] {
+        self.broken_invariant.as_slice()
+    }
+
+    /// What was done before something that had to be done first had ended.
+    pub fn done_too_early(&self) -> &[String] {
+        &self.walks.wrong
+    }
+
+    /// Actions that were given the transition key of another.
+    pub fn ambiguous_keys(&self) -> &[String] {
+        &self.walks.ambiguous
+    }
+
+    /// Lets time pass.
+    pub fn run_for(&mut self, span: Duration) {
+        let end = self.clock + span;
+        while self.step_until(end) {}
+        self.clock = end;
+    }
+
+    /// Lets time pass, no further than to the next answer to somebody outside.
+    pub fn run_to_answer(&mut self, span: Duration) {
+        let (end, known) = (self.clock + span, self.answers.len());
+        while self.answers.len() == known && self.step_until(end) {}
+        if self.answers.len() == known {
+            self.clock = end;
+        }
+    }
+
+    /// Lets time pass until something is so; says whether it came to be so.
+    pub fn run_until(&mut self, patience: Duration, mut so: impl FnMut(&mut World) -> bool) -> bool {
+        let end = self.clock + patience;
+        while self.clock < end {
+            if so(self) {
+                return true;
+            }
+            self.run_for(Duration::from_millis(20));
+        }
+        so(self)
+    }
+
+    /// Delivers what comes next, if it comes before `end`.
+    fn step_until(&mut self, end: Duration) -> bool {
+        let Some((at, delivery)) = self.queue.take_until(end) else { return false };
+        self.clock = at;
+        if self.count_traffic() {
+            return false;
+        }
+        self.physics.pass(self.now());
+        self.cut_power();
+        match delivery.node().and_then(|node| self.frozen.get_mut(&node)) {
+            Some(held_up) => held_up.push(delivery),
+            None => self.arrive(delivery),
+        }
+        self.cut_power();
+        true
+    }
+
+    fn cut_power(&mut self) {
+        for (node, back_after) in self.physics.powered_off() {
+            self.crash(&node);
+            if let (Some(delay), Some(node)) = (back_after, self.node(&node)) {
+                self.schedule(delay, Delivery::PowerOn { node: node.id });
+            }
+        }
+        for (node, delay) in self.physics.powered_on() {
+            if let Some(node) = self.node(&node) {
+                self.schedule(delay, Delivery::PowerOn { node: node.id });
+            }
+        }
+    }
+
+    fn arrive(&mut self, delivery: Delivery) {
+        match delivery {
+            Delivery::Input { to, incarnation, input } => self.feed(to, incarnation, input),
+            Delivery::Wake { to, incarnation } => {
+                let shown = self.clock_of(to.0).shows(self.clock);
+                let Some(process) = self.processes.get_mut(&to) else { return };
+                if process.alarm().is_some_and(|due| due.elapsed() <= shown) {
+                    // One that wants the same again at once would never let its processor rest.
+                    process.wake = None;
+                    self.feed(to, incarnation, Input::Tick);
+                }
+            }
+            Delivery::Announce => self.announce_membership(),
+            Delivery::Detected { node } => self.detected(node),
+            Delivery::Spawn { place, parent, respawned } if self.may_begin(place, parent) => {
+                self.spawn(place, parent, respawned);
+            }
+            Delivery::Spawn { .. } => {}
+            Delivery::WornOut { node, incarnation } => self.worn_out(node, incarnation),
+            Delivery::PowerOn { node } => self.power_on(&self.name(node)),
+            Delivery::Sbd { node, life, input } => self.sbd_input(node, life, input),
+        }
+    }
+
+    /// Counts what is delivered; says whether it is more than can be.
+    fn count_traffic(&mut self) -> bool {
+        let nodes = self.network.nodes().len();
+        let count = self.inputs.count(self.clock);
+        if count > INPUTS_MAX * nodes * nodes.max(5) {
+            self.storm = Some(format!("{count} inputs since second {}, and no end", self.inputs.since));
+        }
+        self.storm.is_some()
+    }
+
+    fn feed(&mut self, to: Place, incarnation: u64, input: Input<AnyEvent>) {
+        let mut now = self.now_on(to.0);
+        let Some(process) = self.processes.get_mut(&to).filter(|process| process.incarnation == incarnation)
+        else {
+            return;
+        };
+        let quorum = match &input {
+            Input::Membership(membership) if to.1 == Service::Controld => Some(membership.quorate),
+            _ => None,
+        };
+        process.called_off |= matches!(input, Input::Shutdown);
+        now.instant = process.core_clock.advance(now.instant, &input);
+        process.core.handle(now, input);
+        if self.broken_invariant.is_none()
+            && let Err(text) = process.core.check_invariants()
+        {
+            let (program, node) = (to.1.program(), self.name(to.0));
+            self.broken_invariant = Some(format!("{program} on {node}, at {:.3?}: {text}", self.clock));
+        }
+        if let Some(quorum) = quorum
+            && self.quorum.insert(to.0, quorum) != Some(quorum)
+        {
+            let name = self.name(to.0);
+            self.physics.told_of_quorum(self.now(), &name, quorum);
+        }
+        self.drain(to);
+    }
+
+    fn deliver(&mut self, delay: Duration, to: Place, input: Input<AnyEvent>) {
+        if let Some(incarnation) = self.processes.get(&to).map(|process| process.incarnation) {
+            self.schedule(delay, Delivery::Input { to, incarnation, input });
+        }
+    }
+
+    /// By the cluster layer, in the one order that all nodes see, though perhaps not at the same time.
+    fn deliver_in_order(&mut self, to: Place, input: Input<AnyEvent>) {
+        let delay = CLUSTER_DELAY + self.lag.get(&to.0).copied().unwrap_or(Duration::ZERO);
+        let last = self.line.get(&to.0).copied().unwrap_or(Duration::ZERO);
+        let at = last.max(self.clock + delay);
+        self.line.insert(to.0, at);
+        self.deliver(at.saturating_sub(self.clock), to, input);
+    }
+
+    fn schedule(&mut self, delay: Duration, delivery: Delivery) {
+        self.queue.push(self.clock + delay, delivery);
+    }
+
+    fn node(&self, name: &str) -> Option<ClusterNode> {
+        self.machines.iter().find(|node| &*node.name == name).cloned()
+    }
+
+    fn name(&self, id: u32) -> String {
+        let node = self.machines.iter().find(|node| node.id == id);
+        node.map_or_else(|| id.to_string(), |node| node.name.to_string())
+    }
+
+    /// Whether a machine is a remote or guest node.
+    fn is_remote(&self, id: u32) -> bool {
+        self.network.partition_of(id).is_none()
+    }
+
+    /// Writes into the journal, if there is one.
+    fn witness(&mut self, node: u32, event: impl FnOnce() -> Event) {
+        if let Some(journal) = &mut self.journal {
+            journal.entries.push(Entry { at: self.clock, node, event: event() });
+        }
+    }
+
+    /// Writes into the journal, if there is one, that a daemon's machines are in other states than before.
+    fn witness_states(&mut self, place: Place) {
+        let Some(process) = self.processes.get_mut(&place).filter(|_| self.journal.is_some()) else { return };
+        let states: BTreeSet<_> = process.core.states().into_iter().collect();
+        if states != process.states {
+            process.states.clone_from(&states);
+            self.witness(place.0, || Event::States(place.1, states));
+        }
+    }
+
+    /// Writes a line into the record.
+    pub fn note(&mut self, node: &str, text: impl Display) {
+        if !self.keeps_record {
+            return;
+        }
+        let at = self.clock;
+        self.record.push(format!("{:>6}.{:06} {node} {text}", at.as_secs(), at.subsec_micros()));
+    }
+}
+
+impl Process {
+    fn new(core: Box<dyn AnyCore>, incarnation: u64, parent: Option<(u64, EffectId)>) -> Process {
+        let (core_clock, states) = Default::default();
+        Process { core, incarnation, core_clock, wake: None, parent, called_off: false, states }
+    }
+
+    /// When its next timeout is due, by its node's clock.
+    fn alarm(&self) -> Option<Instant> {
+        self.core_clock.alarm(self.core.next_timeout()?)
+    }
+}
+
+impl Delivery {
+    /// The node whose processors it needs.
+    fn node(&self) -> Option<u32> {
+        match self {
+            Delivery::Input { to, .. } | Delivery::Wake { to, .. } => Some(to.0),
+            Delivery::Spawn { place, .. } => Some(place.0),
+            Delivery::WornOut { node, .. } => Some(*node),
+            Delivery::Detected { .. } | Delivery::Announce | Delivery::PowerOn { .. } => None,
+            // It runs in real time, also on a node whose daemons starve.
+            Delivery::Sbd { .. } => None,
+        }
+    }
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The commands of `cibadmin`, run by `cibadmin`: a configuration comes out as it went in.
+
+use super::*;
+use crate::acceptable::acceptable;
+use crate::advice::rehearsal::words;
+use crate::cib_access::CibAccess;
+use crate::cibadmin::tests::cibadmin_on;
+use std::path::Path;
+
+/// Runs commands as a shell would.
+fn run(commands: &[String], file: &Path) {
+    for command in commands {
+        let (line, input) = match command.split_once(" <<'END'\n") {
+            Some((line, input)) => (line, input.strip_suffix("\nEND").unwrap()),
+            None => (command.as_str(), ""),
+        };
+        let words = words(line).unwrap();
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        assert_eq!(words[0], "cibadmin");
+        let open = || Ok(CibAccess::open_file(file.to_owned())?);
+        let (code, _, err) = cibadmin_on(open, &words[1..], input);
+        assert_eq!((code, err.as_str()), (0, ""), "{command}");
+    }
+}
+
+/// The configuration, whose sections have no order, and mean nothing if they are empty.
+fn configuration(cib: &Element) -> Vec<Element> {
+    let mut sections: Vec<Element> = cib.child("configuration").unwrap().elements().cloned().collect();
+    sections.retain(|section| !section.children().is_empty());
+    sections.sort_by_key(|section| section.name().to_owned());
+    sections
+}
+
+fn write(cib: &Element, file: &Path) {
+    std::fs::write(file, cib.to_string()).unwrap();
+}
+
+fn cib(sections: &str) -> Element {
+    let text = format!(
+        "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config/><nodes/>\
+         {sections}</configuration><status/></cib>"
+    );
+    xml::parse(&text).unwrap()
+}
+
+/// Makes one of the other by the commands that are told, and gives these.
+fn turned(old: &Element, new: &Element) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("cib.xml");
+    write(old, &file);
+    let commands = changing(old, new, Program::Cibadmin);
+    run(&commands, &file);
+    let made = xml::parse(&std::fs::read_to_string(&file).unwrap()).unwrap();
+    assert_eq!(configuration(&made), configuration(new), "{commands:#?}");
+    commands.join("\n")
+}
+
+const DUMMY: &str = "class='ocf' provider='pacemaker' type='Dummy'";
+
+#[test]
+fn only_what_is_different_is_changed() {
+    let resources = |inner: &str| cib(&format!("<resources>{inner}</resources><constraints/>"));
+    let one = |id: &str, more: &str| format!("<primitive id='{id}' {DUMMY}{more}/>");
+    let old = resources(&(one("a", "") + &one("b", "") + &one("c", "")));
+    let new = resources(&(one("a", "") + &one("c", " description='it&apos;s $HOME'") + &one("d", "")));
+    assert_eq!(
+        turned(&old, &new),
+        "cibadmin --replace --scope resources --xml-text '<primitive id=\"c\" class=\"ocf\" provider=\"pacemaker\" \
+         type=\"Dummy\" description=\"it'\\''s $HOME\"/>'\n\
+         cibadmin --create --scope resources --xml-text '<primitive id=\"d\" class=\"ocf\" provider=\"pacemaker\" \
+         type=\"Dummy\"/>'\n\
+         cibadmin --delete --scope resources --xml-text '<primitive id=\"b\"/>'"
+    );
+    assert_eq!(turned(&old, &old), "");
+    // One that joins a group is never away in between.
+    let grouped =
+        resources(&format!("{}<group id='g'>{}{}</group>", one("a", ""), one("b", ""), one("c", "")));
+    assert!(
+        turned(&old, &grouped)
+            .starts_with("cibadmin --replace --scope configuration --xml-pipe <<'END'\n<resources>")
+    );
+    turned(&grouped, &old);
+}
+
+#[test]
+fn what_no_schema_allows_is_made_unchecked() {
+    let order = "<resources/><constraints><rsc_order id='o' first='a' then='b' kind='foo'/></constraints>";
+    let free = cib(order).with_attr("validate-with", "none");
+    assert!(
+        turned(&cib("<resources/><constraints/>"), &free)
+            .starts_with("cibadmin --modify --xml-text '<cib validate")
+    );
+    assert!(!turned(&free, &free).contains("validate-with"));
+}
+
+#[test]
+fn sections_come_and_go() {
+    let plain = cib("<resources/><constraints/>");
+    let tagged = cib(&format!(
+        "<resources><primitive id='a' {DUMMY}/></resources><constraints/><tags><tag id='t'><obj_ref id='a'/></tag></tags>\
+         <rsc_defaults><meta_attributes id='m'><nvpair id='n' name='priority' value='1'/></meta_attributes></rsc_defaults>"
+    ));
+    turned(&plain, &tagged);
+    turned(&tagged, &plain);
+}
+
+/// The CIBs of the corpus, found by `SYSTOLE_CORPUS` or beside the workspace; none if it is not here, which is said then.
+fn corpus() -> Vec<PathBuf> {
+    let folder = match std::env::var_os("SYSTOLE_CORPUS") {
+        Some(folder) => PathBuf::from(folder),
+        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
+    };
+    let files = std::fs::read_dir(folder.join("scheduler/xml")).into_iter().flatten();
+    let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    if files.is_empty() {
+        let missing =
+            format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", folder.display());
+        eprintln!("\n*** NOT RUN: commands that make real configurations: {missing} ***\n");
+        assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
+    }
+    files
+}
+
+/// Some are made anew, and each then becomes the next one. `SYSTOLE_SEED` says where that begins; `SYSTOLE_ROUNDS`, how many
+/// there are (as many as there are files reach them all).
+#[test]
+fn real_configurations_come_out_as_they_went_in() {
+    let number = |name: &str, usual: usize| std::env::var(name).map_or(usual, |text| text.parse().unwrap());
+    let (seed, rounds) = (number("SYSTOLE_SEED", 1), number("SYSTOLE_ROUNDS", 20));
+    let files = corpus();
+    let mut last: Option<Element> = None;
+    for round in 0..rounds.min(files.len()) {
+        // Steps of a length that has nothing in common with the number of files reach all of them.
+        let file = &files[(seed * 7919 + round * 263) % files.len()];
+        let read = xml::parse_bytes(&std::fs::read(file).unwrap()).unwrap();
+        let Ok(mut cib) = acceptable(&read, |_| {}) else { continue };
+        cib.child_mut("status").unwrap().clear();
+        turned(&::cib::empty(CompatLevel::NEWEST), &cib);
+        last.iter().for_each(|last| drop(turned(last, &cib)));
+        last = Some(cib);
+    }
+}

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How the screen looks, at 80 columns and above. Colours only underline what words say.
+
+use crate::rows::{About, Row};
+use crate::screen::{Over, Screen};
+use ratatui::Frame;
+use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::style::{Color, Modifier, Style};
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Block, Clear, Paragraph, Wrap};
+use watch::Tone;
+
+/// So many troubles are told beside the first.
+const TROUBLES: usize = 2;
+
+fn style(tone: Option<Tone>) -> Style {
+    let colour = match tone {
+        Some(Tone::Bad) => Color::Red,
+        Some(Tone::Busy) => Color::Cyan,
+        Some(Tone::Warn) => Color::Yellow,
+        Some(Tone::Good) => Color::Green,
+        Some(Tone::Off) | None => return Style::new().add_modifier(Modifier::DIM),
+    };
+    Style::new().fg(colour)
+}
+
+/// A mark that says the same as the colour.
+const fn mark(tone: Tone) -> &'static str {
+    match tone {
+        Tone::Bad => "!",
+        Tone::Busy => "~",
+        Tone::Warn => "-",
+        Tone::Good => "+",
+        Tone::Off => " ",
+    }
+}
+
+/// A text in a column. What a terminal would obey stays in its place as a mark: ratatui leaves control characters out.
+fn fit(text: &str, width: usize) -> String {
+    let mut shown: String = text.chars().map(|c| if c.is_control() { '?' } else { c }).take(width).collect();
+    if text.chars().count() > width && width > 0 {
+        shown.pop();
+        shown.push('~');
+    }
+    format!("{shown:<width$}")
+}
+
+pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
+    let troubles = screen.head.troubles.len().min(TROUBLES);
+    let top = u16::try_from(2 + troubles).unwrap_or(2);
+    let rows = Layout::vertical([Constraint::Length(top), Constraint::Min(1), Constraint::Length(1)]);
+    let [head, list, foot] = rows.areas(frame.area());
+    draw_head(screen, frame, head);
+    draw_list(screen, frame, list);
+    draw_foot(screen, frame, foot);
+    let over = screen.over.clone();
+    match over {
+        Some(Over::Text { title, text, from, deed }) => {
+            let foot = match deed {
+                Some(_) => " y do it   Esc do not ",
+                None => " Esc back   arrows scroll ",
+            };
+            let text: String =
+                text.chars().map(|c| if c == '\n' || !c.is_control() { c } else { ' ' }).collect();
+            let from = u16::try_from(from).unwrap_or(u16::MAX);
+            let text = Paragraph::new(text).wrap(Wrap { trim: false }).scroll((from, 0));
+            frame.render_widget(Clear, list);
+            frame.render_widget(
+                text.block(Block::bordered().title(format!(" {title} ")).title_bottom(foot)),
+                list,
+            );
+        }
+        Some(Over::Choice { kind, resource, nodes, at }) => {
+            let title = if kind == "move" {
+                format!(" Move {resource} to ")
+            } else {
+                format!(" Keep {resource} off ")
+            };
+            let line = |(index, name): (usize, &String)| {
+                let chosen = if index == at { Modifier::REVERSED } else { Modifier::empty() };
+                Line::styled(format!(" {} ", fit(name, 30)), Style::new().add_modifier(chosen))
+            };
+            let room = usize::from(list.height.saturating_sub(2)).max(1);
+            let from = at.saturating_sub(room - 1);
+            let lines: Vec<Line<'_>> = nodes.iter().enumerate().map(line).skip(from).take(room).collect();
+            let height = u16::try_from(lines.len() + 2).unwrap_or(list.height).min(list.height);
+            let area = Rect { x: list.x + 4, width: 40.min(list.width.saturating_sub(4)), height, ..list };
+            frame.render_widget(Clear, area);
+            let block = Block::bordered().title(title).title_bottom(" Enter what it would do   Esc back ");
+            frame.render_widget(Paragraph::new(lines).block(block), area);
+        }
+        None => {}
+    }
+}
+
+fn draw_head(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
+    let head = &screen.head;
+    let bold = Style::new().add_modifier(Modifier::BOLD);
+    let title = if head.title.is_empty() { "Looking at the cluster ..." } else { &head.title };
+    let mut lines = vec![
+        Line::from(vec![
+            Span::styled(format!(" {}  ", head.name), bold),
+            Span::styled(title, style(head.tone).patch(bold)),
+        ]),
+        Line::from(format!(" {}", head.facts)),
+    ];
+    let troubles = head.troubles.iter().take(TROUBLES);
+    lines.extend(troubles.map(|(tone, title)| Line::styled(format!(" {title}"), style(*tone))));
+    frame.render_widget(Paragraph::new(lines), area);
+}
+
+fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
+    let at = screen.at();
+    let shown: Vec<Row> = screen.shown().into_iter().cloned().collect();
+    let width = usize::from(area.width);
+    let name = (width / 4).clamp(12, 32);
+    let words = (width * 3 / 8).clamp(20, 48);
+    let more = width.saturating_sub(name + words + 5);
+    // Headings take lines, too.
+    let mut lines: Vec<(Option<usize>, Line<'_>)> = Vec::new();
+    let mut last = None;
+    for (index, row) in shown.iter().enumerate() {
+        let is_node = matches!(row.about, About::Node { .. });
+        if last != Some(is_node) {
+            let title = if is_node {
+                ("NODE", "STATE", "WHAT RUNS THERE")
+            } else {
+                ("SERVICE", "STATE", "WHAT IT IS")
+            };
+            let text = format!("   {} {} {}", fit(title.0, name), fit(title.1, words), fit(title.2, more));
+            lines.push((None, Line::styled(text, Style::new().add_modifier(Modifier::UNDERLINED))));
+            last = Some(is_node);
+        }
+        let chosen = if index == at { Modifier::REVERSED } else { Modifier::empty() };
+        let line = Line::from(vec![
+            Span::styled(format!(" {} ", mark(row.tone)), style(Some(row.tone))),
+            Span::raw(format!("{} ", fit(&row.name, name))),
+            Span::styled(format!("{} ", fit(&row.words, words)), style(Some(row.tone))),
+            Span::styled(fit(&row.more, more), Style::new().add_modifier(Modifier::DIM)),
+        ]);
+        lines.push((Some(index), line.style(Style::new().add_modifier(chosen))));
+    }
+    if shown.is_empty() {
+        let text = if screen.search.is_empty() {
+            "   Nothing to be seen yet."
+        } else {
+            "   Nothing is called like this."
+        };
+        lines.push((None, Line::from(text)));
+    }
+    screen.room = usize::from(area.height).max(1);
+    let place = lines.iter().position(|(index, _)| *index == Some(at)).unwrap_or(0);
+    // The chosen line is seen, with the heading above it if it is the first.
+    screen.from = screen.from.min(place.saturating_sub(1)).max((place + 1).saturating_sub(screen.room));
+    let seen: Vec<Line<'_>> =
+        lines.into_iter().map(|(_, line)| line).skip(screen.from).take(screen.room).collect();
+    frame.render_widget(Paragraph::new(seen), area);
+}
+
+fn draw_foot(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
+    let line = if screen.is_searching || !screen.search.is_empty() {
+        let cursor = if screen.is_searching { "_" } else { "   (Esc shows all again)" };
+        format!(" Search: {}{cursor}", screen.search)
+    } else {
+        " Enter why  m move  b ban  s stop/start  c clean up  t standby  / search  ? q".to_owned()
+    };
+    let style = Style::new().add_modifier(Modifier::REVERSED);
+    frame.render_widget(Paragraph::new(fit(&line, usize::from(area.width))).style(style), area);
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test may
+mod tests {
+    use super::*;
+    use crate::screen::Wish;
+    use ratatui::Terminal;
+    use ratatui::backend::TestBackend;
+    use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+    use watch::Sight;
+
+    fn screen(cib: &str) -> Screen {
+        let sight = Sight::of(xml::parse(cib).unwrap(), model::WallTime::from_secs(1), None, None);
+        let mut screen = Screen::default();
+        screen.see(&sight);
+        screen
+    }
+
+    fn drawn(screen: &mut Screen) -> String {
+        let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
+        terminal.draw(|frame| draw(screen, frame)).unwrap();
+        let buffer = terminal.backend().buffer().clone();
+        let lines =
+            buffer.content().chunks(80).map(|line| line.iter().map(|cell| cell.symbol()).collect::<String>());
+        lines.map(|line| format!("{}\n", line.trim_end())).collect()
+    }
+
+    fn press(screen: &mut Screen, code: KeyCode) -> Option<Wish> {
+        screen.press(KeyEvent::new(code, KeyModifiers::NONE))
+    }
+
+    const EXAMPLE: &str = include_str!("../../../../docs/example.xml");
+
+    #[test]
+    fn everything_is_seen_at_80_columns() {
+        let text = drawn(&mut screen(EXAMPLE));
+        for expected in
+            [" + node1", "NODE", "mail", "runs on node3", "systemd:postfix", "web", "does not run"]
+        {
+            assert!(text.contains(expected), "{expected}:\n{text}");
+        }
+    }
+
+    #[test]
+    fn keys_lead_to_a_plan_and_only_then_to_a_change() {
+        let mut screen = screen(EXAMPLE);
+        press(&mut screen, KeyCode::Char('/'));
+        "mail".chars().for_each(|c| drop(press(&mut screen, KeyCode::Char(c))));
+        press(&mut screen, KeyCode::Enter);
+        press(&mut screen, KeyCode::End);
+        assert!(press(&mut screen, KeyCode::Char('m')).is_none());
+        assert!(drawn(&mut screen).contains("Move mail to"));
+        press(&mut screen, KeyCode::Down);
+        let Some(Wish::Plan(number, deed)) = press(&mut screen, KeyCode::Enter) else { panic!("no plan") };
+        assert_eq!(deed.line(), "crm_resource --resource=mail --move --node=node2");
+        screen.answer(number + 1, Ok("late".into()));
+        screen.answer(number, Ok("MOVED mail".into()));
+        let text = drawn(&mut screen);
+        assert!(text.contains("MOVED mail") && text.contains("y do it"), "{text}");
+        assert_eq!(press(&mut screen, KeyCode::Char('y')), Some(Wish::Do(number + 1, deed)));
+        press(&mut screen, KeyCode::Esc);
+        press(&mut screen, KeyCode::Esc);
+        assert!(screen.search.is_empty() && screen.over.is_none());
+        assert_eq!(press(&mut screen, KeyCode::Char('q')), Some(Wish::End));
+    }
+
+    #[test]
+    fn what_cannot_be_done_is_not_offered() {
+        let mut screen = screen(EXAMPLE);
+        press(&mut screen, KeyCode::End);
+        let Some(Wish::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else { panic!("no plan") };
+        screen.answer(number, Err("denied".into()));
+        assert!(press(&mut screen, KeyCode::Char('y')).is_none());
+        assert!(drawn(&mut screen).contains("This cannot be done"));
+    }
+
+    #[test]
+    fn no_name_reaches_the_terminal_as_an_order() {
+        let cib = EXAMPLE.replace("\"mail\"", "\"m&#9;a&#10;il\"");
+        let mut screen = screen(&cib);
+        screen.head.title = "\x1b[2J".into();
+        let text = drawn(&mut screen);
+        assert!(!text.contains('\x1b') && !text.contains('\t'), "{text:?}");
+        assert!(text.contains("m?a?il"), "{text}");
+    }
+}

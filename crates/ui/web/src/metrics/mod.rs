@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster in numbers, in Prometheus' text format.
+//!
+//! Decides: which numbers there are. Those of ClusterLabs' `ha_cluster_exporter` have its names and labels, as its documentation
+//! has them; ours begin with `systole_`. Given: a look at the cluster, and what Corosync, SBD and DRBD say (`outside`).
+
+mod cluster;
+mod corosync;
+mod drbd;
+mod outside;
+
+pub use outside::Outside;
+
+use std::fmt::Write as _;
+use watch::Sight;
+
+/// A metric with its values.
+#[derive(Debug, Default)]
+pub struct Family {
+    pub name: &'static str,
+    pub help: &'static str,
+    /// `gauge`, or `untyped`.
+    pub kind: &'static str,
+    pub values: Vec<(Vec<(&'static str, String)>, f64)>,
+}
+
+impl Family {
+    pub const fn gauge(name: &'static str, help: &'static str) -> Family {
+        Family { name, help, kind: "gauge", values: Vec::new() }
+    }
+
+    /// With one value more.
+    pub fn with(mut self, labels: &[(&'static str, &str)], value: f64) -> Family {
+        self.add(labels, value);
+        self
+    }
+
+    pub fn add(&mut self, labels: &[(&'static str, &str)], value: f64) {
+        let labels = labels.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
+        self.values.push((labels, value));
+    }
+}
+
+/// All of it.
+pub fn text(sight: &Sight, outside: &Outside, listeners: usize) -> String {
+    let mut families = cluster::families(sight);
+    families.extend(outside.families());
+    families.push(
+        Family::gauge("systole_watchers", "Pages and programs that watch through this server")
+            .with(&[], listeners as f64),
+    );
+    write(&families)
+}
+
+fn write(families: &[Family]) -> String {
+    let mut text = String::new();
+    for family in families.iter().filter(|family| !family.values.is_empty()) {
+        let _ = writeln!(text, "# HELP {} {}", family.name, family.help);
+        let _ = writeln!(text, "# TYPE {} {}", family.name, family.kind);
+        let mut told: std::collections::BTreeSet<String> = std::collections::BTreeSet::new();
+        for (labels, value) in &family.values {
+            let labels: Vec<String> =
+                labels.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
+            let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
+            // Prometheus takes nothing at all of an answer that has the same line twice.
+            if told.insert(labels.clone()) {
+                let _ = writeln!(text, "{}{labels} {}", family.name, number(*value));
+            }
+        }
+    }
+    text
+}
+
+fn number(value: f64) -> String {
+    match value {
+        value if value == f64::INFINITY => "+Inf".to_owned(),
+        value if value == f64::NEG_INFINITY => "-Inf".to_owned(),
+        value => value.to_string(),
+    }
+}
+
+fn escaped(value: &str) -> String {
+    value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test may
+mod tests {
+    use super::*;
+    use std::io::Write;
+    use std::process::{Command, Stdio};
+
+    #[test]
+    fn what_names_have_in_them_stays_in_its_line() {
+        let family = Family::gauge("a", "b")
+            .with(&[("x", "\"\\\n} 1")], f64::INFINITY)
+            .with(&[("x", "\"\\\n} 1")], 2.0);
+        assert_eq!(write(&[family]), "# HELP a b\n# TYPE a gauge\na{x=\"\\\"\\\\\\n} 1\"} +Inf\n");
+    }
+
+    #[test]
+    fn promtool_finds_nothing_wrong() {
+        let mut cib = xml::parse(include_str!("../../../../../docs/example.xml")).unwrap();
+        cib.set_attr("cib-last-written", "Tue Nov 14 22:13:20 2023");
+        let sight = Sight::of(cib, model::WallTime::from_secs(1_700_000_000), None, Some(Vec::new()));
+        let dump = "Header version     : 2.1\nTimeout (watchdog) : 5\nTimeout (msgwait)  : 10\n";
+        let outside = Outside {
+            quorum: corosync::tests::QUORUM.into(),
+            links: corosync::tests::LINKS.into(),
+            devices: vec![("/dev/a".into(), Some(dump.into())), ("/dev/b".into(), None)],
+            drbd: drbd::tests::STATUS.into(),
+            split_brains: vec!["drbd-split-brain-detected-data-0".into()],
+        };
+        let text = text(&sight, &outside, 3);
+        // All that the manual names are there.
+        let manual = include_str!("../../../../../docs/metrics.md").split('`');
+        for name in manual.filter(|word| word.starts_with("ha_cluster_") && !word.ends_with("exporter")) {
+            assert!(
+                text.contains(&format!("\n{name}{{")) || text.contains(&format!("\n{name} ")),
+                "{name}: {text}"
+            );
+        }
+        assert!(
+            text.contains("\nha_cluster_sbd_timeouts{device=\"/dev/a\",type=\"msgwait\"} 10\n"),
+            "{text}"
+        );
+        let mut child = Command::new("promtool");
+        child.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let Ok(mut child) = child.spawn() else {
+            eprintln!(
+                "NOT RUN: promtool_finds_nothing_wrong: promtool is missing (Debian's package prometheus)"
+            );
+            assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI has to have promtool");
+            return;
+        };
+        child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
+        let output = child.wait_with_output().unwrap();
+        let said = [output.stdout, output.stderr].concat();
+        assert!(output.status.success() && said.is_empty(), "{}\n{text}", String::from_utf8_lossy(&said));
+    }
+}
