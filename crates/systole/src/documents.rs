@@ -8,7 +8,8 @@ use clap_complete::Shell;
 use model::ExitCode;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
-use tools::{names, terminal};
+use diagnostics::names;
+use output::terminal;
 
 /// The program of all others.
 const ALL: &str = "systole";

@@ -14,7 +14,8 @@ use programs::Program;
 use std::ffi::{OsStr, OsString};
 use std::io::{self, Write};
 use std::path::Path;
-use tools::{fold, names, terminal};
+use diagnostics::names;
+use output::{fold, terminal};
 
 #[global_allocator]
 static ALLOCATOR: sys::Allocator = sys::Allocator::new();

@@ -7,7 +7,7 @@
 use clap::Command;
 use clap::builder::Resettable;
 use std::io;
-use tools::fold::wrapped;
+use output::fold::wrapped;
 
 /// However wide a terminal is, longer lines are hard to read.
 const WIDTH_MAX: usize = 100;

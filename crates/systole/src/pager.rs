@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use tools::terminal;
+use output::terminal;
 
 /// What is there where nobody has chosen.
 const USUAL: [&str; 2] = ["less", "more"];

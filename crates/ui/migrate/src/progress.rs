@@ -4,7 +4,7 @@
 use crate::report::grouped;
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
-use tools::terminal;
+use output::terminal;
 
 /// The bar's width in columns; with its text, it fits the narrowest supported terminal.
 const WIDTH: usize = 20;

@@ -5,8 +5,8 @@
 
 use crate::attributes;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use clap::Parser;
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, QueryReply, SyncPoint, UTILIZATION, Update, UpdateKind};
 use model::ExitCode;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tools' talk with the attribute manager of this node.
 
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::attrd::{Body, Message};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tools' talk with the controller of this node: requests that it passes on to whom they concern, and the replies.
 
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::controller::{Direction, Envelope, References, hello};

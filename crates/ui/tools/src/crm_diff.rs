@@ -4,10 +4,10 @@
 //! Decides: options, which documents are compared, and what of their versions counts. Leaves to others: making and
 //! applying patches (`cib::patch`).
 
-use crate::cib_access::{DocumentError, read_file_or_stdin, read_pipe};
+use cib_client::{DocumentError, read_file_or_stdin, read_pipe};
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::failure::Failure;
-use crate::output::Output;
+use diagnostics::Failure;
+use output::Output;
 use ::cib::patch::{self, AttributeOrder, PatchError};
 use clap::Parser;
 use model::ExitCode;

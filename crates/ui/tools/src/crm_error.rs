@@ -5,8 +5,8 @@
 //! (`model`).
 
 use crate::command_line::{self, CommonOptions, Order, Tool};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use clap::Parser;
 use model::{ExitCode, LegacyRc, StandardRc};
 use std::ffi::OsString;

@@ -7,9 +7,9 @@
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, transient_attributes, with_surroundings};
 use crate::crm_resource;
-use crate::failure::Failure;
+use diagnostics::Failure;
 use crate::node_attribute;
-use crate::output::{Entry, Message, Output};
+use output::{Entry, Message, Output};
 use clap::Parser;
 use model::{ExitCode, Interval, Score, WallTime, lenient};
 use std::ffi::OsString;

@@ -6,9 +6,9 @@
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, perform};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use crate::node_attribute::{self, NodeAttributeOptions};
-use crate::output::Output;
+use output::Output;
 use clap::Parser;
 use model::ExitCode;
 use std::ffi::OsString;

@@ -4,12 +4,12 @@
 //! Decides: options, how answers are told. Given: the command line, the CIB, the time and its place. Leaves to others:
 //! the answers (`rules`).
 
-use crate::cib_access::{AccessError, CibAccess};
+use cib_client::{AccessError, CibAccess};
 use crate::command_line::{self, CommonOptions, Group, Tool};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use crate::iso8601::said_by;
-use crate::log::{Level, Log, Source};
-use crate::output::{Entry, Message, Output};
+use diagnostics::log::{Level, Log, Source};
+use output::{Entry, Message, Output};
 use clap::Parser;
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
@@ -66,7 +66,7 @@ impl Tool for Options {
 /// The program.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| {
-        work(options, &crate::date::here_and_now(), &mut io::stdin().lock(), out)
+        work(options, &output::date::here_and_now(), &mut io::stdin().lock(), out)
     })
 }
 
@@ -91,7 +91,7 @@ fn work(
     let at = match &options.date {
         None => *now,
         Some(text) => DateTime::parse(text, now).map_err(|error| {
-            log.say(out, Level::Error, said_by(&error), &error);
+            out.log(log.line(Level::Error, said_by(&error), &error));
             Failure::new(ExitCode::DATAERR, format_args!("Invalid date specified: '{text}'"))
         })?,
     };
@@ -111,7 +111,7 @@ fn work(
         let answer = Answer::of(&checker, rule, &at);
         for issue in &answer.issues {
             let source = Source { file: "rules", function: "pcmk__evaluate_date_expression" };
-            log.say(out, Level::Error, source, issue);
+            out.log(log.line(Level::Error, source, issue));
         }
         out.say(&answer)?;
         if let Some(why) = answer.undetermined {
@@ -138,7 +138,7 @@ fn given(text: &str, stdin: &mut dyn Read, log: &Log, out: &mut Output<'_>) -> R
         (text.to_owned(), format!("Couldn't parse input string: {text}"))
     };
     xml::parse(&text).map_err(|error| {
-        log.say_no_xml(out, &text, &error);
+        out.log(log.parse_error(&text, &error));
         Failure::new(ExitCode::DATAERR, unparsable)
     })
 }

@@ -3,14 +3,14 @@
 //!
 //! Decides: options, who is asked, how the answer is printed.
 
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::controller::Controller;
-use crate::date;
-use crate::failure::Failure;
-use crate::live;
-use crate::output::{Entry, Message, Output};
-use crate::status::friendly_state;
+use output::date;
+use diagnostics::Failure;
+use cib_client::live;
+use output::{Entry, Message, Output};
+use status::{friendly_state};
 use clap::Parser;
 use messages::controller::Envelope;
 use messages::pacemakerd::PingResponse;

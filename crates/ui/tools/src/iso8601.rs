@@ -5,9 +5,9 @@
 //! others: every date (`rules`).
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use crate::failure::Failure;
-use crate::log::{Level, Log, Source};
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use diagnostics::log::{Level, Log, Source};
+use output::{Entry, Message, Output};
 use clap::Parser;
 use model::{Duration, ExitCode};
 use rules::{DateForm, DateTime, Period, TimeError};
@@ -106,7 +106,7 @@ impl Form {
 
 /// The program.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &crate::date::here_and_now(), out))
+    command_line::main(&args, |options, out| work(options, &output::date::here_and_now(), out))
 }
 
 /// Its definition, for the man page and completion.
@@ -117,7 +117,7 @@ pub fn command() -> clap::Command {
 fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let log = Log::new(Options::NAME, options.common.verbose);
     let refused = |out: &mut Output<'_>, what: &str, text: &str, error: &TimeError| {
-        log.say(out, Level::Error, said_by(error), error);
+        out.log(log.line(Level::Error, said_by(error), error));
         Failure::new(ExitCode::INVALID_PARAM, format_args!("Invalid {what} specified: {text}"))
     };
     let form = options.form();

@@ -4,12 +4,9 @@
 //! Decides: options, what is asked of which daemon (or file), and how the answer is printed. Leaves to others: every
 //! privilege check (the daemons') and every decision about the cluster.
 
-mod acceptable;
 pub mod advice;
-pub mod answers;
 pub mod attrd_updater;
 mod attributes;
-mod cib_access;
 pub mod cibadmin;
 pub mod cibsecret;
 pub mod cli;
@@ -31,20 +28,8 @@ pub mod crm_standby;
 pub mod crm_ticket;
 pub mod crm_verify;
 pub mod crmadmin;
-mod date;
-mod failure;
-mod filtered;
-pub mod fold;
 pub mod iso8601;
-mod live;
-mod log;
-pub mod names;
 mod node_attribute;
-mod node_level;
 mod option_list;
-mod output;
-mod shell_words;
-mod status;
 pub mod stonith_admin;
-pub mod terminal;
 pub mod validate;

@@ -6,8 +6,8 @@
 
 use crate::command_line::{self, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, Surroundings, with_surroundings};
-use crate::failure::Failure;
-use crate::output::Output;
+use diagnostics::Failure;
+use output::Output;
 use model::ExitCode;
 use std::ffi::OsString;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What options there are of some kind, for `--list-options`.
 
-use crate::output::{Entry, Message};
+use output::{Entry, Message};
 use agents::option_list::{Dialect, Heading, option_list};
 use model::CompatLevel;
 use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES};

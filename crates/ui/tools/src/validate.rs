@@ -4,10 +4,10 @@
 //! Decides: what is said of each file, and the exit code. Given: files. Leaves to others: what is valid (`cib::schema`), and
 //! whether a cluster can work with it (`crm_verify`).
 
-use crate::cib_access::{DocumentError, read_bytes_or_stdin};
+use cib_client::{DocumentError, read_bytes_or_stdin};
 use crate::command_line::{self, CommonOptions, Tool};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use ::cib::schema::{self, Claim, Issue, SchemaVersion};
 use clap::Parser;
 use model::ExitCode;
@@ -158,7 +158,7 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
         Err(error) => {
             checked.verdict = Verdict::Unreadable;
             let text = match &error {
-                DocumentError::Read { source, .. } => crate::failure::system_words(source),
+                DocumentError::Read { source, .. } => diagnostics::system_words(source),
                 _ => error.to_string(),
             };
             checked.trouble = Some(Trouble { at: None, text });

@@ -215,7 +215,7 @@ fn with_only(cib: &Element, places: &Places, positions: &BTreeSet<usize>) -> Opt
 #[allow(clippy::unwrap_used, clippy::indexing_slicing)] // a test may
 mod tests {
     use super::*;
-    use crate::sight::Sight;
+    use crate::snapshot::Sight;
     use model::WallTime;
 
     const NODES: usize = 5;

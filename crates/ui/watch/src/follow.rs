@@ -6,7 +6,7 @@
 
 use crate::excerpt::Places;
 use crate::fencing::Fencing;
-use crate::sight::Sight;
+use crate::snapshot::Sight;
 use model::WallTime;
 use std::time::Duration;
 use tokio::sync::oneshot;

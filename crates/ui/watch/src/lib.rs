@@ -5,32 +5,32 @@
 //! commands of ours a wish is carried out. Given: the nodes it can be seen through. Leaves to others: every word about the
 //! cluster (`tools`, `advice`), every right (the daemons), and what it is shown on (`web`, `top`).
 
-mod deed;
+mod action;
 mod durations;
 mod excerpt;
 mod fencing;
 mod follow;
 mod journal;
-mod look;
+mod watcher;
 mod measure;
-mod moments;
-mod news;
+mod saved_inputs;
+mod changes;
 mod perform;
-mod sight;
+mod snapshot;
 mod site;
 mod verdict;
-mod words;
+mod summary;
 
 pub use cib::acl::is_restricted;
-pub use deed::{Deed, KINDS, Kind, Needs};
+pub use action::{Deed, KINDS, Kind, Needs};
 pub use durations::{Durations, durations};
 pub use journal::{Line, journal};
-pub use look::Watch;
+pub use watcher::Watch;
 pub use measure::{planning_time, written};
-pub use moments::{MOMENT_BYTES_MAX, Moment, Moments};
-pub use news::{News, difference};
+pub use saved_inputs::{MOMENT_BYTES_MAX, Moment, Moments};
+pub use changes::{News, difference};
 pub use perform::{As, Outcome, explained, perform, planned, rehearse};
-pub use sight::Sight;
+pub use snapshot::Sight;
 pub use site::{Place, Site};
 pub use verdict::THINGS;
-pub use words::{Tone, list, nodes_of, primitives};
+pub use summary::{Tone, list, nodes_of, primitives};

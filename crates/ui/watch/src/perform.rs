@@ -4,7 +4,7 @@
 //! Decides: whose process it is. Given: a deed. Leaves to others: whether that user may do it. The daemons ask the kernel who
 //! the process belongs to, and their ACLs what that user may change.
 
-use crate::deed::Deed;
+use crate::action::Deed;
 use crate::site::{Place, Site};
 use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;

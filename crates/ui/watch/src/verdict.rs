@@ -4,11 +4,11 @@
 //! Decides: the sentence, and which troubles there are, the worst first. Given: the status in pieces. Leaves to others: why a
 //! single resource does not run (`advice`).
 
-use crate::words::{Tone, list, node, primitive, whole};
+use crate::summary::{Tone, list, node, primitive, whole};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tools::answers::Piece;
+use status::json::Piece;
 
 /// The status in pieces, each as a line of JSON by section and name.
 pub type Pieces = BTreeMap<Key, Arc<str>>;

@@ -89,7 +89,7 @@ pub fn routes() -> Vec<Route> {
             Some("{user?: text, password?: text, key?: text}"), "{user: text}", false, api::account::log_in),
         route!(DELETE "/api/v1/session" "Log out", &[], None, DONE, true, api::account::log_out),
         route!(GET "/api/v1/state" "How the cluster is: what 'crm_mon --output-as=json' has, by section and name",
-            &[AT], None, STATE, true, api::look::state),
+            &[AT], None, STATE, true, api::state::state),
         route!(GET "/api/v1/watch" "The state (event 'state'), and then what changes (event 'change'), as server-sent events. \
             Whoever names the last revision they have seen is only told what has changed since",
             &[("since", false, "The last revision that was seen; the header Last-Event-ID does the same")],
@@ -98,11 +98,11 @@ pub fn routes() -> Vec<Route> {
             run or is going to move. The report of 'systole explain'",
             &[AT, ("resource", false, "Its id"), ("node", false, "Only about this node"),
               ("tries", false, "How often the scheduler is run to find what would move it (0 to 200)")],
-            None, EXPLANATION, true, api::look::explain),
+            None, EXPLANATION, true, api::state::explain),
         route!(GET "/api/v1/lint" "What is dangerous or doubtful in the configuration. The report of 'systole lint'",
-            &[AT], None, LINT, true, api::look::lint),
+            &[AT], None, LINT, true, api::state::lint),
         route!(GET "/api/v1/configuration" "The configuration as XML, to be edited", &[AT], None,
-            "{configuration: text, text: text}", true, api::look::configuration),
+            "{configuration: text, text: text}", true, api::state::configuration),
         route!(POST "/api/v1/plan" "What a change would do. The report of 'systole plan', with the command that makes the change, \
             and how long it took before to stop and start what is interrupted", &[AT], Some(WISH),
             concat!("{command: text, configuration: text, took: {*: {stop-ms: number|null, start-ms: number|null}}, report: ", plan!(), "}"),
@@ -112,15 +112,15 @@ pub fn routes() -> Vec<Route> {
             "{command: text, ok: flag, code: number|null, said: text}", true, api::change::carry_out),
         route!(GET "/api/v1/moments" "What the scheduler was asked before, newest first: each can be looked at by its name",
             &[("before", false, "Milliseconds since the epoch"), ("count", false, "How many (1 to 200)")], None,
-            "{moments: [{name: text, at: number, kind: text}]}", true, api::past::moments),
+            "{moments: [{name: text, at: number, kind: text}]}", true, api::history::moments),
         route!(GET "/api/v1/journal" "What the daemons have logged lately, newest first",
             &[("count", false, "How many lines (1 to 1000)")], None,
-            "{lines: [{at: number, node: text, program: text, level: text, text: text}]}", true, api::past::journal),
+            "{lines: [{at: number, node: text, program: text, level: text, text: text}]}", true, api::history::journal),
         route!(GET "/api/v1/bench" "The machines of a demo: their power, their cables, and who serves the clients", &[], None,
             "{served-by: text|null, machines: [{node: text, power: flag, cable: flag}]}", true, api::machines::look),
         route!(POST "/api/v1/bench" "Take or give a machine's power, pull or plug its cable (demo only)", &[],
             Some("{node: text, power?: flag, cable?: flag}"), DONE, true, api::machines::change),
-        route!(GET "/metrics" "Metrics for Prometheus", &[], None, "text", true, api::measure::metrics),
+        route!(GET "/metrics" "Metrics for Prometheus", &[], None, "text", true, api::metrics::metrics),
         route!(GET "/api/v1/openapi.json" "This description", &[], None, "any", false, api::describe),
     ]
 }
@@ -201,20 +201,19 @@ mod tests {
             assert_eq!(crate::shape::misfit(&value, &schema(shape).unwrap(), ""), None);
             value
         };
-        use tools::answers;
-        fits(&answers::explain(&cib, None, None, 5).json, EXPLANATION);
+        fits(&reports::json::explain(&cib, None, None, 5), EXPLANATION);
         for (resource, tries) in [("web", 20), ("mail", 0), ("disk", 0)] {
-            let said = fits(&answers::explain(&cib, Some(resource), None, tries).json, EXPLANATION);
+            let said = fits(&reports::json::explain(&cib, Some(resource), None, tries), EXPLANATION);
             assert_eq!(said["explanation"]["resource"], resource);
         }
-        let said = fits(&answers::explain(&cib, Some("--help"), None, 5).json, EXPLANATION);
+        let said = fits(&reports::json::explain(&cib, Some("--help"), None, 5), EXPLANATION);
         assert_eq!(said["status"]["code"], 105, "a name that looks like an option is a name");
-        assert!(fits(&answers::lint(&cib).json, LINT)["lint"]["finding"].is_array());
+        assert!(fits(&reports::json::lint(&cib), LINT)["lint"]["finding"].is_array());
         let mut changed = cib.clone();
         let ban = "<rsc_location id='ban' rsc='mail' node='node3' score='-INFINITY'/>";
         let constraints = changed.child_mut("configuration").unwrap().child_mut("constraints").unwrap();
         constraints.push(xml::parse(ban).unwrap());
-        let said = fits(&answers::plan(&cib, changed).json, plan!());
+        let said = fits(&reports::json::plan(&cib, changed), plan!());
         assert_eq!(said["plan"]["interrupts"], true);
         let sight = watch::Sight::of(cib, model::WallTime::from_secs(1), None, None);
         fits(&sight.to_json("r"), STATE);

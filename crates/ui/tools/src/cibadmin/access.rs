@@ -33,12 +33,12 @@ pub(super) fn rendered(cib: &Element, user: &str, show: ShowAccess) -> Result<St
     if !knows_acls(cib.attr("validate-with")) {
         return Err(refuse("Update does not conform to the configured schema"));
     }
-    let acl = Acl::of(cib, user, &crate::cib_access::acl_facts(cib).groups);
+    let acl = Acl::of(cib, user, &cib_client::acl_facts(cib).groups);
     let style = match show {
         ShowAccess::Color => Style::Color,
         ShowAccess::Text => Style::Text,
         ShowAccess::Namespace => Style::Namespace,
-        ShowAccess::Auto if crate::terminal::has_colours() => Style::Color,
+        ShowAccess::Auto if output::terminal::has_colours() => Style::Color,
         ShowAccess::Auto => Style::Text,
     };
     let annotated = acl::annotate(&acl, cib);

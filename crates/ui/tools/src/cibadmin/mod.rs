@@ -10,12 +10,12 @@ mod options;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use crate::acceptable::tell_events;
-use crate::cib_access::{Answer, CibAccess, read_file_or_stdin, read_pipe};
+use cib_client::upgrade::tell_events;
+use cib_client::{Answer, CibAccess, read_file_or_stdin, read_pipe};
 use crate::command_line;
-use crate::failure::Failure;
-use crate::names;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use diagnostics::names;
+use output::{Entry, Message, Output};
 use ::cib::schema;
 use ::cib::upgrade::Severity;
 use messages::cib::{Command, option};
@@ -89,7 +89,7 @@ fn print_xml(out: &mut Output<'_>, element: &Element) -> Result<(), Failure> {
 
 /// An empty CIB that can be put in place of a running cluster's.
 fn empty(options: &Options) -> Element {
-    let mut empty = ::cib::empty(crate::node_level::node_level()).with_attr("epoch", 1);
+    let mut empty = ::cib::empty(cib_client::node_level()).with_attr("epoch", 1);
     let schema = options.empty.as_deref().filter(|schema| !schema.is_empty());
     if let Some(schema) = schema {
         empty.set_attr("validate-with", schema);

@@ -10,10 +10,10 @@
 mod parameter;
 mod peers;
 
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use crate::command_line::{self, CommonOptions, Tool};
-use crate::failure::{Failure, system_words};
-use crate::output::{Entry, Output};
+use diagnostics::{Failure, system_words};
+use output::{Entry, Output};
 use agents::secrets::{MAGIC, Secrets, is_name, md5};
 use clap::Parser;
 use model::ExitCode;

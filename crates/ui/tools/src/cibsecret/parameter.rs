@@ -3,8 +3,8 @@
 //!
 //! Decides: where a parameter is, and where it is put. Given: a CIB that can be changed. Leaves to others: what it is for.
 
-use crate::cib_access::CibSession;
-use crate::failure::Failure;
+use cib_client::CibSession;
+use diagnostics::Failure;
 use model::{ExitCode, Score};
 use xml::Element;
 

@@ -5,11 +5,10 @@
 //! (fping, ping; pssh, pdsh, ssh). Leaves to others: which files.
 
 use super::PROGRAM;
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
-use crate::shell_words;
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use agents::secrets::sum_of;
 use model::ExitCode;
 use std::ffi::{OsStr, OsString};
@@ -229,7 +228,7 @@ fn is_installed(program: &str) -> bool {
 
 /// A path as a shell on another node reads it.
 fn quoted(path: &Path) -> String {
-    shell_words::word(&path.display().to_string())
+    shell_quoting::quote(&path.display().to_string())
 }
 
 /// Runs a program to its end; what it has to say when it fails is passed on.
@@ -262,7 +261,7 @@ fn why_not(program: &OsStr, error: &io::Error) -> String {
     format!(
         "Failed to execute child process \u{201c}{}\u{201d} ({})",
         program.display(),
-        crate::failure::system_words(error)
+        diagnostics::system_words(error)
     )
 }
 

@@ -3,7 +3,7 @@
 
 use super::integer::IntegerError;
 use super::{Tool, help};
-use crate::names;
+use diagnostics::names;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 use clap::{Arg, Command};
 use std::error::Error as _;

@@ -3,8 +3,8 @@
 //! everything.
 
 use super::{Tool, groups};
-use crate::fold::{hanging, reflowed, wrapped};
-use crate::terminal;
+use output::fold::{hanging, reflowed, wrapped};
+use output::terminal;
 use clap::{Arg, Command};
 use std::ffi::OsString;
 

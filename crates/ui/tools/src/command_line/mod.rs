@@ -11,16 +11,15 @@
 mod errors;
 mod help;
 mod integer;
-mod request;
 
 pub(crate) use errors::NotUnderstood;
 pub(crate) use integer::{IntegerError, integer};
-pub(crate) use request::quoted;
+pub(crate) use output::request::quoted;
 
-use crate::failure::{Failure, system_words};
-use crate::output::{Entry, Format, Message, Output};
-use crate::status::Block;
-use crate::terminal;
+use diagnostics::{Failure, system_words};
+use output::{Entry, Format, Message, Output};
+use output::{Block};
+use output::terminal;
 use clap::builder::PossibleValuesParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;

@@ -18,9 +18,9 @@ pub(crate) use perform::{Surroundings, perform, transient_attributes, with_surro
 pub(crate) use request::{Command, Request};
 
 use crate::command_line::{self, Tool};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use crate::option_list::OptionList;
-use crate::output::Output;
+use output::Output;
 use model::ExitCode;
 use options::Options;
 use std::ffi::OsString;

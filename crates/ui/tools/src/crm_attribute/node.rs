@@ -5,7 +5,7 @@ use super::Surroundings;
 use super::request::Request;
 use crate::attrd_updater::local_node;
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use model::ExitCode;
 use xml::Element;
 

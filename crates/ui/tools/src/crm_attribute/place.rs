@@ -3,7 +3,7 @@
 
 use super::node::Node;
 use super::request::Request;
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ::cib::{find_section, section_path};
 use model::{ExitCode, StandardRc};
 use xml::Element;

@@ -2,7 +2,7 @@
 //! What users and agents see of it, on a CIB file. The texts are Pacemaker 3.0.2's.
 
 use super::*;
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use std::path::PathBuf;
 
 const CIB: &str = r#"<cib crm_feature_set="3.20.5" validate-with="pacemaker-4.0" admin_epoch="0" epoch="5" num_updates="1">

@@ -14,11 +14,11 @@ mod show;
 mod source;
 mod updates;
 
-use crate::cib_access::CibPlace;
+use cib_client::CibPlace;
 use crate::command_line::{self, Tool, quoted};
-use crate::failure::{Failure, system_words};
-use crate::status::Page;
-use crate::terminal;
+use diagnostics::{Failure, system_words};
+use output::{Page};
+use output::terminal;
 use model::{ExitCode, WallTime};
 use options::Options;
 use settings::{Form, Mode, Settings};
@@ -67,15 +67,15 @@ fn refuse(
     err: &mut dyn Write,
 ) -> ExitCode {
     let format = match options.common().format() {
-        Some("xml") => crate::output::Format::Xml,
-        Some("json") => crate::output::Format::Json,
-        _ => crate::output::Format::Text,
+        Some("xml") => output::Format::Xml,
+        Some("json") => output::Format::Json,
+        _ => output::Format::Text,
     };
-    if failure.code == ExitCode::USAGE && format == crate::output::Format::Text {
+    if failure.code == ExitCode::USAGE && format == output::Format::Text {
         // If nobody can be told, the exit code has to do.
         let _ = write!(err, "{}", command_line::help_text::<Options>());
     }
-    crate::output::Output::new("crm_mon", &quoted(args), format, false, out, err).finish(Err(failure))
+    output::Output::new("crm_mon", &quoted(args), format, false, out, err).finish(Err(failure))
 }
 
 /// What is to be done.

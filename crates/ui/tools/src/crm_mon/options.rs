@@ -6,8 +6,8 @@
 
 use super::settings::{FenceLevel, Form, Mode, Settings};
 use crate::command_line::{CommonOptions, Group, Order, Tool};
-use crate::failure::Failure;
-use crate::status::{Sections, Show};
+use diagnostics::Failure;
+use status::{Sections, Show};
 use clap::Parser;
 use model::{ExitCode, Interval};
 use std::path::{Path, PathBuf};

@@ -4,8 +4,8 @@
 //! Decides: which key does what (Pacemaker's keys). Given: settings. Leaves to others: drawing.
 
 use super::settings::{FenceLevel, Settings};
-use crate::status::Sections;
-use crate::terminal;
+use status::{Sections};
+use output::terminal;
 use nix::sys::termios::{LocalFlags, SetArg, Termios, tcgetattr, tcsetattr};
 use std::io::{self, IsTerminal};
 

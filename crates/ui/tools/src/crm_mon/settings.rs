@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What is shown in which form, how often; as options ask for it, and as keys change it.
 
-use crate::status::{Sections, Show};
+use status::{Sections, Show};
 use model::Interval;
 
 /// The form of the status.

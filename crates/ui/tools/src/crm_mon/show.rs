@@ -7,13 +7,13 @@
 use super::settings::{FenceLevel, Form, Settings};
 use super::source::{Answer, Snapshot, Wants};
 use crate::command_line::Version;
-use crate::date;
-use crate::failure::Failure;
-use crate::fold::hanging;
-use crate::output::{self, Entry, Message, Output};
-use crate::status;
-use crate::status::{Block, Daemons, Lists, Only, Outline, Page, Sections, View, friendly_state};
-use crate::terminal::printed;
+use output::date;
+use diagnostics::Failure;
+use output::fold::hanging;
+use output::{Entry, Message, Output};
+use output::{Block, Lists, Outline, Page};
+use status::{Daemons, Only, Sections, View, friendly_state};
+use output::terminal::printed;
 use model::{CompatLevel, ExitCode, WallTime};
 use std::io::Write;
 

@@ -5,12 +5,12 @@
 //! others: which CIB is meant (`cib_access`), what it means (`scheduler`).
 
 use super::settings::FenceLevel;
-use crate::acceptable::acceptable;
-use crate::cib_access::{AccessError, CibAccess, CibPlace};
-use crate::failure::Failure;
-use crate::live;
-use crate::log::Log;
-use crate::status::{Daemons, FencingHistory};
+use cib_client::upgrade::acceptable;
+use cib_client::{AccessError, CibAccess, CibPlace};
+use diagnostics::Failure;
+use cib_client::live;
+use diagnostics::log::Log;
+use status::{Daemons, FencingHistory};
 use ::cib::Operation;
 use messages::cib::{Command, option};
 use messages::fencer::{self, HistoryEntry, Request, history_from_xml};

@@ -10,7 +10,7 @@ use super::settings::{Form, Mode};
 use super::show::Streams;
 use super::source::Answer;
 use super::{Monitor, source, wall_time};
-use crate::terminal::printed;
+use output::terminal::printed;
 use model::ExitCode;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};

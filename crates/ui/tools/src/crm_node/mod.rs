@@ -7,8 +7,8 @@ mod remove;
 
 use crate::command_line::{self, CommonOptions, Group, IntegerError, Order, Tool};
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use clap::Parser;
 use model::ExitCode;
 use remove::Forgotten;

@@ -4,9 +4,9 @@
 //! Decides: who has to forget it, in which order. Leaves to others: forgetting it (the daemons, the CIB).
 
 use crate::attributes;
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use crate::controller::Controller;
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ::cib::Operation;
 use ipc::ClientOptions;
 use ipc::blocking::Client;

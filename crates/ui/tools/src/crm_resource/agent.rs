@@ -5,9 +5,9 @@
 
 use super::options::{Command, OptionList as Kind, Options};
 use super::{NOTHING, Said, plain_list, refused};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use crate::option_list::OptionList;
-use crate::output::{Entry, Output};
+use output::{Entry, Output};
 use agents::{Finder, Standard};
 use model::ExitCode;
 use std::future::Future;

@@ -4,8 +4,8 @@
 use super::options::AttributeKind;
 use super::site::Site;
 use super::{Said, plain_list};
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::ExitCode;
 
 /// Shows it; that it is not there is told, and no failure.

@@ -2,9 +2,9 @@
 //! How a resource is configured.
 
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
-use crate::status::{self, Sections, Show, View};
+use diagnostics::Failure;
+use output::{Entry, Output};
+use status::{Sections, Show, View};
 use model::ExitCode;
 use xml::{Element, write_indented};
 

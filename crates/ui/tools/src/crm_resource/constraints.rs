@@ -3,8 +3,8 @@
 //! be, and with whom, and so on.
 
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::{ExitCode, Role, Score};
 use scheduler::{Cluster, Companionship, Location, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};

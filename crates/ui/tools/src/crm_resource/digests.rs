@@ -5,8 +5,8 @@
 
 use super::Said;
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::ExitCode;
 use model::lenient::integer;
 use scheduler::{Digest, Parameters, Variant, order_of_operations};

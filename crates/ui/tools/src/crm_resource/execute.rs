@@ -7,8 +7,8 @@ use super::agent;
 use super::locate;
 use super::options::Options;
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use agents::secrets::Secrets;
 use agents::{Call, Ended, Finder, Standard, Surroundings, Verdict};
 use model::{ExecStatus, ExitCode, OcfCode, table_order};
@@ -133,7 +133,7 @@ fn run(options: &Options, mut job: Job<'_>, out: &mut Output<'_>) -> Result<Exit
     }
     job.parameters.insert(meta_name("timeout"), job.timeout_ms.to_string());
     job.parameters
-        .insert("crm_feature_set".to_owned(), crate::node_level::node_level().feature_set().to_string());
+        .insert("crm_feature_set".to_owned(), cib_client::node_level().feature_set().to_string());
     job.parameters.extend(job.overrides.iter().cloned());
     out.flush()?;
     let ended = carry_out(options, &job)?;

@@ -4,16 +4,16 @@
 //! Decides: which failures and histories of which nodes are meant. Given: what the command line names. Leaves to others: who
 //! remembers them (`memory`).
 
-use super::find::{base_name, find, find_by_history};
+use status::find::{base_name, find, find_by_history};
 use super::memory::{
     Memory, await_replies, clear_failures, controller, forget_history, history_name, resource_request, route,
     settle, unrouted,
 };
-use super::options::Naming;
+use status::find::Naming;
 use super::site::Site;
 use super::why::Checks;
-use crate::failure::Failure;
-use crate::output::Output;
+use diagnostics::Failure;
+use output::Output;
 use model::{ExitCode, Interval, table_order};
 use scheduler::{NodeId, ResourceId};
 use xml::Element;

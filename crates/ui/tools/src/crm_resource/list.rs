@@ -2,10 +2,11 @@
 //! Which resources there are.
 
 use super::site::Site;
-use super::{Said, find, plain_list};
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
-use crate::status::{self, Sections, Show, View};
+use super::{Said, plain_list};
+use status::find;
+use diagnostics::Failure;
+use output::{Entry, Output};
+use status::{Sections, Show, View};
 use model::ExitCode;
 use scheduler::{Cluster, ResourceId};
 

@@ -2,10 +2,10 @@
 //! Where a resource runs.
 
 use super::Said;
-use super::find::base_name;
+use status::find::base_name;
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::{ExitCode, Role};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use xml::Element;

@@ -4,10 +4,10 @@
 use super::clear::{Which, all_nodes, clear_for};
 use super::refused;
 use super::site::Site;
-use crate::cib_access::Refused;
-use crate::date;
-use crate::failure::Failure;
-use crate::output::Output;
+use cib_client::Refused;
+use output::date;
+use diagnostics::Failure;
+use output::Output;
 use ::cib::Operation;
 use messages::cib::option;
 use model::{Duration, ExitCode, Role, StandardRc};

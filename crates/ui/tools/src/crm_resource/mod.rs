@@ -12,7 +12,6 @@ mod config;
 mod constraints;
 mod digests;
 mod execute;
-pub(crate) mod find;
 mod history;
 mod list;
 mod locate;
@@ -31,11 +30,11 @@ mod why;
 #[cfg(test)]
 mod tests;
 
-use crate::cib_access::CibSession;
+use cib_client::CibSession;
 use crate::command_line::{self, Tool};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
-use crate::terminal::printing;
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
+use output::terminal::printing;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Options};
 use site::Site;

@@ -2,12 +2,11 @@
 //! What has been done with resources, as nodes' histories have it.
 
 use super::Said;
-use super::find::find_by_history;
+use status::find::find_by_history;
 use super::site::Site;
-use crate::date;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
-use crate::status;
+use output::date;
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::{ExecStatus, ExitCode};
 use scheduler::operations_of;
 use xml::Element;

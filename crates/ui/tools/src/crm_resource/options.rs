@@ -2,6 +2,7 @@
 //! The command line: what is asked for, of what, and what each command needs to be done.
 #![allow(rustdoc::bare_urls)] // these are the words of --help, which knows no links
 
+use status::find::Naming;
 use crate::command_line::{CommonOptions, Group, NotUnderstood, Order, Tool};
 use clap::{ArgAction, Parser};
 use model::lenient::timeout_ms;
@@ -426,17 +427,6 @@ pub(super) enum Command {
     Wait,
     Digests,
     Execute,
-}
-
-/// How a resource may be named besides by its id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Naming {
-    /// By the id of its history.
-    History,
-    /// By that, or by what instances have in common that are all the same.
-    Anonymous,
-    /// By that, or by what any instances have in common.
-    Base,
 }
 
 /// What a command needs before it can be done.

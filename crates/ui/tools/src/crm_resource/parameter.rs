@@ -3,8 +3,8 @@
 
 use super::options::Options;
 use super::{Task, base_name};
-use crate::failure::Failure;
-use crate::status::Lists;
+use diagnostics::Failure;
+use output::{Lists};
 use model::{ExitCode, Score};
 use scheduler::Resource;
 use xml::Element;

@@ -7,8 +7,8 @@
 
 use super::refused;
 use super::site::Site;
-use crate::cib_access::CibSession;
-use crate::failure::Failure;
+use cib_client::CibSession;
+use diagnostics::Failure;
 use ::cib::Operation;
 use messages::attrd::ClearFailure;
 use messages::cib::option;

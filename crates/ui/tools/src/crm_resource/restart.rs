@@ -5,16 +5,15 @@
 //! Decides: how it is stopped, what is waited for, how long. Leaves to others: everything the cluster does.
 
 use super::clear::{Which, clear_for};
-use super::find::{base_name, find, find_by_history, in_order};
+use status::find::{base_name, find, find_by_history, in_order};
 use super::location::keep_off;
-use super::options::Naming;
+use status::find::Naming;
 use super::set::{Change, delete_value, set_value};
 use super::site::{self, Site};
 use super::wait::whole_seconds;
 use super::{now, refused};
-use crate::crm_simulate;
-use crate::failure::Failure;
-use crate::output::Output;
+use diagnostics::Failure;
+use output::Output;
 use model::{ExitCode, StandardRc};
 use scheduler::{Cluster, NodeId, ResourceId, Variant};
 use std::collections::BTreeSet;
@@ -257,7 +256,7 @@ fn wait_for_stops(
 ) -> Result<Vec<String>, Failure> {
     let planned = {
         look(site, "would be stopped", out)?;
-        let after = crm_simulate::after_transition(&site.cluster, now());
+        let after = dry_run::after_transition(&site.cluster, now());
         let (after, _) = scheduler::unpack(&after, now());
         active(&after, restart.host)
     };

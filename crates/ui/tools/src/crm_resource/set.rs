@@ -4,13 +4,13 @@
 //! Decides: of which resources (a clone's parameter may be its instances', a group's its members'), in which set, under
 //! which id. Leaves to others: the change itself (the CIB's manager).
 
-use super::find::base_name;
+use status::find::base_name;
 use super::options::{AttributeKind, Options};
 use super::site::Site;
 use super::{NOTHING, refused};
-use crate::cib_access::{CibSession, Refused};
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
+use cib_client::{CibSession, Refused};
+use diagnostics::Failure;
+use output::{Entry, Output};
 use ::cib::Operation;
 use messages::cib::option;
 use model::{ExitCode, Score, StandardRc};

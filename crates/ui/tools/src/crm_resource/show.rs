@@ -3,8 +3,9 @@
 
 use super::Task;
 use super::parameter::{AttributeKind, value_of};
-use crate::failure::Failure;
-use crate::status::{Lists, Sections, Show, print_resource, print_status};
+use diagnostics::Failure;
+use output::{Lists};
+use status::{Sections, Show, print_resource, print_status};
 use model::{ExitCode, Role};
 use scheduler::{ResourceId, Variant};
 use xml::{Element, write_indented};

@@ -5,13 +5,14 @@
 //! (`scheduler`), how names are matched (`find`).
 
 use super::options::Options;
-use super::{PROGRAM, find, usage};
-use crate::acceptable::acceptable;
-use crate::cib_access::{CibSession, Refused};
-use crate::failure::Failure;
-use crate::filtered::without_definition_changes;
-use crate::log::{Level, Log, Source};
-use crate::output::Output;
+use super::{PROGRAM, usage};
+use status::find;
+use cib_client::upgrade::acceptable;
+use cib_client::{CibSession, Refused};
+use diagnostics::Failure;
+use cib_client::filtered::without_definition_changes;
+use diagnostics::log::{Level, Log, Source};
+use output::Output;
 use model::{ExitCode, WallTime};
 use scheduler::{Cluster, ConfigIssue, Node, NodeId, Resource, ResourceId, Variant};
 use xml::Element;
@@ -104,7 +105,7 @@ fn log(issues: &[ConfigIssue], verbose: u8, out: &mut Output<'_>) {
     for issue in issues {
         match issue.function {
             Some(function) => {
-                log.say(out, Level::from(issue.severity), Source { file: "unpack", function }, issue);
+                out.log(log.line(Level::from(issue.severity), Source { file: "unpack", function }, issue));
             }
             None if verbose > 0 => out.warn(issue),
             None => {}

@@ -3,7 +3,7 @@
 
 use super::agent;
 use super::options::{Command, Options, name_and_value};
-use crate::failure::Failure;
+use diagnostics::Failure;
 use model::ExitCode;
 
 /// The `NAME=VALUE` that were given; or what is wrong.

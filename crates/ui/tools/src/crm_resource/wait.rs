@@ -5,9 +5,9 @@
 
 use super::options::Options;
 use super::{now, site};
-use crate::cib_access::CibSession;
-use crate::failure::Failure;
-use crate::output::Output;
+use cib_client::CibSession;
+use diagnostics::Failure;
+use output::Output;
 use model::{CompatLevel, ExitCode};
 use scheduler::{Action, Cluster, Schedule};
 use std::collections::BTreeSet;

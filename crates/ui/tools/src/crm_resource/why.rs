@@ -3,9 +3,8 @@
 
 use super::Said;
 use super::site::Site;
-use crate::failure::Failure;
-use crate::output::{Entry, Output};
-use crate::status;
+use diagnostics::Failure;
+use output::{Entry, Output};
 use model::{ExitCode, Role};
 use scheduler::{Cluster, NodeId, ResourceId};
 

@@ -8,12 +8,12 @@
 mod options;
 mod session;
 
-use crate::cib_access::{
+use cib_client::{
     CibAccess, CibPlace, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file, shadow_file,
 };
 use crate::command_line;
-use crate::failure::{Failure, system_words};
-use crate::output::{Entry, Message, Output};
+use diagnostics::{Failure, system_words};
+use output::{Entry, Message, Output};
 use ::cib::Operation;
 use ::cib::patch::{self, AttributeOrder};
 use messages::cib::{Command as Request, option};
@@ -204,7 +204,7 @@ impl Task<'_> {
         if !self.options.force {
             self.must_be_new()?;
         }
-        let mut empty = ::cib::empty(crate::node_level::node_level());
+        let mut empty = ::cib::empty(cib_client::node_level());
         if let Some(schema) = &self.options.validate_with {
             empty.set_attr("validate-with", schema);
         }

@@ -3,8 +3,8 @@
 //!
 //! Decides: whether a shell is started or people are told how to go on. Given: the environment. Leaves to others: the copy.
 
-use crate::failure::{Failure, system_words};
-use crate::output::{Entry, Message, Output};
+use diagnostics::{Failure, system_words};
+use output::{Entry, Message, Output};
 use model::{ExitCode, LegacyRc};
 use std::os::unix::process::CommandExt;
 use std::path::Path;

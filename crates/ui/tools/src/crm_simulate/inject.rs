@@ -3,14 +3,14 @@
 //!
 //! Decides: what each changes in the CIB. Given: the options. Leaves to others: what follows from it.
 
-use super::execute::Recording;
-use super::histories::Histories;
+use dry_run::execute::{Recording, fail_count};
+use dry_run::histories::Histories;
 use super::options::Options;
-use super::status_edit::{self, AgentRef, Membership, OperationResult};
-use super::telling::Telling;
-use crate::failure::Failure;
-use crate::output::Entry;
-use model::{ExitCode, Interval, OcfCode, OpKey};
+use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
+use dry_run::reporter::Telling;
+use diagnostics::Failure;
+use output::Entry;
+use model::{ExitCode, OcfCode, OpKey};
 use scheduler::Cluster;
 use xml::Element;
 
@@ -217,36 +217,6 @@ fn inject_operation(
         status_edit::record_result(state, names, &agent, &result, histories)
             .map_err(|error| Failure::new(ExitCode::NOSUCH, error))
     })
-}
-
-/// Counts a failure, or makes it fatal, and notes when it was. A success, and a probe that found nothing running, are
-/// no failures.
-pub(super) fn fail_count(
-    telling: &mut Telling<'_, '_>,
-    state: &mut Element,
-    resource: &str,
-    result: &OperationResult<'_>,
-    fatal: bool,
-) {
-    let interval: Interval = result.interval;
-    if result.rc == OcfCode::OK || (result.rc == OcfCode::NOT_RUNNING && interval.is_zero()) {
-        return;
-    }
-    let suffix = format!("{resource}#{}_{}", result.task, interval.as_ms());
-    let name = format!("fail-count-{suffix}");
-    let before = status_edit::attribute(state, &name).and_then(|count| count.parse::<i32>().ok());
-    let count = if fatal { "INFINITY".to_owned() } else { before.unwrap_or(0).saturating_add(1).to_string() };
-    for (name, value) in [(name, count), (format!("last-failure-{suffix}"), result.at.to_string())] {
-        let id = state.id().unwrap_or_default().to_owned();
-        telling.detail(format_args!("Injecting attribute {name}={value} into /node_state '{id}'"), || {
-            Entry::new("inject_attr")
-                .attr("name", &name)
-                .attr("value", &value)
-                .attr("node_path", "/node_state")
-                .attr("cib_node", &id)
-        });
-        status_edit::set_attribute(state, &name, &value);
-    }
 }
 
 #[cfg(test)]

@@ -4,23 +4,19 @@
 //! Decides: what is told and in which order, what a simulated execution leaves behind. Given: a CIB from a file, a pipe or
 //! the CIB manager. Leaves to others: the plan (`scheduler`), the order of its execution (`graph::walk`).
 
-mod execute;
-mod histories;
 mod inject;
 mod options;
 mod profile;
 mod source;
-mod status_edit;
 mod summary;
-mod telling;
 
 use crate::command_line::{self, Tool};
-use crate::date;
-use crate::failure::Failure;
-use crate::log::Log;
-use crate::output::{Entry, Format, Output};
-use crate::status::{Counts, Sections, Show};
-use execute::Recording;
+use output::date;
+use diagnostics::Failure;
+use diagnostics::log::Log;
+use output::{Entry, Output};
+use status::{Counts, Sections, Show};
+use dry_run::execute::{self, Recording};
 use model::{CompatLevel, ExitCode, WallTime};
 use options::Options;
 use scheduler::{Cluster, ConfigIssue, Schedule, ScoreLine, UTILIZATION_BY};
@@ -28,7 +24,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
 use std::time::SystemTime;
-use telling::Telling;
+use dry_run::reporter::Telling;
 use xml::Element;
 
 /// The program.
@@ -54,21 +50,6 @@ pub fn run(
     err: &mut dyn Write,
 ) -> ExitCode {
     command_line::run(args, out, err, |options, out| work(options, now, input, out, false))
-}
-
-/// The CIB as it would be after the transition that its cluster's scheduler would begin now, if all went well.
-pub(crate) fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
-    let (mut printed, mut told) = (io::sink(), io::sink());
-    let mut out = Output::new("crm_simulate", "", Format::Text, true, &mut printed, &mut told);
-    let mut telling = Telling::new(&mut out, false);
-    let schedule = scheduler::schedule(cluster, &scheduler::Options::default());
-    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: now };
-    let cib = cluster.cib.clone();
-    // What is told goes nowhere, so that cannot fail.
-    match execute::execute(&mut telling, cluster, schedule.graph, cib, &[], recording) {
-        Ok((cib, _)) => cib,
-        Err(_) => cluster.cib.clone(),
-    }
 }
 
 fn work(
@@ -129,21 +110,6 @@ impl Moment {
     fn of(self, cib: &Element) -> WallTime {
         self.wanted.or_else(|| Moment::recorded(cib).map(WallTime::from_secs)).unwrap_or(self.now)
     }
-}
-
-/// Carries out a graph without a word; none if it cannot be carried out.
-pub(crate) fn executed(
-    cluster: &scheduler::Cluster,
-    graph: graph::TransitionGraph,
-    cib: Element,
-    at: WallTime,
-) -> Option<Element> {
-    let (mut out, mut err) = (io::sink(), io::sink());
-    let mut output = Output::new("crm_simulate", "", crate::output::Format::Text, true, &mut out, &mut err);
-    let mut telling = Telling::new(&mut output, false);
-    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at };
-    let (cib, sound) = execute::execute(&mut telling, cluster, graph, cib, &[], recording).ok()?;
-    sound.then_some(cib)
 }
 
 struct Simulation<'a, 'o, 'w> {

@@ -2,11 +2,11 @@
 //! `--profile`: how long reading and scheduling take, file by file.
 
 use super::source::usable;
-use super::telling::Telling;
+use dry_run::reporter::Telling;
 use super::{Moment, Options};
-use crate::cib_access::{read_file, with_status};
-use crate::failure::{Failure, system_words};
-use crate::output::Entry;
+use cib_client::{read_file, with_status};
+use diagnostics::{Failure, system_words};
+use output::Entry;
 use model::{ExitCode, LegacyRc};
 use nix::time::{ClockId, clock_gettime};
 use std::fs;

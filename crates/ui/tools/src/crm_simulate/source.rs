@@ -5,13 +5,13 @@
 //! to others: what is in it.
 
 use super::options::{Options, Source};
-use super::telling::Telling;
-use crate::acceptable::acceptable;
-use crate::cib_access::{
+use dry_run::reporter::Telling;
+use cib_client::upgrade::acceptable;
+use cib_client::{
     CibPlace, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
 };
-use crate::failure::{Failure, system_words};
-use crate::live;
+use diagnostics::{Failure, system_words};
+use cib_client::live;
 use ::cib::schema;
 use graph::TransitionGraph;
 use model::{ExitCode, LegacyRc};

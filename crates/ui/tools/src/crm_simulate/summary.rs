@@ -4,8 +4,8 @@
 //! Decides: how it looks to programs. Given: a schedule. Leaves to others: what happens, and its words for people
 //! (`scheduler::Summary`).
 
-use super::telling::Telling;
-use crate::output::Entry;
+use dry_run::reporter::Telling;
+use output::Entry;
 use scheduler::{Cluster, Passage, ResourceChange, Schedule, Summary};
 
 /// Tells all lines.

@@ -4,9 +4,9 @@
 use super::options::{Changes, Options};
 use super::tickets::{Ticket, states};
 use super::{NOT_ALLOWED, NOTHING, failed, no_ticket, unknown};
-use crate::cib_access::{CibSession, Refused};
-use crate::failure::Failure;
-use crate::output::Output;
+use cib_client::{CibSession, Refused};
+use diagnostics::Failure;
+use output::Output;
 use ::cib::Operation;
 use messages::cib::option;
 use model::{ExitCode, WallTime, parse_bool};

@@ -9,11 +9,11 @@ mod options;
 mod show;
 mod tickets;
 
-use crate::acceptable::acceptable;
-use crate::cib_access::{CibSession, read_file};
+use cib_client::upgrade::acceptable;
+use cib_client::{CibSession, read_file};
 use crate::command_line::{self, Tool};
-use crate::failure::Failure;
-use crate::output::Output;
+use diagnostics::Failure;
+use output::Output;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Detail, Options};
 use show::{Attribute, Constraints, List, States};

@@ -3,8 +3,8 @@
 
 use super::options::Detail;
 use super::tickets::{Ticket, seconds};
-use crate::date;
-use crate::output::{Entry, Message};
+use output::date;
+use output::{Entry, Message};
 use std::collections::BTreeSet;
 use xml::{Element, write_indented};
 

@@ -10,14 +10,14 @@ mod options;
 #[cfg(test)]
 mod tests;
 
-use crate::acceptable::acceptable;
-use crate::cib_access::{
+use cib_client::upgrade::acceptable;
+use cib_client::{
     AccessError, CibAccess, DocumentError, bytes_for, read_bytes_or_stdin, replace_file,
 };
 use crate::command_line::{self, Tool};
-use crate::failure::{Failure, system_words};
-use crate::log::Log;
-use crate::output::Output;
+use diagnostics::{Failure, system_words};
+use diagnostics::log::Log;
+use output::Output;
 use ::cib::Operation;
 use ::cib::schema::{self, SchemaVersion};
 use messages::cib::{Command, option};
@@ -181,7 +181,7 @@ struct Findings {
 
 impl Findings {
     fn note(&mut self, issues: impl IntoIterator<Item = ConfigIssue>) {
-        let reports_deprecations = crate::node_level::node_level().reports_deprecations();
+        let reports_deprecations = cib_client::node_level().reports_deprecations();
         for issue in
             issues.into_iter().filter(|issue| reports_deprecations || issue.about != About::Deprecation)
         {

@@ -4,9 +4,9 @@
 //! Decides: what they are asked, and what their end means. Leaves to others: running them (`agents`).
 
 use super::session::failed;
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
-use crate::status::Block;
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
+use output::{Block};
 use agents::fence::{self, Call};
 use agents::secrets::Secrets;
 use agents::{Description, End, Finder, Invocation, Outcome, run};

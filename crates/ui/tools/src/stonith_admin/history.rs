@@ -4,9 +4,9 @@
 //! Decides: what of it is shown. Given: what the fencer remembers. Leaves to others: order and words (`status::fencing`).
 
 use super::report::{count, list_entry};
-use crate::output::{Entry, Message};
-use crate::status::Block;
-use crate::status::fencing::{Telling, describe, event_entry, later_success};
+use output::{Entry, Message};
+use output::{Block};
+use status::fencing::{Telling, describe, event_entry, later_success};
 use messages::fencer::{HistoryEntry, OpState};
 
 /// One line, with all details. `full`: one of all there are, not the last of its kind.
@@ -69,7 +69,7 @@ impl Message for Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::fencing::sort;
+    use status::fencing::sort;
     use messages::fencer::ActionResult;
     use model::{ExecStatus, WallTime};
 

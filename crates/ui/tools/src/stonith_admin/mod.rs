@@ -11,9 +11,9 @@ mod report;
 mod session;
 
 use crate::command_line;
-use crate::failure::Failure;
-use crate::output::Output;
-use crate::status::fencing;
+use diagnostics::Failure;
+use output::Output;
+use status::{fencing};
 use agents::Finder;
 use messages::fencer::{self, ActionResult, Device, Event, Fence, LevelTarget, OpState, QueryReply, Request};
 use model::{ExecStatus, ExitCode};

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! What `stonith_admin` has found, for people and for programs.
 
-use crate::date;
-use crate::output::{Entry, Message};
-use crate::status::Block;
+use output::date;
+use output::{Entry, Message};
+use output::{Block};
 
 /// Things by their names, with how many there are.
 pub(super) struct List {

@@ -4,7 +4,7 @@
 //! Decides: how long it waits, and what is said of refusals. Leaves to others: what is asked.
 
 use super::options::Options;
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::fencer::{

@@ -5,13 +5,12 @@
 //! done. The command runs as who has logged in, and the daemons ask the kernel who that is.
 
 use super::Ask;
-use super::look::cib;
+use super::state::cib;
 use crate::app::App;
 use crate::reply::{Refusal, Reply};
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use tools::answers;
 use watch::Deed;
 
 /// What somebody wishes.
@@ -43,7 +42,7 @@ pub async fn plan(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let planned = app.think(move || {
         let new = watch::rehearse(&site, &deed, &old)?;
         let took = watch::durations(&old);
-        Ok((answers::plan(&old, new), took))
+        Ok((reports::json::plan(&old, new), took))
     });
     let (report, took) =
         planned.await?.map_err(|why: String| Refusal::new(StatusCode::UNPROCESSABLE_ENTITY, why))?;
@@ -57,7 +56,7 @@ pub async fn plan(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
         Value::from(command),
         Value::from(sight.version()),
         Value::Object(took),
-        report.json.trim()
+        report.trim()
     );
     Ok(Reply::json(text))
 }

@@ -3,10 +3,10 @@
 
 pub mod account;
 pub mod change;
-pub mod look;
+pub mod state;
 pub mod machines;
-pub mod measure;
-pub mod past;
+pub mod metrics;
+pub mod history;
 pub mod stream;
 
 use crate::app::App;

@@ -135,7 +135,7 @@ fn written(text: &str) -> Option<f64> {
 /// What the exporter does not have, and its fail counts: both need the scheduler's view.
 fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
     let begun = Instant::now();
-    let Ok(status) = tools::answers::status(cib, sight.taken, None, None) else { return Vec::new() };
+    let Ok(status) = status::json::status(cib, sight.taken, None, None) else { return Vec::new() };
     let unpacked = begun.elapsed();
     let planned = watch::planning_time(&status.cluster);
     // `_count` belongs to histograms, says promtool of all that have a type: the name is older than that rule.
@@ -147,7 +147,7 @@ fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
         "ha_cluster_pacemaker_migration_threshold",
         "After how many failures a resource is kept off a node",
     );
-    let histories = tools::answers::histories(&status.cluster);
+    let histories = status::json::histories(&status.cluster);
     let histories = histories.unwrap_or_default();
     for node in histories["node"].as_array().into_iter().flatten() {
         for resource in node["resource_history"].as_array().into_iter().flatten() {

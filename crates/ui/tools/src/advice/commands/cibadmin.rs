@@ -2,7 +2,7 @@
 //! Changes as calls of `cibadmin`, which can say everything.
 
 use super::steps::{Action, Step};
-use crate::shell_words::{with_input, word};
+use shell_quoting::{here_document, quote};
 use xml::Element;
 
 /// XML that is longer stands in lines of its own.
@@ -35,7 +35,7 @@ fn call(action: &str, scope: &str, object: &Element) -> String {
     let call = format!("cibadmin --{action} --scope {scope}");
     let text = xml::write_compact(object);
     match text.trim_end() {
-        line if line.len() <= LINE_MAX => format!("{call} --xml-text {}", word(line)),
-        _ => with_input(&format!("{call} --xml-pipe"), &xml::write_indented(object)),
+        line if line.len() <= LINE_MAX => format!("{call} --xml-text {}", quote(line)),
+        _ => here_document(&format!("{call} --xml-pipe"), &xml::write_indented(object)),
     }
 }

@@ -9,7 +9,7 @@ use super::difference::Section;
 use super::has_value;
 use super::objects::{Pairs, Primitive, Resource, Rest, pairs};
 use super::steps::{Action, Step};
-use crate::shell_words::with_input;
+use shell_quoting::here_document;
 use xml::Element;
 
 /// What keeps `crm` from working on a configuration at all: it writes down what is there, to read it again.
@@ -21,7 +21,7 @@ pub(super) fn trap(configuration: &Element) -> Option<&'static str> {
 
 /// The call that loads lines.
 pub(super) fn load(lines: &str) -> String {
-    with_input("crm --force configure load update -", lines)
+    here_document("crm --force configure load update -", lines)
 }
 
 /// A change in `crm`'s words: whole lines to load.

@@ -11,11 +11,12 @@ mod objects;
 mod pcs;
 mod steps;
 
-use super::plan::changed;
-use super::{document, usable};
+use reports::plan::changed;
+use super::document;
+use reports::usable;
 use crate::command_line::{self, CommonOptions, Tool};
-use crate::failure::Failure;
-use crate::output::{Entry, Message, Output};
+use diagnostics::Failure;
+use output::{Entry, Message, Output};
 use clap::{Parser, ValueEnum};
 use difference::{Section, differences};
 use model::{CompatLevel, ExitCode};

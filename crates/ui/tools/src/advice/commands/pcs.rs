@@ -7,7 +7,7 @@
 use super::has_value;
 use super::objects::{Pairs, Primitive, Resource, Rest, pairs};
 use super::steps::{Action, Step};
-use crate::shell_words::word;
+use shell_quoting::quote;
 use xml::Element;
 
 /// Longer calls go on in another line.
@@ -105,9 +105,9 @@ fn primitive(primitive: &Primitive<'_>) -> Option<Vec<String>> {
         parts.push(format!("meta {}", words(&primitive.meta)?));
     }
     let start = match primitive.class {
-        "stonith" => format!("pcs stonith create {id} {}", word(primitive.agent)),
+        "stonith" => format!("pcs stonith create {id} {}", quote(primitive.agent)),
         "ocf" | "systemd" | "lsb" | "service" => {
-            format!("pcs resource create {id} {}", word(&primitive.agent()))
+            format!("pcs resource create {id} {}", quote(&primitive.agent()))
         }
         _ => return None,
     };
@@ -133,7 +133,7 @@ fn constraint(constraint: &Element) -> Option<String> {
     };
     let text = match constraint.name() {
         "rsc_location" => {
-            let (resource, node) = (name(rest.attribute("rsc")?)?, word(rest.attribute("node")?));
+            let (resource, node) = (name(rest.attribute("rsc")?)?, quote(rest.attribute("node")?));
             let (score, options) = (rest.attribute("score")?, options(&mut rest, &["resource-discovery"]));
             format!("pcs --force -- constraint location add {id} {resource} {node} {score}{options}")
         }
@@ -164,7 +164,7 @@ fn constraint(constraint: &Element) -> Option<String> {
 }
 
 fn options(rest: &mut Rest<'_>, names: &[&str]) -> String {
-    let given = names.iter().filter_map(|name| Some(format!(" {name}={}", word(rest.attribute(name)?))));
+    let given = names.iter().filter_map(|name| Some(format!(" {name}={}", quote(rest.attribute(name)?))));
     given.collect()
 }
 
@@ -203,7 +203,7 @@ fn properties(old: &Pairs<'_>, new: &Pairs<'_>) -> Option<Vec<String>> {
         calls.push(call("pcs property set --force", &[changes]));
     }
     for (name, value) in own.iter().filter(|pair| !own_before.contains(pair)) {
-        calls.push(format!("crm_attribute --name {name} --update {}", word(value)));
+        calls.push(format!("crm_attribute --name {name} --update {}", quote(value)));
     }
     for (name, _) in own_before.iter().filter(|(name, _)| own.iter().all(|(other, _)| name != other)) {
         calls.push(format!("crm_attribute --name {name} --delete"));
@@ -221,7 +221,7 @@ fn split<'c>(properties: &Pairs<'c>) -> (Pairs<'c>, Pairs<'c>) {
 fn changes(old: &Pairs<'_>, new: &Pairs<'_>) -> Option<String> {
     let changed: Pairs<'_> = new.iter().copied().filter(|pair| !old.contains(pair)).collect();
     let removed = old.iter().filter(|(name, _)| !new.iter().any(|(other, _)| name == other));
-    let removed = removed.map(|(name, _)| format!("{}=", word(name)));
+    let removed = removed.map(|(name, _)| format!("{}=", quote(name)));
     let changed = Some(words(&changed)?).filter(|changed| !changed.is_empty());
     Some(changed.into_iter().chain(removed).collect::<Vec<String>>().join(" "))
 }
@@ -231,7 +231,7 @@ fn words(pairs: &Pairs<'_>) -> Option<String> {
     let pair = |(name, value): &(&str, &str)| {
         let is_plain = name.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_' || c == '#')
             && !name.contains('=');
-        (is_plain && !value.is_empty()).then(|| word(&format!("{name}={value}")))
+        (is_plain && !value.is_empty()).then(|| quote(&format!("{name}={value}")))
     };
     pairs.iter().map(pair).collect::<Option<Vec<String>>>().map(|words| words.join(" "))
 }

@@ -2,9 +2,9 @@
 //! The commands of `cibadmin`, run by `cibadmin`: a configuration comes out as it went in.
 
 use super::*;
-use crate::acceptable::acceptable;
-use crate::advice::rehearsal::words;
-use crate::cib_access::CibAccess;
+use cib_client::upgrade::acceptable;
+use shell_quoting::split;
+use cib_client::CibAccess;
 use crate::cibadmin::tests::cibadmin_on;
 use std::path::Path;
 
@@ -15,7 +15,7 @@ fn run(commands: &[String], file: &Path) {
             Some((line, input)) => (line, input.strip_suffix("\nEND").unwrap()),
             None => (command.as_str(), ""),
         };
-        let words = words(line).unwrap();
+        let words = split(line).unwrap();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         assert_eq!(words[0], "cibadmin");
         let open = || Ok(CibAccess::open_file(file.to_owned())?);

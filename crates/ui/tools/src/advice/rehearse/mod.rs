@@ -8,11 +8,12 @@ mod real;
 mod report;
 mod stage;
 
-use super::{now, style};
+use output::style;
+use reports::now;
 use crate::command_line::{self, CommonOptions, Tool};
-use crate::failure::Failure;
-use crate::live;
-use crate::output::Output;
+use diagnostics::Failure;
+use cib_client::live;
+use output::Output;
 use ::advice::lint::{self, Advice, Severity};
 use ::advice::rehearse::{self, Outcome, Part, Prop, Trial, WATCHDOG};
 use clap::Parser;

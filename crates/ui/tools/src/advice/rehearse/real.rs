@@ -6,10 +6,10 @@
 
 use super::report::count;
 use super::stage::Stage;
-use crate::cib_access::CibSession;
-use crate::failure::Failure;
-use crate::live;
-use crate::output::{Entry, Message, Output};
+use cib_client::CibSession;
+use diagnostics::Failure;
+use cib_client::live;
+use output::{Entry, Message, Output};
 use ::advice::rehearse::{self, PROOF, Part, seconds};
 use model::{ExitCode, WallTime};
 use std::time::{Duration, Instant};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! How a rehearsal is told.
 
-use crate::advice::Style;
-use crate::output::{Entry, Message};
+use output::Style;
+use output::{Entry, Message};
 use ::advice::lint::{Finding, Severity};
 use ::advice::rehearse::{Outcome, Part, Remark, Trial, seconds};
 use std::fmt::Write as _;

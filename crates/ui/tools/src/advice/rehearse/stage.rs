@@ -3,7 +3,7 @@
 //!
 //! Decides: what a device is asked, and what its answer means. Leaves to others: which devices, and where.
 
-use crate::failure::Failure;
+use diagnostics::Failure;
 use ::advice::rehearse::{Outcome, Prop, WATCHDOG};
 use agents::{Catalogue, Finder, Standard, fence};
 use ipc::ClientOptions;

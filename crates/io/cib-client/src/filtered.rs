@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Scheduling with a CIB that ACLs have filtered.
+//!
+//! The history's digests cover parameters that the user may not read, so to that user every such resource looks changed and
+//! due for a restart that never comes. Tools that schedule assume instead that resources run as they are configured.
+
+use crate::upgrade::acceptable;
+use crate::{CibAccess, acl_facts};
+use ::cib::{Context, Operation, Request, Version, acl};
+use messages::cib::{Command, option};
+use model::WallTime;
+use std::time::Duration;
+use xml::{Element, Escaping};
+
+/// How long the CIB manager may take to report its digest.
+const PING_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Returns whether ACLs have removed anything from `view`, the result of a query for the whole CIB.
+pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
+    match access {
+        CibAccess::File { cib, .. } => return cib != view,
+        CibAccess::Live { .. }
+            if nix::unistd::geteuid().is_root() && std::env::var_os("CIB_user").is_none() =>
+        {
+            return false;
+        }
+        CibAccess::Live { .. } | CibAccess::Far { .. } => {}
+    }
+    let ping = Command::new(Operation::Ping.as_str(), 0, option::SCOPE_LOCAL);
+    let pong = access.call(ping, PING_TIMEOUT).ok().and_then(|answer| answer.data);
+    differs(view, pong.as_ref())
+}
+
+/// Compares a view with the digest of the whole CIB in a ping response.
+fn differs(view: &Element, pong: Option<&Element>) -> bool {
+    let is_same_version = |pong: &&Element| {
+        pong.descend(&["cib_calldata", "cib"]).is_some_and(|root| Version::of(root) == Version::of(view))
+    };
+    if let Some(digest) = pong.filter(is_same_version).and_then(|pong| pong.attr("digest")) {
+        return [Escaping::Modern, Escaping::Legacy].iter().all(|&how| xml::digest_v2(view, how) != digest);
+    }
+    // The CIB has changed in between. It may be filtered if ACLs are enabled.
+    let mut options =
+        view.descend(&["configuration", "crm_config"]).into_iter().flat_map(Element::descendants);
+    options.any(|pair| {
+        pair.attr("name") == Some("enable-acl")
+            && pair.attr("value").and_then(model::parse_bool) == Some(true)
+    })
+}
+
+/// Returns a filtered CIB whose history matches the visible definitions. The result must never be written back.
+pub fn without_definition_changes(view: Element, now: WallTime) -> Element {
+    // The caller reports a CIB that cannot be used.
+    let Ok(usable) = acceptable(&view, |_| {}) else { return view };
+    scheduler::unpack(&usable, now).0.with_current_digests(view)
+}
+
+/// The CIB as a user may see it, in which hidden parameters do not count as changes; if that is nothing, why.
+pub fn view_for_user(cib: &Element, user: &str) -> Result<Element, String> {
+    if !acl::is_restricted(user) {
+        return Ok(cib.clone());
+    }
+    let command = Command { user: Some(user.to_owned()), ..Command::new(Operation::Query.as_str(), 0, 0) };
+    let context = Context { acl: acl_facts(cib), cib_is_valid: true, ..Context::default() };
+    let request = Request::from_message(&command.to_xml()).map_err(|refusal| refusal.to_string())?;
+    let view = ::cib::query(cib, &request, &context).map_err(|refusal| refusal.to_string())?;
+    Ok(if view == *cib { view } else { without_definition_changes(view, context.acl.now) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: WallTime = WallTime::from_secs(1_700_000_000);
+
+    /// A resource that runs with `password=sesame`, configured with these `nvpair`s.
+    fn cib(parameters: &str) -> Element {
+        let digest = xml::digest_v1_sorted(
+            &Element::new("parameters").with_attr("password", "sesame"),
+            Escaping::Modern,
+        );
+        let key = "1:0:0:00000000-0000-0000-0000-000000000000";
+        let text = format!(
+            "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0' have-quorum='1' dc-uuid='1'>\
+             <configuration><crm_config><cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/>\
+             <nvpair id='a' name='enable-acl' value='true'/></cluster_property_set></crm_config>\
+             <nodes><node id='1' uname='n1'/></nodes><resources><primitive id='db' class='ocf' provider='p' type='t'>\
+             <instance_attributes id='i'>{parameters}</instance_attributes></primitive></resources><constraints/></configuration>\
+             <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='1'>\
+             <lrm_resources><lrm_resource id='db' class='ocf' provider='p' type='t'><lrm_rsc_op id='db_last_0' \
+             operation_key='db_start_0' operation='start' crm_feature_set='3.20.5' transition-key='{key}' \
+             transition-magic='0:0;{key}' call-id='2' rc-code='0' op-status='0' interval='0' op-digest='{digest}' \
+             op-force-restart=' password ' op-restart-digest='{digest}'/></lrm_resource></lrm_resources></lrm></node_state>\
+             </status></cib>"
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    const PASSWORD: &str = "<nvpair id='p' name='password' value='sesame'/>";
+
+    fn restarts(cib: &Element) -> bool {
+        let schedule = scheduler::schedule(&scheduler::unpack(cib, NOW).0, &scheduler::Options::default());
+        schedule.actions.iter().any(|action| !action.optional && &*action.key == "db_stop_0")
+    }
+
+    #[test]
+    fn a_hidden_parameter_is_no_change_but_a_later_edit_is() {
+        assert!(!restarts(&cib(PASSWORD)) && restarts(&cib("")));
+        let view = without_definition_changes(cib(""), NOW);
+        assert!(!restarts(&view));
+        let mut edited =
+            cib("<nvpair id='x' name='port' value='1'/><nvpair id='p' name='password' value='new'/>");
+        *edited.child_or_insert("status") = view.child("status").unwrap().clone();
+        assert!(restarts(&edited));
+    }
+
+    #[test]
+    fn the_digest_tells_whether_a_view_is_complete() {
+        let whole = cib(PASSWORD);
+        let pong = |root: Element| {
+            let pong =
+                Element::new("ping_response").with_attr("digest", xml::digest_v2(&whole, Escaping::Modern));
+            pong.with_child(Element::new("cib_calldata").with_child(root))
+        };
+        assert!(!differs(&whole, Some(&pong(whole.clone()))));
+        assert!(differs(&cib(""), Some(&pong(whole.clone()))));
+        assert!(differs(&whole, Some(&pong(whole.clone().with_attr("num_updates", 1)))), "ACLs are enabled");
+    }
+}

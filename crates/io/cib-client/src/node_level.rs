@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The compatibility level for a tool that makes or checks a configuration without asking the cluster.
+
+use model::CompatLevel;
+
+/// Returns this node's level. A machine that is no cluster node has the newest.
+pub fn node_level() -> CompatLevel {
+    compat::pinned_level()
+        .or_else(|| compat::Host::from_environment().node_level())
+        .unwrap_or(CompatLevel::NEWEST)
+}

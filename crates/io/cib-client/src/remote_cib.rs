@@ -1,0 +1,302 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The CIB of a cluster that this machine is not in (`CIB_port`): connects to its manager, and logs in.
+//!
+//! Decides: who is called how, by `CIB_server`, `CIB_port`, `CIB_user`, `CIB_passwd`, `CIB_encrypted`. A password that is not set is
+//! asked for. Leaves to others: frames and encryption (`remote`), what is asked for.
+
+use super::location::{Environment, process_variable, set};
+use messages::cib::{CibMessageError, Command, Reply};
+use model::{ExitCode, parse_bool};
+use nix::sys::termios::{LocalFlags, SetArg, tcgetattr, tcsetattr};
+use remote::{Connection, LinkError, Settings, SettingsError, TlsSide};
+use std::io::{BufRead, Write, stderr, stdin};
+use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
+use tokio::time::timeout;
+use xml::Element;
+
+/// How long the other machine may take to answer a call at all, and to introduce itself.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long it may look at a password: PAM takes its time.
+const LOGIN: Duration = Duration::from_secs(60);
+
+/// The CIB of another machine cannot be had.
+#[derive(Debug, thiserror::Error)]
+pub enum FarError {
+    /// `CIB_port` makes no sense.
+    #[error("CIB_port is '{0}', expected a port from 1 to 65535: the 'remote-tls-port' of the cluster's CIB")]
+    Port(String),
+    /// The password cannot be read.
+    #[error("The password cannot be read ({0}): set CIB_passwd")]
+    Password(std::io::Error),
+    /// Nobody can wait for the network.
+    #[error("{0}")]
+    System(std::io::Error),
+    /// Nobody answers there.
+    #[error("{0} does not answer: {1} (is this the 'remote-tls-port' of its CIB?)")]
+    Connect(String, String),
+    /// Keys or certificates are wrong.
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+    /// The two sides do not understand each other.
+    #[error(
+        "{0}: {1} (CIB_encrypted says 'false' for the 'remote-clear-port' only; both sides need the same kind of keys)"
+    )]
+    Introduction(String, LinkError),
+    /// Name or password are wrong, or the user does not administer that cluster.
+    #[error(
+        "{0} does not let {1} in: it takes the passwords of its own users who are in group haclient, mostly only that of hacluster"
+    )]
+    Refused(String, String),
+    /// The connection has ended.
+    #[error("the connection to {0} is lost: {1}")]
+    Lost(String, LinkError),
+    /// No answer in time.
+    #[error("{0} has not answered within {1:?}")]
+    Late(String, Duration),
+    /// What it says makes no sense.
+    #[error(transparent)]
+    Message(#[from] CibMessageError),
+}
+
+impl FarError {
+    pub fn exit_code(&self) -> ExitCode {
+        match self {
+            FarError::Port(_) => ExitCode::USAGE,
+            FarError::Settings(_) => ExitCode::CONFIG,
+            FarError::Refused(..) | FarError::Message(_) => ExitCode::PROTOCOL,
+            FarError::Late(..) => ExitCode::TIMEOUT,
+            FarError::Password(_) | FarError::System(_) => ExitCode::OSERR,
+            FarError::Connect(..) | FarError::Introduction(..) | FarError::Lost(..) => ExitCode::DISCONNECT,
+        }
+    }
+
+    /// In Pacemaker's words.
+    pub fn reason(&self) -> &'static str {
+        match self {
+            FarError::Port(_) | FarError::Settings(_) => "Invalid argument",
+            FarError::Refused(..) | FarError::Message(_) => "Protocol error",
+            FarError::Late(..) => "Timer expired",
+            _ => "Transport endpoint is not connected",
+        }
+    }
+}
+
+/// Who is called, and as whom.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Callee {
+    server: String,
+    port: u16,
+    user: String,
+    encrypted: bool,
+    key: Option<PathBuf>,
+}
+
+impl Callee {
+    fn of(environment: Environment<'_>) -> Result<Callee, FarError> {
+        let text = |name| set(environment, name).map(|value| value.to_string_lossy().into_owned());
+        let port = text("CIB_port").unwrap_or_default();
+        Ok(Callee {
+            server: text("CIB_server").unwrap_or_else(|| "localhost".to_owned()),
+            port: port.trim().parse().ok().filter(|&port| port != 0).ok_or(FarError::Port(port))?,
+            user: text("CIB_user").unwrap_or_else(|| "hacluster".to_owned()),
+            // A password goes out in clear text only if that is asked for.
+            encrypted: text("CIB_encrypted").and_then(|value| parse_bool(&value)).unwrap_or(true),
+            key: set(environment, "CIB_key_file").map(PathBuf::from),
+        })
+    }
+
+    /// For people.
+    fn name(&self) -> String {
+        format!("{}:{}", self.server, self.port)
+    }
+
+    async fn connect(&self, password: &str) -> Result<Connection, FarError> {
+        let refused = |why: String| FarError::Connect(self.name(), why);
+        let stream = timeout(PATIENCE, TcpStream::connect((self.server.as_str(), self.port))).await;
+        let stream = stream.map_err(|_| refused(format!("nothing within {} s", PATIENCE.as_secs())))?;
+        let stream = stream.map_err(|error| refused(error.to_string()))?;
+        let mut connection = self.introduce(stream).await?;
+        let login = Element::new("cib_command")
+            .with_attr("op", "authenticate")
+            .with_attr("user", &self.user)
+            .with_attr("password", password)
+            .with_attr("hidden", "password");
+        connection.send(&login).map_err(|error| FarError::Lost(self.name(), error))?;
+        let answer = timeout(LOGIN, connection.next_message()).await;
+        let answer = answer.map_err(|_| FarError::Late(self.name(), LOGIN))?;
+        match answer {
+            Ok(answer) if answer.attr("cib_op") == Some("register") => Ok(connection),
+            Err(error @ LinkError::Tls(_)) => Err(FarError::Introduction(self.name(), error)),
+            // Who is refused is hung up on.
+            _ => Err(FarError::Refused(self.name(), self.user.clone())),
+        }
+    }
+
+    async fn introduce(&self, stream: TcpStream) -> Result<Connection, FarError> {
+        let agreed = if self.encrypted {
+            let settings = Settings::of_cib_client();
+            let credentials = settings.cib_client(&self.user, self.key.as_deref())?;
+            Connection::agree(stream, TlsSide::Client, &credentials, &settings, PATIENCE).await
+        } else {
+            Connection::in_clear_text(stream)
+        };
+        agreed.map_err(|error| FarError::Introduction(self.name(), error))
+    }
+}
+
+/// A connection to the CIB manager of another machine.
+pub struct FarManager {
+    runtime: Runtime,
+    connection: Connection,
+    name: String,
+}
+
+impl FarManager {
+    /// Calls whom this process's environment names.
+    pub fn connect() -> Result<FarManager, FarError> {
+        let callee = Callee::of(&process_variable)?;
+        FarManager::log_in(&callee, &password()?)
+    }
+
+    fn log_in(callee: &Callee, password: &str) -> Result<FarManager, FarError> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(FarError::System)?;
+        let connection = runtime.block_on(callee.connect(password))?;
+        Ok(FarManager { runtime, connection, name: callee.name() })
+    }
+
+    /// Has a command done, and waits for what comes of it.
+    pub fn call(&mut self, command: &Command, patience: Duration) -> Result<Reply, FarError> {
+        let (connection, name) = (&mut self.connection, &self.name);
+        let lost = |error| FarError::Lost(name.clone(), error);
+        connection.send(&command.to_xml()).map_err(lost)?;
+        let number = command.call_id.to_string();
+        let answer = async {
+            loop {
+                let message = connection.next_message().await?;
+                // What came too late for an earlier call is nobody's.
+                if message.attr("cib_callid") == Some(&number) {
+                    return Ok(message);
+                }
+            }
+        };
+        let answer = self.runtime.block_on(async { timeout(patience, answer).await });
+        let answer = answer.map_err(|_| FarError::Late(name.clone(), patience))?;
+        Ok(Reply::from_xml(&answer.map_err(lost)?)?)
+    }
+}
+
+/// The user's password there: `CIB_passwd`, or what is typed when it is asked for, once.
+fn password() -> Result<String, FarError> {
+    static TYPED: OnceLock<String> = OnceLock::new();
+    if let Some(password) = process_variable("CIB_passwd") {
+        return Ok(password.to_string_lossy().into_owned());
+    }
+    if let Some(password) = TYPED.get() {
+        return Ok(password.clone());
+    }
+    let password = ask_for_password().map_err(FarError::Password)?;
+    Ok(TYPED.get_or_init(|| password).clone())
+}
+
+fn ask_for_password() -> std::io::Result<String> {
+    let mut errors = stderr().lock();
+    write!(errors, "Password: ")?;
+    errors.flush()?;
+    let input = stdin();
+    // Not a terminal: nothing is shown anyway.
+    let before = tcgetattr(&input).ok();
+    if let Some(before) = &before {
+        let mut silent = before.clone();
+        silent.local_flags.remove(LocalFlags::ECHO);
+        tcsetattr(&input, SetArg::TCSANOW, &silent)?;
+    }
+    let mut line = String::new();
+    let read = input.lock().read_line(&mut line);
+    if let Some(before) = &before {
+        tcsetattr(&input, SetArg::TCSANOW, before)?;
+        writeln!(errors)?;
+    }
+    match read? {
+        0 => Err(std::io::ErrorKind::UnexpectedEof.into()),
+        _ => Ok(line.trim_end_matches(['\n', '\r']).to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::ffi::OsString;
+
+    fn callee(pairs: &[(&str, &str)]) -> Result<Callee, FarError> {
+        let find = |name: &str| pairs.iter().find(|(known, _)| *known == name);
+        Callee::of(&|name| find(name).map(|(_, value)| OsString::from(value)))
+    }
+
+    /// A manager that lets one client in, and answers one question, after something that nobody waits for.
+    fn manager(password: &'static str) -> u16 {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+        let port = listener.local_addr().unwrap().port();
+        std::thread::spawn(move || {
+            runtime.block_on(async {
+                let mut connection = Connection::in_clear_text(listener.accept().await.unwrap().0).unwrap();
+                let login = connection.next_message().await.unwrap();
+                if login.attr("password") != Some(password) {
+                    return;
+                }
+                connection.send(&messages::cib::registered("abc", model::CompatLevel::NEWEST)).unwrap();
+                let question = connection.next_message().await.unwrap();
+                let asked = question.attr("cib_callid").unwrap().parse().unwrap();
+                for call_id in [1, asked] {
+                    let reply = Reply {
+                        op: "cib_query".into(),
+                        call_id,
+                        client_id: None,
+                        options: 0,
+                        rc: model::LegacyRc::OK,
+                        data: Some(Element::new("cib").with_attr("epoch", call_id)),
+                    };
+                    connection.send(&reply.to_xml()).unwrap();
+                }
+                let _end = connection.next_message().await;
+            });
+        });
+        port
+    }
+
+    #[test]
+    fn who_is_let_in_gets_answers() {
+        let callee = |port: u16| {
+            callee(&[("CIB_port", &port.to_string()), ("CIB_server", "127.0.0.1"), ("CIB_encrypted", "no")])
+                .unwrap()
+        };
+        let mut far = FarManager::log_in(&callee(manager("right")), "right").unwrap();
+        let answer = far.call(&Command::new("cib_query", 7, 0), PATIENCE).unwrap();
+        assert_eq!(answer.data.unwrap().attr("epoch"), Some("7"));
+        let refusal = FarManager::log_in(&callee(manager("right")), "wrong").err().unwrap();
+        assert!(matches!(refusal, FarError::Refused(..)), "{refusal}");
+    }
+
+    #[test]
+    fn the_environment_says_who_is_called() {
+        let found = callee(&[("CIB_port", "1234")]).unwrap();
+        assert_eq!((found.name().as_str(), found.user.as_str()), ("localhost:1234", "hacluster"));
+        assert!(found.encrypted, "unless somebody says otherwise");
+        let found = callee(&[
+            ("CIB_port", "1"),
+            ("CIB_encrypted", "false"),
+            ("CIB_server", "n1"),
+            ("CIB_user", "ann"),
+        ]);
+        let found = found.unwrap();
+        assert_eq!((found.name().as_str(), found.user.as_str(), found.encrypted), ("n1:1", "ann", false));
+        for wrong in ["0", "-1", "65536", "tls"] {
+            assert!(matches!(callee(&[("CIB_port", wrong)]), Err(FarError::Port(_))), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Simulated execution of a transition: records in a CIB what the executor, fencer and controller would have
+//! recorded, without running any agent. Used by `crm_simulate`, `crm_resource --restart` and `systole plan`.
+
+pub mod execute;
+pub mod histories;
+pub mod reporter;
+pub mod status_edit;
+
+use execute::Recording;
+use model::{CompatLevel, WallTime};
+use output::{Format, Output};
+use reporter::Telling;
+use scheduler::Cluster;
+use std::io;
+use xml::Element;
+
+/// The CIB as it would be after the transition that its cluster's scheduler would begin now, if all went well.
+pub fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
+    let (mut printed, mut told) = (io::sink(), io::sink());
+    let mut out = Output::new("crm_simulate", "", Format::Text, true, &mut printed, &mut told);
+    let mut telling = Telling::new(&mut out, false);
+    let schedule = scheduler::schedule(cluster, &scheduler::Options::default());
+    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: now };
+    let cib = cluster.cib.clone();
+    // What is told goes nowhere, so that cannot fail.
+    match execute::execute(&mut telling, cluster, schedule.graph, cib, &[], recording) {
+        Ok((cib, _)) => cib,
+        Err(_) => cluster.cib.clone(),
+    }
+}
+
+/// Carries out a graph without a word; none if it cannot be carried out.
+pub fn executed(
+    cluster: &scheduler::Cluster,
+    graph: graph::TransitionGraph,
+    cib: Element,
+    at: WallTime,
+) -> Option<Element> {
+    let (mut out, mut err) = (io::sink(), io::sink());
+    let mut output = Output::new("crm_simulate", "", Format::Text, true, &mut out, &mut err);
+    let mut telling = Telling::new(&mut output, false);
+    let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at };
+    let (cib, sound) = execute::execute(&mut telling, cluster, graph, cib, &[], recording).ok()?;
+    sound.then_some(cib)
+}
+

@@ -1,0 +1,457 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `systole explain`: why a resource is where it is, what is going to be done with it, and what would move it.
+//!
+//! Decides: options, and the look. Given: a CIB. Leaves to others: everything that is said (`advice::explain`).
+
+use super::overview;
+use super::sandbox::Rehearsal;
+use super::moment;
+use status::find::{base_name, find_all, in_order};
+use diagnostics::Failure;
+use diagnostics::names::unknown;
+use output::{Entry, Message, Output, Style};
+use advice::explain::{
+    self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, Term, Verdict, Wish,
+};
+use model::{ExitCode, Score};
+use scheduler::{Cluster, ResourceId, Variant};
+use std::fmt::Write as _;
+use xml::Element;
+
+/// In text, so many parts of a bundle are shown.
+const PARTS_SHOWN: usize = 16;
+/// In text, so many nodes are shown; the other forms have all.
+const NODES_SHOWN: usize = 12;
+/// The actions there are.
+const ACTIONS: [&str; 16] = [
+    "start",
+    "stop",
+    "promote",
+    "demote",
+    "monitor",
+    "probe",
+    "migrate_to",
+    "migrate_from",
+    "reload",
+    "reload-agent",
+    "notify",
+    "cancel",
+    "delete",
+    "lrm_delete",
+    "clear_failcount",
+    "meta-data",
+];
+/// So many are named to who asked for one that there is not.
+const RESOURCES_NAMED: usize = 40;
+
+/// The subject of an explanation.
+#[derive(Clone, Copy, Debug)]
+pub struct Query<'a> {
+    /// A resource or instance ID; `None` selects the overview.
+    pub resource: Option<&'a str>,
+    /// Limits the report to this node.
+    pub node: Option<&'a str>,
+    /// Limits the report to actions of this name.
+    pub action: Option<&'a str>,
+    /// Maximum number of scheduler runs in the search for changes; 0 disables the search.
+    pub tries: usize,
+}
+
+/// Writes the explanation for a [usable](crate::usable) CIB. Fails if the resource, node or action is unknown.
+pub fn report(cib: &Element, query: &Query<'_>, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let now = moment(cib);
+    let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
+    let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
+    let mut rehearsal = Rehearsal::default();
+    let mut perform = |command: &str, cib: &xml::Element| rehearsal.perform(command, cib);
+    let Some(name) = query.resource else {
+        if query.node.is_some() || query.action.is_some() {
+            return Err(Failure::usage("no resource is named; expected RESOURCE with --on and --action"));
+        }
+        let found = explain::overview((cib, now), &cluster, &schedule, query.tries, &mut perform);
+        out.say(&overview::Report { overview: found, style })?;
+        return Ok(ExitCode::OK);
+    };
+    let Some((resource, instances)) = meant_by(&cluster, name) else {
+        return Err(unknown_resource(&cluster, name));
+    };
+    let node = match query.node {
+        Some(wanted) => match cluster.node_named(wanted) {
+            Some(node) => Some(node),
+            None => {
+                let known: Vec<&str> = cluster.nodes.iter().map(|node| &*node.name).collect();
+                let text = unknown("node", wanted, &known, known.join(", "));
+                return Err(Failure::new(ExitCode::NOSUCH, text));
+            }
+        },
+        None => None,
+    };
+    if let Some(action) = query.action
+        && !ACTIONS.iter().any(|known| known.eq_ignore_ascii_case(action))
+    {
+        let text = unknown("action", action, &ACTIONS, ACTIONS.join(", "));
+        return Err(Failure::new(ExitCode::NOSUCH, text));
+    }
+    let question = Question { node, action: query.action.map(str::to_owned) };
+    let mut explanation = explain::explain(&cluster, &schedule, resource, &question);
+    if !instances.is_empty() {
+        let part = |instance| explain::explain(&cluster, &schedule, instance, &question);
+        explanation.parts = instances.into_iter().map(part).collect();
+    }
+    let search = (query.tries > 0).then(|| {
+        let budget = Budget { runs: query.tries, ..Budget::default() };
+        let (cluster, schedule) = (&cluster, &schedule);
+        let wish = Wish { cib, now, cluster, schedule, resource, to: node, budget };
+        explain::smallest_changes(&wish, &mut perform)
+    });
+    out.say(&Report { explanation, search, question, style })?;
+    Ok(ExitCode::OK)
+}
+
+/// The resource that a name means. The configuration knows what a clone or bundle makes instances of by one name, the
+/// cluster each instance by its own: then it is the clone or bundle, with those instances of it that are meant.
+fn meant_by(cluster: &Cluster, name: &str) -> Option<(ResourceId, Vec<ResourceId>)> {
+    let all = find_all(cluster, name);
+    let configured = all.iter().copied().find(|&id| !cluster.resource(id).state.removed);
+    let first = configured.or(all.first().copied())?;
+    if &*cluster.resource(first).id == name && all.len() == 1 {
+        return Some((first, Vec::new()));
+    }
+    let parent = |&id: &ResourceId| cluster.resource(id).parent;
+    let makes_instances =
+        |id: &ResourceId| matches!(cluster.resource(*id).variant, Variant::Clone | Variant::Bundle);
+    let whole = std::iter::successors(Some(first), parent).filter(makes_instances).last();
+    Some((whole.unwrap_or(first), all))
+}
+
+fn unknown_resource(cluster: &Cluster, name: &str) -> Failure {
+    let mut known: Vec<&str> = in_order(cluster).map(|id| base_name(&cluster.resource(id).id)).collect();
+    known.dedup();
+    let all = match known.len() {
+        0 => "none".to_owned(),
+        _ => known.iter().take(RESOURCES_NAMED).copied().collect::<Vec<&str>>().join(", "),
+    };
+    Failure::new(ExitCode::NOSUCH, unknown("resource", name, &known, all))
+}
+
+struct Report {
+    explanation: Explanation,
+    search: Option<Search>,
+    question: Question,
+    style: Style,
+}
+
+fn score(value: i32) -> String {
+    Score::new(i64::from(value)).to_string()
+}
+
+fn signed(value: i32) -> String {
+    if value >= 0 { format!("+{}", score(value)) } else { score(value) }
+}
+
+fn places(places: &[Place]) -> String {
+    if places.is_empty() {
+        return "nowhere".to_owned();
+    }
+    let words: Vec<String> = places.iter().map(|place| format!("{} on {}", place.role, place.node)).collect();
+    words.join(", ")
+}
+
+impl Message for Report {
+    fn text(&self, quiet: bool) -> String {
+        let mut text = String::new();
+        let causes = self.search.as_ref().map_or(&[][..], |search| &search.causes);
+        if self.explanation.kind == "bundle" {
+            self.write_briefly(&mut text, &self.explanation, causes);
+        } else {
+            self.write(&mut text, &self.explanation, "", (quiet, causes));
+        }
+        if let Some(search) = self.search.as_ref().filter(|_| !quiet) {
+            self.write_search(&mut text, search);
+        }
+        self.style.fit(text)
+    }
+
+    fn entry(&self) -> Option<Entry> {
+        let cause = self.search.as_ref().and_then(|search| search.causes.first());
+        let mut entry = report_entry("explanation", &self.explanation, cause);
+        if let Some(search) = &self.search {
+            entry = entry.child(search_entry(search));
+        }
+        Some(entry)
+    }
+}
+
+impl Report {
+    /// What everything is about: where it is and will be, and why.
+    fn write_head(&self, text: &mut String, what: &Explanation, indent: &str, causes: &[String]) {
+        let style = self.style;
+        let within = what.within.as_ref().map(|within| format!(", in {within}")).unwrap_or_default();
+        let _ = writeln!(text, "{indent}{} ({}{within})", style.heading(&what.resource), what.kind);
+        let next = match (what.now == what.next, is_restarted(what)) {
+            (true, true) => style.warning("stays, but is restarted"),
+            (true, false) if !what.now.is_empty() => "stays".to_owned(),
+            (true, false) => "nowhere".to_owned(),
+            (false, _) => style.warning(&places(&what.next)),
+        };
+        let _ = writeln!(text, "{indent}  now     {}", places(&what.now));
+        let _ = writeln!(text, "{indent}  next    {next}");
+        let (first, others) =
+            causes.split_first().map_or((None, &[][..]), |(first, others)| (Some(first), others));
+        // Of itself it is said without its name.
+        let plain = first.map(|cause| cause.replace(&format!(" of {}", what.resource), ""));
+        let says = |cause: String| what.choice.as_ref().is_some_and(|choice| choice.contains(&cause));
+        let is_said = plain.is_some_and(says);
+        let choice = what.choice.as_ref();
+        match first.filter(|_| !is_said) {
+            Some(cause) => {
+                let _ = writeln!(text, "{indent}  because {}", style.warning(cause));
+                for also in others {
+                    let _ = writeln!(text, "{indent}  also    {also}");
+                }
+                if let Some(choice) = choice {
+                    let _ = writeln!(text, "{indent}  so      {choice}");
+                }
+            }
+            None => {
+                if let Some(choice) = choice {
+                    let _ = writeln!(text, "{indent}  because {choice}");
+                }
+                for also in others {
+                    let _ = writeln!(text, "{indent}  also    {also}");
+                }
+            }
+        }
+        for note in what.notes.iter().filter(|note| !causes.contains(note)) {
+            let _ = writeln!(text, "{indent}  note    {}", style.warning(note));
+        }
+    }
+
+    /// A line for each part of something that has many.
+    fn write_briefly(&self, text: &mut String, what: &Explanation, causes: &[String]) {
+        self.write_head(text, what, "", causes);
+        let mut open: Vec<&Explanation> = what.parts.iter().rev().collect();
+        let mut leaves = Vec::new();
+        while let Some(part) = open.pop() {
+            if part.parts.is_empty() {
+                leaves.push(part);
+            }
+            open.extend(part.parts.iter().rev());
+        }
+        let width = leaves.iter().map(|part| part.resource.len()).max().unwrap_or(0);
+        for part in leaves.iter().take(PARTS_SHOWN) {
+            let place = match part.now == part.next {
+                true if is_restarted(part) => format!("{}, is restarted", places(&part.now)),
+                true => places(&part.now),
+                false => format!("{} -> {}", places(&part.now), self.style.warning(&places(&part.next))),
+            };
+            let _ = writeln!(text, "  {:<width$}  {place}", part.resource);
+        }
+        if leaves.len() > PARTS_SHOWN {
+            let _ = writeln!(text, "  ... and {} parts more", leaves.len() - PARTS_SHOWN);
+        }
+        if let Some(part) = leaves.first() {
+            let _ = writeln!(text, "  (systole explain {} tells all of one)", part.resource);
+        }
+    }
+
+    fn write(&self, text: &mut String, what: &Explanation, indent: &str, (quiet, causes): (bool, &[String])) {
+        self.write_head(text, what, indent, causes);
+        if !quiet {
+            self.write_nodes(text, &what.nodes, indent);
+            if let Some((total, terms)) = &what.promotion {
+                let _ = writeln!(text, "{indent}  promotion score {}", score(*total));
+                self.write_terms(text, terms, &format!("{indent}    "));
+            }
+            self.write_actions(text, what, indent);
+        }
+        for part in &what.parts {
+            if !quiet {
+                text.push('\n');
+            }
+            self.write(text, part, &format!("{indent}  "), (quiet, &[]));
+        }
+    }
+
+    fn write_nodes(&self, text: &mut String, nodes: &[NodeView], indent: &str) {
+        let mut shown: Vec<&NodeView> = nodes.iter().collect();
+        if shown.len() > NODES_SHOWN {
+            shown.sort_by_key(|node| (node.verdict != Verdict::Chosen, std::cmp::Reverse(node.score)));
+        }
+        let width = shown.iter().take(NODES_SHOWN).map(|node| node.node.len()).max().unwrap_or(0);
+        for node in shown.iter().take(NODES_SHOWN) {
+            let word = match node.verdict {
+                Verdict::Chosen => self.style.good(node.verdict.as_str()),
+                Verdict::Possible => node.verdict.as_str().to_owned(),
+                _ => self.style.bad(node.verdict.as_str()),
+            };
+            let score = node.score.map_or_else(|| "-".to_owned(), score);
+            let _ = writeln!(text, "{indent}  {:<width$}  {score:>9}  {word}", node.node);
+            // What is among the terms is told with its number.
+            let told = |reason: &&String| !counting(&node.terms).iter().any(|term| term.text == **reason);
+            for reason in node.reasons.iter().filter(told) {
+                let _ = writeln!(text, "{indent}  {:width$}             {reason}", "");
+            }
+            self.write_terms(text, &node.terms, &format!("{indent}  {:width$}  ", ""));
+        }
+        if shown.len() > NODES_SHOWN {
+            let more = shown.len() - NODES_SHOWN;
+            let _ = writeln!(text, "{indent}  ... and {} (--on NODE shows one)", more_nodes(more));
+        }
+    }
+
+    /// The terms, unless there is nothing to them.
+    fn write_terms(&self, text: &mut String, terms: &[Term], indent: &str) {
+        for term in counting(terms) {
+            if term.kind == "node" && term.value == 0 {
+                continue;
+            }
+            let _ = writeln!(text, "{indent}{:>9}  {}", signed(term.value), self.style.faint(&term.text));
+        }
+    }
+
+    fn write_actions(&self, text: &mut String, what: &Explanation, indent: &str) {
+        if !what.parts.is_empty() {
+            return;
+        }
+        if what.actions.is_empty() {
+            let none = match &self.question.action {
+                Some(action) => format!("no {action} is to be done"),
+                None => "nothing is to be done".to_owned(),
+            };
+            let _ = writeln!(text, "{indent}  {none}");
+        }
+        for action in &what.actions {
+            let name = self.style.heading(&action_name(action));
+            let cannot = if action.possible { String::new() } else { self.style.bad(" (cannot be done)") };
+            let _ = writeln!(text, "{indent}  {name}{cannot}: {}", action.why);
+            for wait in &action.waits {
+                let _ = writeln!(text, "{indent}      after {}: {}", wait.action, wait.cause);
+            }
+        }
+    }
+
+    fn write_search(&self, text: &mut String, search: &Search) {
+        let _ = writeln!(text, "\n{}", self.style.heading("What would move it (tried, each alone)"));
+        if search.changes.is_empty() {
+            let _ = writeln!(text, "  no single change that was tried would");
+        }
+        for change in &search.changes {
+            let to = change.to.as_deref().unwrap_or("nowhere");
+            let what = if change.promotion { "promoted on" } else { "goes to" };
+            let _ = writeln!(text, "  {}: {what} {to}", change.text);
+            if let Some(command) = &change.command {
+                let _ = writeln!(text, "      {}", self.style.faint(command));
+            }
+            if !change.also.is_empty() {
+                let shown = change.also.iter().take(5).cloned().collect::<Vec<String>>().join(", ");
+                let more = change.also.len().saturating_sub(5);
+                let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+                let _ = writeln!(text, "      also: {}{more}", self.style.warning(&shown));
+            }
+        }
+        for (node, reasons) in &search.barred {
+            let reasons =
+                if reasons.is_empty() { "no single change is enough".to_owned() } else { reasons.join("; ") };
+            let _ = writeln!(text, "  not to {node} by one change: {reasons}");
+        }
+        if search.untried > 0 {
+            let was = if search.untried == 1 { "was" } else { "were" };
+            let more = more_nodes(search.untried);
+            let _ = writeln!(text, "  ({more} {was} not tried: --on NODE tries one)");
+        }
+        if search.cut {
+            let _ = writeln!(text, "  (not everything was tried: {} runs; --tries allows more)", search.runs);
+        }
+    }
+}
+
+fn is_restarted(what: &Explanation) -> bool {
+    let stops = what.actions.iter().any(|action| action.task == "stop" && action.possible);
+    stops && !what.next.is_empty() || what.parts.iter().any(is_restarted)
+}
+
+/// The terms that count: those from the last that replaced all before it.
+fn counting(terms: &[Term]) -> &[Term] {
+    let from = terms.iter().rposition(|term| term.replaces).unwrap_or(0);
+    terms.get(from..).unwrap_or_default()
+}
+
+fn action_name(action: &ActionView) -> String {
+    let node = action.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+    match (action.task.as_str(), action.interval_ms) {
+        ("monitor", 0) => format!("probe{node}"),
+        (task, 0) => format!("{task}{node}"),
+        (task, every) => format!("{task} every {}{node}", interval(every)),
+    }
+}
+
+fn interval(ms: u64) -> String {
+    if ms.is_multiple_of(1000) { format!("{} s", ms / 1000) } else { format!("{ms} ms") }
+}
+
+// --- for programs -------------------------------------------------------------------------------------------------
+
+fn report_entry(name: &str, what: &Explanation, cause: Option<&String>) -> Entry {
+    let place =
+        |name: &str, place: &Place| Entry::new(name).attr("node", &place.node).attr("role", &place.role);
+    let mut entry = Entry::new(name).attr("resource", &what.resource).attr("kind", &what.kind);
+    entry = entry.attr_opt("within", what.within.as_ref()).attr_opt("cause", cause);
+    if let Some(choice) = &what.choice {
+        entry = entry.attr("choice", choice);
+    }
+    entry = entry.items(what.now.iter().map(|at| place("now", at)));
+    entry = entry.items(what.next.iter().map(|at| place("next", at)));
+    entry = entry.items(what.notes.iter().map(|note| Entry::new("note").text(note)));
+    entry = entry.items(what.nodes.iter().map(node_entry));
+    if let Some((score, terms)) = &what.promotion {
+        let promotion = Entry::new("promotion").attr("score", *score);
+        entry = entry.child(promotion.items(counting(terms).iter().map(term_entry)));
+    }
+    entry = entry.items(what.actions.iter().map(action_entry));
+    entry.items(what.parts.iter().map(|part| report_entry("part", part, None)))
+}
+
+fn node_entry(node: &NodeView) -> Entry {
+    let entry = Entry::new("node").attr("name", &node.node).attr("verdict", node.verdict.as_str());
+    let entry = entry.attr_opt("score", node.score);
+    let entry = entry.items(node.reasons.iter().map(|reason| Entry::new("reason").text(reason)));
+    entry.items(counting(&node.terms).iter().map(term_entry))
+}
+
+fn term_entry(term: &Term) -> Entry {
+    let entry = Entry::new("term").attr("cause", term.kind).attr("value", term.value);
+    entry.attr_opt("source", term.source.as_ref()).text(&term.text)
+}
+
+fn action_entry(action: &ActionView) -> Entry {
+    let entry = Entry::new("action").attr("task", &action.task);
+    let interval = i64::try_from(action.interval_ms).unwrap_or(i64::MAX);
+    let entry = entry.attr("interval-ms", interval).attr_opt("node", action.node.as_ref());
+    let entry = entry.attr("possible", action.possible).attr("why", &action.why);
+    entry.items(action.waits.iter().map(|wait| {
+        let entry = Entry::new("after").attr("action", &wait.action).attr("cause", &wait.cause);
+        entry.attr_opt("constraint", wait.constraint.as_ref())
+    }))
+}
+
+fn search_entry(search: &Search) -> Entry {
+    let entry =
+        Entry::new("changes").attr("runs", search.runs).attr("complete", !search.cut && search.untried == 0);
+    let also = search.causes.iter().skip(1);
+    let entry = entry.items(also.map(|cause| Entry::new("other-cause").text(cause)));
+    let entry = entry.items(search.changes.iter().map(|change| {
+        let entry = Entry::new("change").attr("text", &change.text).attr_opt("to", change.to.as_ref());
+        let entry = entry.attr_opt("role", change.promotion.then_some("Promoted"));
+        let entry = entry.attr_opt("amount", change.amount).attr_opt("command", change.command.as_ref());
+        entry.items(change.also.iter().map(|also| Entry::new("also").text(also)))
+    }));
+    entry.items(search.barred.iter().map(|(node, reasons)| {
+        let entry = Entry::new("barred").attr("node", node);
+        entry.items(reasons.iter().map(|reason| Entry::new("reason").text(reason)))
+    }))
+}
+
+fn more_nodes(count: usize) -> String {
+    format!("{count} more {}", if count == 1 { "node" } else { "nodes" })
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The reports of `systole explain`, `plan` and `lint`, as text, XML or JSON.
+//!
+//! The `advice` crate does the analysis. Each module's `report` runs it on a CIB and writes the result to an
+//! [`Output`]; [`json`] returns the same reports as strings, for the HTTP API.
+
+mod agents;
+pub mod explain;
+pub mod json;
+pub mod lint;
+mod overview;
+pub mod plan;
+mod sandbox;
+
+use cib::schema;
+use cib_client::upgrade::acceptable;
+use diagnostics::Failure;
+use model::{ExitCode, WallTime};
+use output::Output;
+use std::time::SystemTime;
+use xml::Element;
+
+/// The present moment.
+pub fn now() -> WallTime {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
+}
+
+/// The moment a CIB is about: that for which it was recorded (the scheduler's inputs say so), else the present.
+fn moment(cib: &Element) -> WallTime {
+    let recorded = cib.attr("execution-date").and_then(|text| text.parse::<i64>().ok());
+    recorded.filter(|&secs| secs != 0).map_or_else(now, WallTime::from_secs)
+}
+
+/// A CIB as it was found, with its text if it is from a file.
+pub struct Document {
+    pub tree: Element,
+    pub text: Option<String>,
+}
+
+/// A CIB in today's schema, and valid.
+pub fn usable(cib: &Element, out: &mut Output<'_>) -> Result<Element, Failure> {
+    let mut lines = Vec::new();
+    let accepted = acceptable(cib, |line| lines.push(line));
+    let cib = accepted.map_err(|refusal| {
+        lines.iter().for_each(|line| out.error(line));
+        Failure::new(ExitCode::CONFIG, refusal)
+    })?;
+    match schema::validate(&cib).into_iter().next() {
+        Some(issue) => {
+            Err(Failure::new(ExitCode::CONFIG, format_args!("the configuration is not valid: {issue}")))
+        }
+        None => Ok(cib),
+    }
+}
+

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `systole explain` without a resource: what does not run, or is not going to stay as it is, and why.
+//!
+//! Decides: the look. Given: an overview. Leaves to others: everything that is said (`advice::explain`).
+
+use output::{Entry, Message, Style};
+use ::advice::explain::{Fortune, Item, Overview, Place};
+use std::fmt::Write as _;
+
+pub(super) struct Report {
+    pub overview: Overview,
+    pub style: Style,
+}
+
+fn places(places: &[Place]) -> String {
+    if places.is_empty() {
+        return "nowhere".to_owned();
+    }
+    let is_plain = places.iter().all(|place| place.role == "Started");
+    let word = |place: &Place| {
+        if is_plain { place.node.clone() } else { format!("{} on {}", place.role, place.node) }
+    };
+    places.iter().map(word).collect::<Vec<String>>().join(", ")
+}
+
+impl Report {
+    /// Those that have the same cause are told together.
+    fn write_cause(&self, text: &mut String, why: Option<&String>, items: &[&Item]) {
+        let width = items.iter().map(|item| item.resource.len()).max().unwrap_or(0);
+        for item in items {
+            let word = match item.fortune {
+                Fortune::Down | Fortune::Lost | Fortune::Stops => self.style.bad(item.fortune.as_str()),
+                _ => self.style.warning(item.fortune.as_str()),
+            };
+            let (now, next) = (places(&item.now), places(&item.next));
+            let way = match (now == next, item.fortune) {
+                (true, Fortune::Down) if item.now.is_empty() => String::new(),
+                (true, _) => format!(" ({now})"),
+                (false, _) => format!(" ({now} -> {next})"),
+            };
+            let _ = writeln!(text, "{:<width$}  {word}{way}", item.resource);
+        }
+        if let Some(why) = why {
+            let _ = writeln!(text, "    because {why}");
+        }
+    }
+}
+
+impl Message for Report {
+    fn text(&self, _quiet: bool) -> String {
+        let mut text = String::new();
+        let items = &self.overview.items;
+        let mut told: Vec<Option<&String>> = Vec::new();
+        for item in items {
+            let why = item.why.as_ref();
+            if why.is_some() && told.contains(&why) {
+                continue;
+            }
+            told.push(why);
+            let same: Vec<&Item> = match why {
+                Some(_) => items.iter().filter(|other| other.why.as_ref() == why).collect(),
+                None => vec![item],
+            };
+            self.write_cause(&mut text, why, &same);
+        }
+        for line in &self.overview.held_up {
+            let _ = writeln!(text, "{}", self.style.bad(line));
+        }
+        for (node, why) in &self.overview.nodes {
+            let _ = writeln!(text, "node {}: {why}", self.style.heading(node));
+        }
+        let is_well = items.is_empty() && self.overview.held_up.is_empty();
+        let well = match (self.overview.well, is_well) {
+            (0, true) => "there are no resources".to_owned(),
+            (1, true) => "all is well: 1 runs, and stays as it is".to_owned(),
+            (count, true) => format!("all is well: {count} run, and stay as they are"),
+            (0, false) => "nothing else runs".to_owned(),
+            (1, false) => "1 more runs, and stays as it is".to_owned(),
+            (count, false) => format!("{count} more run, and stay as they are"),
+        };
+        let _ = writeln!(text, "{well}");
+        if let Some(item) = items.first() {
+            let _ = writeln!(text, "(systole explain {} tells more, and what would help)", item.resource);
+        }
+        self.style.fit(text)
+    }
+
+    fn entry(&self) -> Option<Entry> {
+        let place = |name: &str, at: &Place| Entry::new(name).attr("node", &at.node).attr("role", &at.role);
+        let entry = Entry::new("overview").attr("well", self.overview.well);
+        let entry = entry.items(self.overview.items.iter().map(|item| {
+            let entry = Entry::new("resource").attr("id", &item.resource);
+            let entry = entry.attr("fortune", item.fortune.as_str()).attr_opt("cause", item.why.as_ref());
+            let entry = entry.items(item.now.iter().map(|at| place("now", at)));
+            entry.items(item.next.iter().map(|at| place("next", at)))
+        }));
+        let held_up = self.overview.held_up.iter().map(|line| Entry::new("held-up").text(line));
+        Some(
+            entry.items(held_up).items(
+                self.overview
+                    .nodes
+                    .iter()
+                    .map(|(node, why)| Entry::new("node").attr("name", node).attr("reason", why)),
+            ),
+        )
+    }
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `systole plan`: what applying a change of the configuration would do, resource by resource.
+//!
+//! Decides: options, exit codes, and the look. Given: two CIBs. Leaves to others: the plan (`advice::plan`), the simulated
+//! execution (`crm_simulate`).
+
+use super::{moment, usable};
+use dry_run::executed;
+use diagnostics::Failure;
+use output::{Entry, Message, Output, Style};
+use advice::plan::{self, Fate, Fenced, Outcome, Plan};
+use cib::patch;
+use model::ExitCode;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use xml::{Element, Escaping};
+
+/// Some service is interrupted.
+const INTERRUPTED: ExitCode = ExitCode::new(1);
+/// A node is fenced.
+const FENCED: ExitCode = ExitCode::new(2);
+/// The cluster does not come to rest.
+const RESTLESS: ExitCode = ExitCode::new(3);
+
+/// Writes the effects of changing `old` to `new` (see [`changed`]), and returns the exit code for the most severe one.
+/// Fails if either CIB is invalid.
+pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+    let new = changed(old, new)?;
+    let (old, new) = (usable(old, out)?, usable(&new, out)?);
+    let now = moment(&old);
+    let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
+    let code = if plan.is_restless() {
+        RESTLESS
+    } else if plan.fences() {
+        FENCED
+    } else if plan.interrupts() {
+        INTERRUPTED
+    } else {
+        ExitCode::OK
+    };
+    out.say(&Report { plan, style })?;
+    Ok(code)
+}
+
+/// The CIB as it would be.
+pub fn changed(old: &Element, new: Element) -> Result<Element, Failure> {
+    if matches!(new.name(), "patch" | "diff") {
+        let applied = patch::apply_unversioned(old, &new, Escaping::Modern);
+        let refused =
+            |error| Failure::new(ExitCode::CONFIG, format_args!("the patchset does not fit OLD: {error}"));
+        return applied.map(|applied| applied.cib).map_err(refused);
+    }
+    let what = "expected <cib>, <configuration> or <diff>";
+    let unknown = || Failure::new(ExitCode::CONFIG, format_args!("NEW is <{}>; {what}", new.name()));
+    plan::combined(old, &new).ok_or_else(unknown)
+}
+
+struct Report {
+    plan: Plan,
+    style: Style,
+}
+
+impl Report {
+    fn write_outcome(&self, text: &mut String, outcome: &Outcome) {
+        let (from, to) = (outcome.from.join(", "), outcome.to.join(", "));
+        let place = match (from.is_empty(), to.is_empty(), from == to) {
+            (_, _, true) => format!("on {from}"),
+            (false, false, _) => format!("{from} -> {to}"),
+            (false, true, _) => format!("on {from}"),
+            _ => format!("on {to}"),
+        };
+        let word = format!("{:<13}", outcome.fate.as_str());
+        let (word, mark) = match outcome.is_interrupted_by_change() {
+            true => (self.style.bad(&word.to_uppercase()), self.style.bad("  (INTERRUPTS SERVICE)")),
+            false => (self.style.good(&word), String::new()),
+        };
+        let _ = writeln!(text, "  {word} {} {place}{mark}", self.style.heading(&outcome.resource));
+        if let Some(instead) = &outcome.instead {
+            let _ = writeln!(text, "                  without the change it would be {instead}");
+        }
+        if !outcome.anyway {
+            self.write_causes(text, &outcome.causes);
+        }
+    }
+
+    fn write_causes(&self, text: &mut String, causes: &[String]) {
+        if causes.is_empty() {
+            let _ = writeln!(
+                text,
+                "                  because of the differences together, none of which alone would do it"
+            );
+        }
+        for cause in causes {
+            let _ = writeln!(text, "                  because of {cause}");
+        }
+    }
+
+    fn write_fenced(&self, text: &mut String, fenced: &Fenced) {
+        let word = self.style.bad(&format!("{:<13}", "FENCED"));
+        let _ = writeln!(text, "  {word} node {}: {}", self.style.heading(&fenced.node), fenced.reason);
+        if !fenced.anyway {
+            self.write_causes(text, &fenced.causes);
+        }
+    }
+
+    /// What happens without the change as well, and what it spares.
+    fn write_anyway(&self, text: &mut String) {
+        let plan = &self.plan;
+        let due = || plan.outcomes.iter().filter(|outcome| outcome.anyway);
+        let fenced = || plan.fenced.iter().filter(|fenced| fenced.anyway);
+        if due().next().is_some() || fenced().next().is_some() {
+            let _ = writeln!(text, "\n{}", self.style.heading("What is due anyway, without the change"));
+            fenced().for_each(|fenced| self.write_fenced(text, fenced));
+            due().for_each(|outcome| self.write_outcome(text, outcome));
+        }
+        if !plan.spared.is_empty() {
+            let _ = writeln!(text, "\n{}", self.style.heading("What the change spares"));
+            plan.spared.iter().for_each(|outcome| self.write_outcome(text, outcome));
+        }
+    }
+
+    fn summary(&self) -> String {
+        let mut counts: BTreeMap<Fate, usize> = BTreeMap::new();
+        for outcome in self.plan.outcomes.iter().filter(|outcome| !outcome.anyway) {
+            *counts.entry(outcome.fate).or_default() += 1;
+        }
+        let mut words: Vec<String> = Vec::new();
+        let fenced = self.plan.fenced.iter().filter(|fenced| !fenced.anyway).count();
+        if fenced > 0 {
+            words.push(format!("{fenced} fenced"));
+        }
+        words.extend(counts.iter().map(|(fate, count)| format!("{count} {}", fate.as_str())));
+        let due = self.plan.outcomes.iter().filter(|outcome| outcome.anyway).count();
+        if due > 0 {
+            words.push(format!("{due} due anyway"));
+        }
+        if words.is_empty() { "nothing runs, and nothing is to be done".to_owned() } else { words.join(", ") }
+    }
+}
+
+impl Message for Report {
+    fn text(&self, quiet: bool) -> String {
+        let plan = &self.plan;
+        let mut text = String::new();
+        if !quiet {
+            let _ = writeln!(text, "{}", self.style.heading("What is different"));
+            for difference in &plan.differences {
+                let _ = writeln!(text, "  {}", difference.text);
+            }
+            if plan.differences.is_empty() {
+                let _ = writeln!(text, "  nothing in the configuration");
+            }
+            let _ = writeln!(text, "\n{}", self.style.heading("What is done, in this order"));
+            for (number, step) in plan.steps.iter().enumerate() {
+                let due = if plan.due_steps.contains(step) { " (due anyway)" } else { "" };
+                let _ = writeln!(text, "  {:>3}  {step}{due}", number + 1);
+            }
+            if plan.steps.is_empty() {
+                let _ = writeln!(text, "  nothing");
+            }
+            let _ = writeln!(text, "\n{}", self.style.heading("What the change does to nodes and resources"));
+        }
+        let by_change = plan.fenced.iter().filter(|fenced| !fenced.anyway);
+        by_change.for_each(|fenced| self.write_fenced(&mut text, fenced));
+        let (untouched, touched): (Vec<&Outcome>, Vec<&Outcome>) =
+            plan.outcomes.iter().partition(|outcome| outcome.fate == Fate::Untouched);
+        let by_change: Vec<&Outcome> = touched.into_iter().filter(|outcome| !outcome.anyway).collect();
+        by_change.iter().for_each(|outcome| self.write_outcome(&mut text, outcome));
+        if by_change.is_empty() && !plan.fences() && !quiet {
+            let _ = writeln!(text, "  nothing");
+        }
+        if !untouched.is_empty() {
+            let names: Vec<&str> =
+                untouched.iter().map(|outcome| outcome.resource.as_str()).take(20).collect();
+            let more = untouched.len().saturating_sub(names.len());
+            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+            let _ = writeln!(text, "  {:<13} {}{more}", Fate::Untouched.as_str(), names.join(", "));
+        }
+        if !quiet {
+            self.write_anyway(&mut text);
+            text.push('\n');
+        }
+        for why in &plan.held_back {
+            let _ = writeln!(text, "{} {why}", self.style.warning("note:"));
+        }
+        let verdict = if plan.is_restless() {
+            self.style.bad("with the change the cluster does not come to rest")
+        } else if plan.interrupts() || plan.fences() {
+            self.style.bad("the change interrupts service")
+        } else {
+            self.style.good("the change interrupts no service")
+        };
+        let _ = writeln!(text, "{}: {verdict}", self.summary());
+        if plan.cut {
+            let _ = writeln!(text, "(there are too many differences to find the cause of everything)");
+        }
+        self.style.fit(text)
+    }
+
+    fn entry(&self) -> Option<Entry> {
+        let plan = &self.plan;
+        let causes = |entry: Entry, causes: &[String], anyway: bool| {
+            let entry = entry.attr("anyway", anyway);
+            entry.items(causes.iter().map(|cause| Entry::new("cause").text(cause)))
+        };
+        let entry = Entry::new("plan").attr("complete", plan.complete).attr("rounds", plan.rounds);
+        let entry = entry.attr("interrupts", plan.interrupts() || plan.fences());
+        let entry = entry.items(plan.differences.iter().map(|difference| {
+            let entry = Entry::new("difference").attr("kind", difference.kind.as_str());
+            let entry = entry.attr("element", &difference.element).attr_opt("id", difference.id.as_ref());
+            entry.text(&difference.text)
+        }));
+        let entry = entry.items(plan.held_back.iter().map(|why| Entry::new("held-back").text(why)));
+        let entry = entry.items(plan.steps.iter().map(|step| Entry::new("step").text(step)));
+        let entry = entry.items(plan.fenced.iter().map(|fenced| {
+            let entry = Entry::new("fenced").attr("node", &fenced.node).attr("reason", &fenced.reason);
+            causes(entry, &fenced.causes, fenced.anyway)
+        }));
+        Some(entry.items(plan.outcomes.iter().map(|outcome| {
+            let entry =
+                Entry::new("resource").attr("id", &outcome.resource).attr("fate", outcome.fate.as_str());
+            let entry = entry.attr("interrupts", outcome.interrupts());
+            let entry = entry.attr_opt("instead", outcome.instead.as_ref());
+            let entry = causes(entry, &outcome.causes, outcome.anyway);
+            let entry = entry.items(outcome.from.iter().map(|node| Entry::new("from").attr("node", node)));
+            entry.items(outcome.to.iter().map(|node| Entry::new("to").attr("node", node)))
+        })))
+    }
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Commands tried on a copy of a CIB, just as they are told to people: by the very programs that will be called.
+//!
+//! Decides: how a line is taken apart (as a shell does, without anything that a shell would replace). Given: a command, a CIB.
+//! Leaves to others: what the command does (the program of its name), and whether that was meant.
+
+use output::EDITING_TOOLS;
+use cib_client::{read_file, replace_file};
+use std::ffi::OsStr;
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use tempfile::TempDir;
+use xml::Element;
+
+/// A place to try commands at, made when the first is tried.
+#[derive(Default)]
+pub(super) struct Rehearsal {
+    stage: Option<(TempDir, PathBuf)>,
+}
+
+impl Rehearsal {
+    /// The CIB after a command; none if it was refused, or could not be tried.
+    pub fn perform(&mut self, command: &str, cib: &Element) -> Option<Element> {
+        let words = shell_quoting::split(command)?;
+        let (name, arguments) = words.split_first()?;
+        if !EDITING_TOOLS.contains(&name.as_str()) {
+            return None;
+        }
+        if self.stage.is_none() {
+            self.stage = Some((tempfile::tempdir().ok()?, std::env::current_exe().ok()?));
+        }
+        let (folder, program) = self.stage.as_ref()?;
+        let file = folder.path().join("cib.xml");
+        replace_file(&file, cib.to_string().as_bytes()).ok()?;
+        let mut call = Command::new(program);
+        call.arg0(OsStr::new(name)).args(arguments).env("CIB_file", &file);
+        for variable in ["CIB_shadow", "CIB_port", "PCMK_stderr", "HA_stderr"] {
+            call.env_remove(variable);
+        }
+        call.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        call.status().ok()?.success().then(|| read_file(&file).ok())?
+    }
+}
+

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How a cluster was at a moment, and its form for programs: the elements of `crm_mon --output-as=json` by section and name.
+
+use crate::excerpt::{Places, excerpt};
+use crate::fencing::Fencing;
+use crate::verdict::{Pieces, Told};
+use model::WallTime;
+use scheduler::Cluster;
+use std::sync::Arc;
+use xml::Element;
+
+/// One look at it.
+#[derive(Clone, Debug, Default)]
+pub struct Sight {
+    /// Grows with whatever has changed.
+    pub number: u64,
+    /// When.
+    pub taken: WallTime,
+    /// Through which of the site's places.
+    pub place: usize,
+    /// It is Pacemaker's daemons that answer there: what our scheduler plans need not be what theirs does.
+    pub is_foreign: bool,
+    /// The CIB; none if nobody answers.
+    pub cib: Option<Element>,
+    /// What is known of fencing, if the fencer answers.
+    pub fencing: Fencing,
+    /// How it is.
+    pub(crate) told: Arc<Told>,
+    /// Why there is nothing to be seen, or less than there should be.
+    pub trouble: Option<String>,
+}
+
+impl Sight {
+    /// As it is in a CIB.
+    pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Sight {
+        Sight::with_rest(cib, taken, node, fencing).0
+    }
+
+    /// The same, with what is left over: clearing that away takes time in a large cluster, which has time until all is told.
+    pub fn with_rest(
+        cib: Element,
+        taken: WallTime,
+        node: Option<&str>,
+        fencing: Fencing,
+    ) -> (Sight, Option<Cluster>) {
+        let (told, rest, trouble) = match status::json::status(&cib, taken, node, fencing.clone()) {
+            Ok(status) => (Told::new(status.pieces), Some(status.cluster), None),
+            Err(why) => (Told::default(), None, Some(why)),
+        };
+        let told = Arc::new(told);
+        (Sight { taken, cib: Some(cib), fencing, told, trouble, ..Sight::default() }, rest)
+    }
+
+    /// How it is after a change, found out from what the change is about; none if that is too much of the cluster.
+    pub fn after(
+        &self,
+        cib: &Element,
+        taken: WallTime,
+        node: Option<&str>,
+        fencing: Fencing,
+        places: &mut Places,
+    ) -> Option<Sight> {
+        let before = self.cib.as_ref().filter(|_| self.trouble.is_none())?;
+        let excerpt = excerpt(places, before, cib)?;
+        let status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
+        let told = Arc::new(self.told.with(status.pieces, |key| excerpt.is_about(key)));
+        Some(Sight { taken, cib: Some(cib.clone()), fencing, told, ..Sight::default() })
+    }
+
+    /// How it is, in pieces.
+    pub fn pieces(&self) -> &Pieces {
+        &self.told.pieces
+    }
+
+    /// What a user may see of it.
+    pub fn for_user(&self, user: &str) -> Sight {
+        let Some(cib) = &self.cib else { return self.clone() };
+        match cib_client::filtered::view_for_user(cib, user) {
+            Ok(seen) if seen == *cib => self.clone(),
+            Ok(seen) => {
+                let sight = Sight::of(framed(seen, cib), self.taken, None, self.fencing.clone());
+                Sight { number: self.number, place: self.place, is_foreign: self.is_foreign, ..sight }
+            }
+            Err(why) => Sight {
+                number: self.number,
+                taken: self.taken,
+                place: self.place,
+                trouble: Some(format!("{user} may see nothing of the cluster: {why}")),
+                ..Sight::default()
+            },
+        }
+    }
+
+    /// The version of the configuration that was seen.
+    pub fn version(&self) -> String {
+        let number = |name| self.cib.as_ref().and_then(|cib| cib.attr(name)).unwrap_or("0");
+        format!("{}.{}", number("admin_epoch"), number("epoch"))
+    }
+
+    /// What has changed (see [`crate::difference`]), with what tells it from other changes.
+    pub fn change(&self, revision: &str, changes: &str) -> String {
+        format!(
+            "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{},{changes}}}",
+            serde_json::Value::from(revision),
+            self.taken.secs,
+            serde_json::Value::from(self.version()),
+            serde_json::Value::from(self.trouble.as_deref()),
+        )
+    }
+
+    /// All of it, as an object of sections, each an object by name.
+    pub fn to_json(&self, revision: &str) -> String {
+        let mut text = format!(
+            "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{}",
+            serde_json::Value::from(revision),
+            self.taken.secs,
+            serde_json::Value::from(self.version()),
+            serde_json::Value::from(self.trouble.as_deref()),
+        );
+        text.push_str(",\"state\":{");
+        let mut open: Option<&str> = None;
+        for ((section, name), piece) in self.pieces() {
+            match open {
+                Some(same) if same == section => text.push(','),
+                before => {
+                    text.push_str(if before.is_some() { "}," } else { "" });
+                    text.push_str(&format!("{}:{{", serde_json::Value::from(section.as_str())));
+                    open = Some(section);
+                }
+            }
+            text.push_str(&format!("{}:{piece}", serde_json::Value::from(name.as_str())));
+        }
+        text.push_str(if open.is_some() { "}}}" } else { "}}" });
+        text
+    }
+}
+
+/// What a user may see of a CIB, as a CIB: with the versions and the empty sections that make it one, and tell nothing.
+fn framed(mut seen: Element, whole: &Element) -> Element {
+    for name in ["validate-with", "admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"] {
+        seen.set_attr_opt(name, whole.attr(name));
+    }
+    for section in ["crm_config", "nodes", "resources", "constraints"] {
+        seen.child_or_insert("configuration").child_or_insert(section);
+    }
+    seen.child_or_insert("status");
+    seen
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)] // a test may
+mod tests {
+    use super::*;
+
+    fn cib(resource: &str) -> Element {
+        let text = format!(
+            "<cib validate-with='pacemaker-4.0' admin_epoch='1' epoch='7' num_updates='0'><configuration><crm_config/><nodes>\
+             <node id='1' uname='n1'/></nodes><resources><primitive id='{resource}' class='ocf' provider='p' type='t'/>\
+             </resources><constraints/></configuration><status/></cib>"
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn a_state_has_its_elements_by_name() {
+        let sight = Sight::of(cib("vip"), WallTime::from_secs(9), None, None);
+        let json: serde_json::Value = serde_json::from_str(&sight.to_json("a-1")).unwrap();
+        assert_eq!(json["revision"], "a-1");
+        assert_eq!(json["configuration"], "1.7");
+        assert_eq!(json["trouble"], serde_json::Value::Null);
+        assert_eq!(json["state"]["resource"]["vip"]["role"], "Stopped");
+        assert_eq!(json["state"]["node"]["n1"]["online"], false);
+        assert_eq!(json["state"]["summary"]["current_dc"]["present"], false);
+    }
+
+    #[test]
+    fn names_stay_text() {
+        let name = "x&lt;script&gt;&quot;&#10;}";
+        let mut sight = Sight::of(cib(name), WallTime::from_secs(9), None, None);
+        sight.trouble = Some("\"\n</script>".into());
+        let json: serde_json::Value = serde_json::from_str(&sight.to_json("\"")).unwrap();
+        assert_eq!(json["state"]["resource"]["x<script>\"\n}"]["id"], "x<script>\"\n}");
+        assert_eq!(json["trouble"], "\"\n</script>");
+    }
+
+    #[test]
+    fn who_may_see_nothing_is_told_so() {
+        let mut cib = cib("vip");
+        let acls = "<acls><acl_target id='ann'/></acls>";
+        let options = "<cluster_property_set id='o'><nvpair id='a' name='enable-acl' value='true'/></cluster_property_set>";
+        let configuration = cib.child_mut("configuration").unwrap();
+        configuration.push(xml::parse(acls).unwrap());
+        configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
+        let sight = Sight::of(cib, WallTime::from_secs(9), None, None);
+        let seen = sight.for_user("ann");
+        assert!(seen.pieces().is_empty() && seen.cib.is_none());
+        assert!(seen.trouble.unwrap().contains("ann may see nothing"));
+        assert_eq!(sight.for_user("root").pieces(), sight.pieces());
+    }
+
+    #[test]
+    fn who_may_see_a_part_sees_that_part() {
+        let mut cib = cib("vip");
+        let acls = "<acls><acl_role id='r'><acl_permission id='p' kind='read' xpath='/cib/configuration/nodes'/></acl_role>\
+                    <acl_target id='ann'><role id='r'/></acl_target></acls>";
+        let options = "<cluster_property_set id='o'><nvpair id='a' name='enable-acl' value='true'/></cluster_property_set>";
+        let configuration = cib.child_mut("configuration").unwrap();
+        configuration.push(xml::parse(acls).unwrap());
+        configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
+        let seen = Sight::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
+        assert_eq!((seen.trouble.as_deref(), seen.version().as_str()), (None, "1.7"));
+        let has = |section: &str| seen.pieces().keys().any(|(known, _)| known == section);
+        assert!(has("node") && !has("resource"));
+    }
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! How the cluster is, why, and what is wrong with its configuration: now or at a moment before.
+
+use super::Ask;
+use crate::app::App;
+use crate::reply::{Refusal, Reply};
+use hyper::StatusCode;
+use std::sync::Arc;
+use watch::Sight;
+use xml::Element;
+
+/// What `systole explain` tries if nothing else is said.
+const TRIES: u64 = 80;
+
+pub async fn state(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
+    let sight = app.sight(ask.visitor()?, ask.parameter("at")).await?;
+    Ok(Reply::json(sight.to_json(&app.watch.revision(sight.number))))
+}
+
+pub async fn explain(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
+    let tries = ask.number("tries", TRIES, (0, 200))?;
+    let owned = |name| ask.parameter(name).map(str::to_owned);
+    let (resource, node) = (owned("resource"), owned("node"));
+    let (cib, key) = seen(&app, &ask).await?;
+    let key = format!("explain {key} {tries} {resource:?} {node:?}");
+    let tries = usize::try_from(tries).unwrap_or(0);
+    let job = move || reports::json::explain(&cib, resource.as_deref(), node.as_deref(), tries);
+    let text = app.recall(key, job).await?;
+    app.offer(&text);
+    Ok(Reply::json(text.to_string()))
+}
+
+pub async fn lint(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
+    let (cib, key) = seen(&app, &ask).await?;
+    let text = app.recall(format!("lint {key}"), move || reports::json::lint(&cib)).await?;
+    Ok(Reply::json(text.to_string()))
+}
+
+pub async fn configuration(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
+    let sight = app.sight(ask.visitor()?, ask.parameter("at")).await?;
+    let configuration = cib(&sight)?.child("configuration").map(xml::write_indented).unwrap_or_default();
+    let answer = serde_json::json!({ "configuration": sight.version(), "text": configuration });
+    Ok(Reply::json(answer.to_string()))
+}
+
+/// The CIB that a look has seen.
+pub fn cib(sight: &Sight) -> Result<&Element, Refusal> {
+    sight.cib.as_ref().ok_or_else(|| {
+        let why = sight.trouble.clone().unwrap_or_else(|| "No cluster answers".to_owned());
+        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
+    })
+}
+
+/// The CIB that is asked about, and what tells it from all others.
+async fn seen(app: &App, ask: &Ask) -> Result<(Element, String), Refusal> {
+    let (visitor, at) = (ask.visitor()?, ask.parameter("at"));
+    let sight = app.sight(visitor, at).await?;
+    let cib = cib(&sight)?.clone();
+    let updates = cib.attr("num_updates").unwrap_or("0");
+    // Those whom the CIB's ACLs concern see it in their own way.
+    let user = if watch::is_restricted(&visitor.name) { &visitor.name } else { "" };
+    let key = format!("{:?} {}.{updates} {user:?}", at.unwrap_or_default(), sight.version());
+    Ok((cib, key))
+}
