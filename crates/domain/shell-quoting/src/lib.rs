@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text that a POSIX shell reads back as it is, whatever stands in it.
+//! Quoting and splitting of POSIX shell words.
 
-/// One word of a command line.
+/// Returns `text` as one shell word, quoted only if necessary.
 pub fn quote(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-+:=,@%".contains(c);
     if !text.is_empty() && text.chars().all(is_plain) {
@@ -15,7 +15,7 @@ pub fn single_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-/// A command that reads lines from its standard input, with these lines.
+/// Appends `lines` to `command` as a here-document that is not expanded.
 pub fn here_document(command: &str, lines: &str) -> String {
     let mut end = "END".to_owned();
     while lines.lines().any(|line| line == end) {
@@ -24,7 +24,7 @@ pub fn here_document(command: &str, lines: &str) -> String {
     format!("{command} <<'{end}'\n{}\n{end}", lines.trim_end_matches('\n'))
 }
 
-/// The words of a command line; none if a quote is not ended.
+/// Splits a command line into words, without any expansion. Returns `None` for an unterminated quote.
 pub fn split(line: &str) -> Option<Vec<String>> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -1,37 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reading XML documents that people name: files, compressed or not, the standard input, and text on a command line.
-//!
-//! Decides: how much is read, and what is said when it cannot be. Leaves to others: what is well-formed (`xml`).
+//! Reads XML documents from files (plain or bzip2) and standard input, with a size limit.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Element, ParseError};
 
-/// What is read at most, in bytes, after decompression.
+/// Maximum document size after decompression.
 const BYTES_MAX: u64 = 1 << 30;
 
-/// A document could not be had.
+/// An error reading or parsing a document.
 #[derive(Debug, thiserror::Error)]
 pub enum DocumentError {
-    /// It could not be read.
     #[error("Could not read input XML: {}: {}", path.display(), diagnostics::system_words(source))]
     Read {
-        /// Which file (`-`: the standard input).
+        /// `-` for standard input.
         path: PathBuf,
-        /// Why.
         source: io::Error,
     },
-    /// It is no XML.
     #[error("Could not read input XML: {}: {source}", path.display())]
     Parse {
-        /// Which file (`-`: the standard input).
+        /// `-` for standard input.
         path: PathBuf,
-        /// Why, with line and column.
         source: ParseError,
     },
-    /// It is no CIB.
-    #[error("The input is no CIB: expected a <cib> element, found <{0}>")]
+    #[error("The input is not a CIB: expected a <cib> element, found <{0}>")]
     NotACib(String),
 }
 
@@ -48,7 +41,7 @@ impl DocumentError {
         }
     }
 
-    /// Where, and what is wrong there, without the lead.
+    /// Returns the path and the error, without the "Could not read" prefix.
     pub fn place_and_problem(&self) -> String {
         match self {
             DocumentError::Read { path, source } => {
@@ -60,18 +53,18 @@ impl DocumentError {
     }
 }
 
-/// Reads a document from a file (decompressed if its name says so).
+/// Reads a document from a file, decompressing it if the name ends in `.bz2`.
 pub fn read_file(path: &Path) -> Result<Element, DocumentError> {
     let read = |source| DocumentError::Read { path: path.to_owned(), source };
     let (mut source, can_be_read_again) = open(path).map_err(read)?;
     if can_be_read_again && let Some(tree) = in_pieces(&mut source) {
         return Ok(tree);
     }
-    // Whatever there is to be said is said of the whole.
+    // Parse the complete text to get an accurate error.
     parse(path, &read_bytes(path)?)
 }
 
-/// What is in a file, and whether it can be opened again to read the same.
+/// Returns a reader, and whether the file is regular and so can be read twice.
 fn open(path: &Path) -> io::Result<(Box<dyn Read>, bool)> {
     let file = File::open(path)?;
     let is_regular = file.metadata()?.is_file();
@@ -87,8 +80,8 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
     bytes.map_err(|source| DocumentError::Read { path: path.to_owned(), source })
 }
 
-/// Reads a document through a buffer that stays in the processor's cache: for the text of a large cluster's CIB, new
-/// memory would cost as much as half of the parsing. None if there is anything wrong.
+/// Parses through a buffer that fits the CPU cache: for a large CIB, fresh memory for the whole text would cost half as
+/// much as the parsing. Returns `None` on any error.
 fn in_pieces(source: &mut dyn Read) -> Option<Element> {
     const PIECE: usize = 1 << 18;
     let (mut buffer, mut filled) = (vec![0; PIECE], 0);
@@ -112,12 +105,12 @@ fn in_pieces(source: &mut dyn Read) -> Option<Element> {
     }
 }
 
-/// What is in a file (decompressed if its name says so), or comes from the standard input if that is what `-` stands for.
+/// Reads a file, decompressing `.bz2`, or `stdin` if the path is `-`.
 pub fn read_bytes_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Vec<u8>, DocumentError> {
     if path.as_os_str() == "-" { pipe_bytes(stdin) } else { read_bytes(path) }
 }
 
-/// Reads a document from a file, or from the standard input if that is what `-` stands for here.
+/// Parses a file, or `stdin` if the path is `-`.
 pub fn read_file_or_stdin(path: &Path, stdin: &mut dyn Read) -> Result<Element, DocumentError> {
     if path.as_os_str() == "-" { read_pipe(stdin) } else { read_file(path) }
 }
@@ -140,13 +133,13 @@ fn bounded(source: impl Read) -> io::Result<Vec<u8>> {
     source.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > BYTES_MAX {
         return Err(io::Error::other(format!(
-            "larger than {BYTES_MAX} bytes, which is the most that is read"
+            "exceeds the limit of {BYTES_MAX} bytes"
         )));
     }
     Ok(bytes)
 }
 
-/// The CIB with a status section, if it is one.
+/// Adds a status section if there is none. Fails if the root is not `<cib>`.
 pub fn with_status(mut cib: Element) -> Result<Element, DocumentError> {
     if cib.name() != "cib" {
         return Err(DocumentError::NotACib(cib.name().to_owned()));

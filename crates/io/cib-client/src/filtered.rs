@@ -12,7 +12,7 @@ use model::WallTime;
 use std::time::Duration;
 use xml::{Element, Escaping};
 
-/// How long the CIB manager may take to report its digest.
+/// Timeout for the CIB manager's digest.
 const PING_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns whether ACLs have removed anything from `view`, the result of a query for the whole CIB.
@@ -55,7 +55,8 @@ pub fn without_definition_changes(view: Element, now: WallTime) -> Element {
     scheduler::unpack(&usable, now).0.with_current_digests(view)
 }
 
-/// The CIB as a user may see it, in which hidden parameters do not count as changes; if that is nothing, why.
+/// Applies `user`'s ACLs to a CIB; hidden parameters do not count as definition changes. Fails if the user may read
+/// nothing.
 pub fn view_for_user(cib: &Element, user: &str) -> Result<Element, String> {
     if !acl::is_restricted(user) {
         return Ok(cib.clone());

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reading and changing a CIB: the running cluster's, by its manager, or one in a file, by the same operations in-process.
+//! Client access to a CIB: through the local CIB manager, a remote one, or in a file or shadow copy.
 //!
-//! Decides: how it is reached, and for whom it is asked (`CIB_user`). Given: a place, by default what the environment
-//! says, and commands. Leaves to others: which CIB is meant (`place`), reading and writing of files (`document`,
-//! `write`), what operations do (`cib`), transport (`ipc`, `far`), who may do what (the manager).
+//! The environment selects the location ([`CibPlace`]) and the ACL user (`CIB_user`). On files, the CIB manager's
+//! operations run in-process. [`CibAccess`] sends raw commands; [`CibSession`] wraps the common ones.
 
 mod document;
 pub mod filtered;
@@ -38,39 +37,34 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use write::write_cib;
 use xml::Element;
 
-/// The CIB cannot be had at all.
+/// An error reaching, reading or saving the CIB. A rejected command is an [`Answer`] instead.
 #[derive(Debug, thiserror::Error)]
 pub enum AccessError {
-    /// The manager cannot be reached.
+    /// The CIB manager is unreachable.
     #[error("{0}")]
     Connect(#[from] ipc::ConnectError),
-    /// The manager went away, or takes too long.
+    /// The CIB manager disconnected or timed out.
     #[error("CIB API call failed: {0}")]
     Request(#[from] ipc::RequestError),
-    /// What it said makes no sense.
+    /// The reply is malformed.
     #[error("CIB API call failed: {0}")]
     Message(#[from] CibMessageError),
-    /// It is that of another machine, and cannot be had.
+    /// The remote connection failed.
     #[error(transparent)]
     Far(#[from] FarError),
-    /// No shadow copy has this name.
     #[error(transparent)]
     ShadowName(#[from] ShadowNameError),
-    /// The file cannot be read.
     #[error("{}", .0.place_and_problem())]
     File(#[from] DocumentError),
-    /// The file's CIB is not valid.
     #[error("{path}: {issue}")]
     Invalid {
-        /// Which file.
         path: PathBuf,
-        /// What is wrong first.
+        /// The first validation error.
         issue: Box<schema::Issue>,
     },
-    /// What was read from a stream cannot be written back.
+    /// A CIB from standard input cannot be saved.
     #[error("Could not write CIB: it was read from the standard input; name a file to change")]
     Stream,
-    /// The file cannot be written.
     #[error(transparent)]
     Write(#[from] WriteError),
 }
@@ -90,13 +84,13 @@ impl AccessError {
         }
     }
 
-    /// Why it cannot be had, in Pacemaker's words.
+    /// Returns Pacemaker's text for this error.
     pub fn reason(&self) -> String {
         match self {
             AccessError::Connect(_) => "Transport endpoint is not connected".to_owned(),
             AccessError::Far(error) => error.reason().to_owned(),
             AccessError::ShadowName(_) => "Invalid argument".to_owned(),
-            // Which file that is, whoever set the environment knows.
+            // The user set the path, so it need not be repeated.
             AccessError::File(error) if error.is_absent() => "No such device or address".to_owned(),
             AccessError::File(_) | AccessError::Invalid { .. } => {
                 "Update does not conform to the configured schema".to_owned()
@@ -108,8 +102,8 @@ impl AccessError {
         }
     }
 
-    /// What tools say, `lead` being what they could not do (`Could not connect to the CIB`). What there is to know beyond
-    /// Pacemaker's words is told before them.
+    /// Converts to a fatal error with the prefix `lead`, such as "Could not connect to the CIB". Further details
+    /// precede Pacemaker's message.
     pub fn failure(&self, lead: &str) -> Failure {
         let failure = Failure::new(self.exit_code(), format_args!("{lead}: {}", self.reason()));
         match self {
@@ -118,7 +112,7 @@ impl AccessError {
             | AccessError::Stream
             | AccessError::Write(_) => Failure::new(self.exit_code(), self),
             AccessError::Connect(error) => failure.with_detail(format_args!(
-                "No cluster answers on this node ({error}); CIB_file or CIB_shadow name a CIB to work on without one"
+                "The cluster is not reachable on this node ({error}); set CIB_file or CIB_shadow to work offline"
             )),
             AccessError::File(error) if error.is_absent() => failure,
             _ => failure.with_detail(self),
@@ -126,23 +120,22 @@ impl AccessError {
     }
 }
 
-/// What a command came to.
+/// The result of a CIB command.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// How it went.
     pub rc: LegacyRc,
-    /// What came out.
+    /// The command's output.
     pub data: Option<Element>,
-    /// What was refused, if that is known: the CIB as it would have become.
+    /// The CIB that a rejected change would have produced, if known.
     pub refused: Option<Element>,
-    /// Why not, where that is known here.
+    /// The reason for a rejection; available only for files.
     pub reason: Option<String>,
-    /// What happened on the way to another schema, where that is known here.
+    /// Schema upgrade events; available only for files.
     pub events: Vec<Event>,
 }
 
 impl Answer {
-    /// What a manager says.
+    /// Converts a CIB manager's reply.
     fn of(reply: Reply) -> Answer {
         let refused = reply.data.clone().filter(|_| !reply.rc.is_ok());
         Answer { rc: reply.rc, data: reply.data, refused, reason: None, events: Vec::new() }
@@ -151,40 +144,38 @@ impl Answer {
 
 /// A CIB that can be read and changed.
 pub enum CibAccess {
-    /// The manager of this node.
+    /// The local CIB manager.
     Live {
-        /// The connection.
         client: Box<ipc::blocking::Client>,
-        /// The number of the last call.
+        /// The last call ID used.
         last_call: i32,
     },
-    /// The manager of another machine.
+    /// A remote CIB manager.
     Far {
-        /// The connection.
         manager: Box<FarManager>,
-        /// The number of the last call.
+        /// The last call ID used.
         last_call: i32,
     },
     /// A file.
     File {
-        /// Which; none for the standard input.
+        /// `None` for standard input.
         path: Option<PathBuf>,
-        /// What is (or will be) in it.
+        /// The content, including unsaved changes.
         cib: Element,
-        /// It is not in it yet.
+        /// There are unsaved changes.
         changed: bool,
-        /// It is known to be valid.
+        /// The content has passed schema validation.
         is_valid: bool,
     },
 }
 
 impl CibAccess {
-    /// What the environment says. `program` is what the manager is told we are.
+    /// Opens the CIB that the environment selects. `program` is the client name sent to the CIB manager.
     pub fn open(program: &str) -> Result<CibAccess, AccessError> {
         CibAccess::open_place(CibPlace::from_environment()?, program)
     }
 
-    /// A given place.
+    /// Opens the CIB at `place`.
     pub fn open_place(place: CibPlace, program: &str) -> Result<CibAccess, AccessError> {
         match place {
             CibPlace::Live => CibAccess::open_live(program),
@@ -202,7 +193,7 @@ impl CibAccess {
         Ok(CibAccess::Live { client: Box::new(client), last_call: 1 })
     }
 
-    /// A file, whatever the environment says.
+    /// Opens and validates a file, ignoring the environment.
     pub fn open_file(path: PathBuf) -> Result<CibAccess, AccessError> {
         let cib = read_file(&path)?;
         CibAccess::of(Some(path), cib)
@@ -217,7 +208,7 @@ impl CibAccess {
         Ok(CibAccess::File { path, cib, changed: false, is_valid: true })
     }
 
-    /// Does a command, and waits for what comes of it.
+    /// Sends a command and waits for its reply.
     pub fn call(&mut self, mut command: Command, timeout: Duration) -> Result<Answer, AccessError> {
         if command.user.is_none() {
             command.user = std::env::var("CIB_user").ok().filter(|user| !user.is_empty());
@@ -232,7 +223,7 @@ impl CibAccess {
             CibAccess::Far { manager, last_call } => {
                 *last_call += 1;
                 let options = command.options | option::SYNC;
-                // The manager knows who has logged in.
+                // The server uses the authenticated user.
                 let command = Command { call_id: *last_call, options, user: None, ..command };
                 Ok(Answer::of(manager.call(&command, timeout)?))
             }
@@ -288,7 +279,7 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
         Ok(data) => Answer { rc: LegacyRc::OK, data, refused: None, reason: None, events },
         Err(refusal) => {
             trace(refusal.notes());
-            // Whom ACLs refuse something need not learn what it was that they may not see.
+            // Do not reveal content that ACLs hide.
             let hidden = matches!(refusal, Refusal::Denied { .. } | Refusal::DeniedPatch { .. });
             let reason = (!hidden).then(|| refusal.to_string());
             if let Refusal::Upgrade { events: told, .. } = &refusal {
@@ -299,7 +290,7 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
     }
 }
 
-/// What the ACLs of a file's CIB depend on, by this machine's clock and groups.
+/// Collects the inputs of ACL evaluation: local time and group membership.
 pub fn acl_facts(cib: &Element) -> acl::Facts {
     let (now, utc_offset_s) = here_and_now();
     let mut groups = acl::Groups::default();
@@ -310,19 +301,19 @@ pub fn acl_facts(cib: &Element) -> acl::Facts {
     acl::Facts { now, utc_offset_s, groups: Arc::new(groups) }
 }
 
-/// Tells what ACLs decided, to those who ask for it.
+/// Logs ACL decisions if tracing is enabled.
 fn trace(notes: &[acl::Note]) {
     let log = Log::of_environment();
     for note in notes {
         let source = Source { file: "acl", function: note.kind.function() };
         if let Some(line) = log.line(Level::Trace, source, note) {
-            // If nobody can be told, there is nobody who wants to know.
+            // A failed trace write is harmless.
             let _ = writeln!(std::io::stderr().lock(), "{line}");
         }
     }
 }
 
-/// The moment, and how far local time is east of Greenwich.
+/// Returns the current time and the local UTC offset in seconds.
 fn here_and_now() -> (WallTime, i32) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));

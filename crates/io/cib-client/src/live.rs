@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB as those want it who only look: once, and whole; and what is known to others than its manager.
-//!
-//! Decides: whom to ask what. Leaves to others: which CIB is meant and how it is reached (`cib_access`).
+//! One-shot queries of the CIB manager, the controller and pacemakerd.
 
 use crate::{AccessError, CibAccess, CibPlace};
 use diagnostics::Failure;
@@ -13,22 +11,20 @@ use model::{CompatLevel, ExitCode, LegacyRc, WallTime};
 use std::time::Duration;
 use xml::Element;
 
-/// How long the manager may take.
+/// Timeout for a CIB query.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The CIB was not had.
+/// A failed CIB query.
 #[derive(Debug, thiserror::Error)]
 pub enum LiveError {
-    /// The manager could not be reached.
     #[error("Could not connect to the CIB manager: {0}")]
     Connect(ipc::ConnectError),
-    /// It refused.
+    /// The query was rejected.
     #[error("Could not query the CIB: {}", .0.text())]
     Refused(LegacyRc),
-    /// It answered without a CIB.
-    #[error("Could not query the CIB: the answer holds none")]
+    /// The reply contained no CIB.
+    #[error("Could not query the CIB: the reply is empty")]
     Empty,
-    /// Anything else.
     #[error(transparent)]
     Access(AccessError),
 }
@@ -53,12 +49,12 @@ impl LiveError {
     }
 }
 
-/// The CIB that the environment says.
+/// Returns the CIB that the environment selects.
 pub fn query_cib() -> Result<Element, LiveError> {
     query(&mut CibAccess::open("systole")?)
 }
 
-/// The same CIB, for scheduling: parameters that ACLs hide do not count as changes.
+/// Returns the CIB for scheduling: parameters that ACLs hide do not count as changes.
 pub fn query_for_scheduling(now: WallTime) -> Result<Element, LiveError> {
     let mut access = CibAccess::open("systole")?;
     let view = query(&mut access)?;
@@ -78,7 +74,7 @@ fn query(cib: &mut CibAccess) -> Result<Element, LiveError> {
     answer.data.ok_or(LiveError::Empty)
 }
 
-/// What is known only to others than the CIB's manager. All of it may be missing: a status is worth printing without.
+/// Status information that is not in the CIB. A field is `None` if its daemon did not reply.
 #[derive(Clone, Debug, Default)]
 pub struct Neighbours {
     /// The state of pacemakerd.
@@ -87,7 +83,7 @@ pub struct Neighbours {
     pub node_name: Option<String>,
 }
 
-/// Asks pacemakerd how it is and the controller which node this is.
+/// Queries pacemakerd's state and the local node name. Both are `None` unless the CIB is the local live one.
 pub fn ask_neighbours(now: WallTime) -> Neighbours {
     if !matches!(CibPlace::from_environment(), Ok(CibPlace::Live)) {
         return Neighbours::default();
@@ -99,7 +95,7 @@ pub fn ask_neighbours(now: WallTime) -> Neighbours {
     Neighbours { pacemakerd_state: attr(ping, "pacemakerd_state"), node_name: attr(node, "uname") }
 }
 
-/// One question without any words of introduction, and what the answer holds; `None` if none came in time.
+/// Sends one request without a hello message. Returns the reply's payload, or `None` on timeout.
 pub fn ask_once(
     server: &str,
     task: &str,
@@ -113,7 +109,7 @@ pub fn ask_once(
     let reference = References::default().next(task, asker, now);
     let request = Envelope::request(task, reference.clone(), server, asker);
     client.request(&request.to_xml(asker, CompatLevel::NEWEST.feature_set()), timeout).map_err(lost)?;
-    // The answer follows the acknowledgement; what was asked by others is not for us.
+    // The reply follows the acknowledgement; skip replies to other requests.
     for _ in 0..8 {
         let Some(event) = client.next_event(timeout).map_err(lost)? else { return Ok(None) };
         match Envelope::from_xml(&event) {

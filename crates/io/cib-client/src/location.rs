@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which CIB is meant, by what the environment says: `CIB_shadow` before `CIB_file` before `CIB_port` before this node's
-//! own manager. A variable that is empty counts as not set.
-//!
-//! Decides: precedence, and where shadow copies are. Given: the environment as a function. Leaves to others: access.
+//! Selects the CIB from the environment. The precedence is `CIB_shadow`, `CIB_file`, `CIB_port`, then the local CIB
+//! manager. Empty variables count as unset.
 
 use std::ffi::{OsStr, OsString};
 use std::fs;
@@ -10,46 +8,42 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-/// A variable of the environment.
+/// An environment variable lookup.
 pub type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
-/// Where a CIB is.
+/// The location of a CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CibPlace {
-    /// With the manager on this node.
+    /// The local CIB manager.
     Live,
-    /// With the manager of another node, over the network.
+    /// A remote CIB manager.
     Remote,
     /// In a shadow copy.
     Shadow {
-        /// Its name.
         name: String,
-        /// Its file.
         path: PathBuf,
     },
-    /// In a file.
     File(PathBuf),
-    /// On the standard input.
     Stdin,
 }
 
-/// A name that no shadow copy can have.
+/// An invalid shadow copy name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("No shadow copy can be called '{0}': expected a name that is no path and without control characters")]
+#[error("Invalid shadow name '{0}': it must not be empty or contain slashes or control characters")]
 pub struct ShadowNameError(pub String);
 
 impl CibPlace {
-    /// What this process's environment says.
+    /// Reads the process environment.
     pub fn from_environment() -> Result<CibPlace, ShadowNameError> {
         CibPlace::of(&process_variable)
     }
 
-    /// The same as if no shadow copy were active.
+    /// Reads the process environment, ignoring `CIB_shadow`.
     pub fn beneath_shadow() -> CibPlace {
         CibPlace::unshadowed(&process_variable)
     }
 
-    /// What an environment says.
+    /// Reads the given environment.
     pub fn of(environment: Environment<'_>) -> Result<CibPlace, ShadowNameError> {
         match set(environment, "CIB_shadow") {
             Some(name) => {
@@ -77,14 +71,14 @@ pub fn shadow_file(name: &str) -> Result<PathBuf, ShadowNameError> {
 }
 
 fn shadow_file_of(environment: Environment<'_>, name: &str) -> Result<PathBuf, ShadowNameError> {
-    // A name with a slash in it would lead out of the folder.
+    // A slash would escape the directory.
     if name.is_empty() || name.contains('/') || name.chars().any(char::is_control) {
         return Err(ShadowNameError(name.to_owned()));
     }
     Ok(shadow_folder(environment).path().join(format!("shadow.{name}")))
 }
 
-/// Makes the folder of shadow copies where it is one of the user's own. Other folders are somebody else's to make.
+/// Creates the shadow directory if it is in the user's home. Other directories must already exist.
 pub fn make_shadow_folder() -> io::Result<()> {
     match shadow_folder(&process_variable) {
         Folder::Home(folder) => fs::DirBuilder::new().recursive(true).mode(0o700).create(folder),
@@ -106,7 +100,7 @@ impl Folder {
     }
 }
 
-/// The cluster's own folder for those who administer it, else one in the user's home.
+/// Returns `CIB_shadow_dir`, the CIB directory for root and hacluster, or else `~/.cib`.
 fn shadow_folder(environment: Environment<'_>) -> Folder {
     if let Some(folder) = set(environment, "CIB_shadow_dir") {
         return Folder::Other(PathBuf::from(folder));

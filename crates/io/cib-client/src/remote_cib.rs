@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB of a cluster that this machine is not in (`CIB_port`): connects to its manager, and logs in.
-//!
-//! Decides: who is called how, by `CIB_server`, `CIB_port`, `CIB_user`, `CIB_passwd`, `CIB_encrypted`. A password that is not set is
-//! asked for. Leaves to others: frames and encryption (`remote`), what is asked for.
+//! Remote CIB administration over TCP or TLS, configured by `CIB_server`, `CIB_port`, `CIB_user`, `CIB_passwd` and
+//! `CIB_encrypted`. Prompts for the password if it is not set.
 
 use super::location::{Environment, process_variable, set};
 use messages::cib::{CibMessageError, Command, Reply};
@@ -18,46 +16,43 @@ use tokio::runtime::Runtime;
 use tokio::time::timeout;
 use xml::Element;
 
-/// How long the other machine may take to answer a call at all, and to introduce itself.
+/// Timeout for the TCP connection, and again for the TLS handshake.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How long it may look at a password: PAM takes its time.
+/// Login timeout; PAM can be slow.
 const LOGIN: Duration = Duration::from_secs(60);
 
-/// The CIB of another machine cannot be had.
+/// An error on a remote CIB connection.
 #[derive(Debug, thiserror::Error)]
 pub enum FarError {
-    /// `CIB_port` makes no sense.
     #[error("CIB_port is '{0}', expected a port from 1 to 65535: the 'remote-tls-port' of the cluster's CIB")]
     Port(String),
-    /// The password cannot be read.
-    #[error("The password cannot be read ({0}): set CIB_passwd")]
+    #[error("Could not read the password ({0}): set CIB_passwd")]
     Password(std::io::Error),
-    /// Nobody can wait for the network.
+    /// The async runtime could not be created.
     #[error("{0}")]
     System(std::io::Error),
-    /// Nobody answers there.
-    #[error("{0} does not answer: {1} (is this the 'remote-tls-port' of its CIB?)")]
+    /// The TCP connection failed.
+    #[error("Could not connect to {0}: {1} (check 'remote-tls-port' in its CIB)")]
     Connect(String, String),
-    /// Keys or certificates are wrong.
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    /// The two sides do not understand each other.
+    /// The handshake failed.
     #[error(
-        "{0}: {1} (CIB_encrypted says 'false' for the 'remote-clear-port' only; both sides need the same kind of keys)"
+        "{0}: {1} (set CIB_encrypted=false only for 'remote-clear-port'; both sides need the same \
+         type of TLS credentials)"
     )]
     Introduction(String, LinkError),
-    /// Name or password are wrong, or the user does not administer that cluster.
+    /// The credentials are wrong, or the user is not a cluster administrator.
     #[error(
-        "{0} does not let {1} in: it takes the passwords of its own users who are in group haclient, mostly only that of hacluster"
+        "{0} rejected the login of {1}: check the password, and that the user is in group \
+         haclient on that node (usually only hacluster is)"
     )]
     Refused(String, String),
-    /// The connection has ended.
-    #[error("the connection to {0} is lost: {1}")]
+    #[error("lost the connection to {0}: {1}")]
     Lost(String, LinkError),
-    /// No answer in time.
-    #[error("{0} has not answered within {1:?}")]
+    #[error("{0} did not reply within {1:?}")]
     Late(String, Duration),
-    /// What it says makes no sense.
+    /// The reply is malformed.
     #[error(transparent)]
     Message(#[from] CibMessageError),
 }
@@ -74,7 +69,7 @@ impl FarError {
         }
     }
 
-    /// In Pacemaker's words.
+    /// Returns Pacemaker's text for this error.
     pub fn reason(&self) -> &'static str {
         match self {
             FarError::Port(_) | FarError::Settings(_) => "Invalid argument",
@@ -85,7 +80,7 @@ impl FarError {
     }
 }
 
-/// Who is called, and as whom.
+/// Server address and login settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Callee {
     server: String,
@@ -103,13 +98,12 @@ impl Callee {
             server: text("CIB_server").unwrap_or_else(|| "localhost".to_owned()),
             port: port.trim().parse().ok().filter(|&port| port != 0).ok_or(FarError::Port(port))?,
             user: text("CIB_user").unwrap_or_else(|| "hacluster".to_owned()),
-            // A password goes out in clear text only if that is asked for.
+            // Never send a password in clear text unless requested.
             encrypted: text("CIB_encrypted").and_then(|value| parse_bool(&value)).unwrap_or(true),
             key: set(environment, "CIB_key_file").map(PathBuf::from),
         })
     }
 
-    /// For people.
     fn name(&self) -> String {
         format!("{}:{}", self.server, self.port)
     }
@@ -117,7 +111,7 @@ impl Callee {
     async fn connect(&self, password: &str) -> Result<Connection, FarError> {
         let refused = |why: String| FarError::Connect(self.name(), why);
         let stream = timeout(PATIENCE, TcpStream::connect((self.server.as_str(), self.port))).await;
-        let stream = stream.map_err(|_| refused(format!("nothing within {} s", PATIENCE.as_secs())))?;
+        let stream = stream.map_err(|_| refused(format!("timed out after {} s", PATIENCE.as_secs())))?;
         let stream = stream.map_err(|error| refused(error.to_string()))?;
         let mut connection = self.introduce(stream).await?;
         let login = Element::new("cib_command")
@@ -131,7 +125,7 @@ impl Callee {
         match answer {
             Ok(answer) if answer.attr("cib_op") == Some("register") => Ok(connection),
             Err(error @ LinkError::Tls(_)) => Err(FarError::Introduction(self.name(), error)),
-            // Who is refused is hung up on.
+            // The server rejects a login by disconnecting.
             _ => Err(FarError::Refused(self.name(), self.user.clone())),
         }
     }
@@ -156,7 +150,7 @@ pub struct FarManager {
 }
 
 impl FarManager {
-    /// Calls whom this process's environment names.
+    /// Connects and logs in to the server named in the environment.
     pub fn connect() -> Result<FarManager, FarError> {
         let callee = Callee::of(&process_variable)?;
         FarManager::log_in(&callee, &password()?)
@@ -169,7 +163,7 @@ impl FarManager {
         Ok(FarManager { runtime, connection, name: callee.name() })
     }
 
-    /// Has a command done, and waits for what comes of it.
+    /// Sends a command and waits for its reply.
     pub fn call(&mut self, command: &Command, patience: Duration) -> Result<Reply, FarError> {
         let (connection, name) = (&mut self.connection, &self.name);
         let lost = |error| FarError::Lost(name.clone(), error);
@@ -178,7 +172,7 @@ impl FarManager {
         let answer = async {
             loop {
                 let message = connection.next_message().await?;
-                // What came too late for an earlier call is nobody's.
+                // Skip late replies to earlier calls.
                 if message.attr("cib_callid") == Some(&number) {
                     return Ok(message);
                 }
@@ -190,7 +184,7 @@ impl FarManager {
     }
 }
 
-/// The user's password there: `CIB_passwd`, or what is typed when it is asked for, once.
+/// Returns `CIB_passwd`, or prompts once per process.
 fn password() -> Result<String, FarError> {
     static TYPED: OnceLock<String> = OnceLock::new();
     if let Some(password) = process_variable("CIB_passwd") {
@@ -208,7 +202,7 @@ fn ask_for_password() -> std::io::Result<String> {
     write!(errors, "Password: ")?;
     errors.flush()?;
     let input = stdin();
-    // Not a terminal: nothing is shown anyway.
+    // Without a terminal there is no echo to disable.
     let before = tcgetattr(&input).ok();
     if let Some(before) = &before {
         let mut silent = before.clone();
@@ -237,7 +231,7 @@ mod tests {
         Callee::of(&|name| find(name).map(|(_, value)| OsString::from(value)))
     }
 
-    /// A manager that lets one client in, and answers one question, after something that nobody waits for.
+    /// Starts a server that accepts one login and answers one request, after a stale reply.
     fn manager(password: &'static str) -> u16 {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();

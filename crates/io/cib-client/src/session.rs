@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB as most tools want it: read whole, changed a little, with refusals in the words of tools.
-//!
-//! Decides: nothing but words and exit codes; whose CIB it is, and how it is reached, is [`CibAccess`]'s.
+//! Common CIB queries and updates on top of [`CibAccess`], with errors mapped to messages and exit codes.
 
 use super::{AccessError, CibAccess};
 use diagnostics::Failure;
@@ -11,18 +9,17 @@ use model::{ExitCode, StandardRc};
 use std::time::Duration;
 use xml::Element;
 
-/// How long a command may take. A change may have to wait for the election of a DC.
+/// Command timeout. An update may have to wait for a DC election.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A CIB that can be asked and changed.
+/// An open CIB. Changes to a file are saved immediately.
 pub struct CibSession(CibAccess);
 
-/// What was asked for was not done.
+/// A rejected command.
 #[derive(Clone, Debug)]
 pub struct Refused {
-    /// Why.
     pub rc: StandardRc,
-    /// Why exactly, where that is known.
+    /// The reason for a rejection; available only for files.
     pub reason: Option<String>,
 }
 
@@ -33,7 +30,7 @@ impl From<AccessError> for Failure {
 }
 
 impl CibSession {
-    /// Opens what the environment says. `program` is who the CIB manager is told is calling.
+    /// Opens the CIB that the environment selects. `program` is the client name sent to the CIB manager.
     pub fn open(program: &str) -> Result<CibSession, Failure> {
         Ok(CibSession(CibAccess::open(program)?))
     }
@@ -43,19 +40,19 @@ impl CibSession {
         Ok(CibSession(CibAccess::open_file(path.to_owned())?))
     }
 
-    /// True for a file: nothing that is not in the CIB can be done then.
+    /// Returns whether the CIB is a file, in which case no daemons are available.
     pub const fn is_file(&self) -> bool {
         matches!(self.0, CibAccess::File { .. })
     }
 
-    /// The whole CIB.
+    /// Returns the whole CIB.
     pub fn query(&mut self) -> Result<Element, Failure> {
         let reply = self.ask(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL))?;
-        let empty = || Failure::new(ExitCode::PROTOCOL, "Could not query the CIB: the answer holds none");
+        let empty = || Failure::new(ExitCode::PROTOCOL, "Could not query the CIB: the reply is empty");
         reply.ok_or_else(empty)
     }
 
-    /// The whole CIB; what it was refused for, the caller has words for.
+    /// Returns the whole CIB, leaving a rejection for the caller to report.
     pub fn read(&mut self) -> Result<Result<Element, Refused>, Failure> {
         let query = Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL);
         let answer = self.0.call(query, TIMEOUT)?;
@@ -72,17 +69,17 @@ impl CibSession {
         crate::filtered::is_filtered(&mut self.0, view)
     }
 
-    /// Merges into what is there.
+    /// Merges `data` into the matching element of `section`.
     pub fn modify(&mut self, section: &str, data: Element) -> Result<(), Failure> {
         self.change(Operation::Modify, option::NONE, section, data)
     }
 
-    /// Removes the element that the data describes. That it is not there is fine.
+    /// Deletes the element that matches `data`. Succeeds if there is none.
     pub fn delete(&mut self, section: &str, data: Element) -> Result<(), Failure> {
         self.change(Operation::Delete, option::NONE, section, data)
     }
 
-    /// Makes a change whose refusal the caller has words for.
+    /// Applies a change, leaving a rejection for the caller to report.
     pub fn attempt(
         &mut self,
         operation: Operation,

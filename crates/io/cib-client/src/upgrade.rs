@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A CIB of an older schema, as tools that schedule or show need it: upgraded in memory, before they look at it.
-//!
-//! Decides: what people are told of an upgrade, in Pacemaker's words. Given: a CIB. Leaves to others: the upgrade (`cib`),
-//! and what the tool does with the result.
+//! In-memory upgrade of a CIB to the current schema, for clients that schedule or display it.
 
 use diagnostics::log::{Log, Source};
 use ::cib::schema;
@@ -10,8 +7,8 @@ use ::cib::upgrade::{self, Event, Severity, Unacceptable};
 use model::CompatLevel;
 use xml::Element;
 
-/// The CIB in the newest series of schemas. What was done to it goes to `tell`, line by line, and so does what is wrong
-/// with a CIB that cannot be upgraded.
+/// Returns the CIB upgraded to the newest schema series. Passes upgrade notes to `tell` line by line, as well as the
+/// validation errors of a CIB that cannot be upgraded.
 pub fn acceptable(cib: &Element, mut tell: impl FnMut(String)) -> Result<Element, Unacceptable> {
     match upgrade::acceptable(cib, CompatLevel::NEWEST) {
         Ok(accepted) => {
@@ -33,7 +30,7 @@ pub fn acceptable(cib: &Element, mut tell: impl FnMut(String)) -> Result<Element
     }
 }
 
-/// What happened in an upgrade: notes down to a severity (none: no notes), the rest for those who trace.
+/// Reports upgrade notes down to severity `down_to` (`None`: no notes), and other events if they are traced.
 pub fn tell_events(events: &[Event], down_to: Option<Severity>, mut tell: impl FnMut(String)) {
     let log = Log::of_environment();
     for event in events {

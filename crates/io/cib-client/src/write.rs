@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Writing CIBs to files, so that whatever happens the old or the new one is there.
-//!
-//! Decides: how a file is written. Leaves to others:
-//! what is in it; how the folder of a CIB manager is written (`cib::store`).
+//! Crash-safe writing of CIB files.
 
 use super::here_and_now;
 use diagnostics::system_words;
@@ -19,20 +16,18 @@ use xml::Element;
 /// A CIB could not be written.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
-    /// A file of its own.
+    /// Writing a standalone file failed.
     #[error("Could not write CIB to {}: {}", path.display(), system_words(source))]
     File {
-        /// Which.
         path: PathBuf,
-        /// What the system said.
         source: io::Error,
     },
-    /// What a manager keeps.
+    /// Writing to the CIB manager's directory failed.
     #[error("Could not write CIB: {0}")]
     Store(#[from] StoreError),
 }
 
-/// Writes a CIB. A `cib.xml` with a signature beside it is a manager's, and stays signed.
+/// Writes a CIB. A `cib.xml` with a signature file belongs to a CIB manager and is signed again.
 pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
     let failed = |source| WriteError::File { path: path.to_owned(), source };
     let is_live = path.file_name().is_some_and(|name| name == "cib.xml");
@@ -42,7 +37,7 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
         let owner = fs::metadata(path).map_err(failed)?;
         let mut store = Store::new(folder, CompatLevel::NEWEST);
         if geteuid().as_raw() != owner.uid() {
-            // Whoever writes it, the manager must be able to read it.
+            // Keep the file readable by the CIB manager.
             store = store.owned_by(Owner { uid: owner.uid(), gid: owner.gid() });
         }
         return Ok(store.write(cib, &last_written(now, offset))?);
@@ -50,12 +45,12 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
     replace_file(path, &bytes_for(path, cib).map_err(failed)?).map_err(failed)
 }
 
-/// The document as its file name wants it.
+/// Serializes a document, compressed if `path` ends in `.bz2`.
 pub fn bytes_for(path: &Path, document: &Element) -> io::Result<Vec<u8>> {
     bytes_of(path, xml::write_indented(document))
 }
 
-/// The text of a document as its file name wants it.
+/// Returns `text` as bytes, compressed if `path` ends in `.bz2`.
 pub fn bytes_of(path: &Path, text: String) -> io::Result<Vec<u8>> {
     let text = text.into_bytes();
     if path.extension().is_none_or(|extension| extension != "bz2") {
@@ -66,11 +61,11 @@ pub fn bytes_of(path: &Path, text: String) -> io::Result<Vec<u8>> {
     encoder.finish()
 }
 
-/// Puts content in place of a file's, or makes the file.
+/// Replaces a file's content, or creates the file.
 ///
-/// A file that is there stays the same file, for all who know it by another name or have it open; so it is written in
-/// place, when a whole copy beside it is on the disk. Whatever happens, one of the two is whole. What cannot be copied (a
-/// full disk) is not begun. Only where the folder is not ours to write in, there is no copy.
+/// An existing file is overwritten in place, to preserve links and open descriptors. A complete copy is first synced
+/// next to it, so one of the two survives a crash. If the copy fails (a full disk), the file is untouched. The copy is
+/// skipped only if the directory is not writable.
 pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
     let old = match OpenOptions::new().write(true).open(path) {
         Ok(old) => Some(old),
@@ -95,13 +90,13 @@ pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
     };
     let written = old.set_len(0).and_then(|()| old.write_all(content)).and_then(|()| old.sync_all());
     written.map_err(|error| match copied {
-        true => io::Error::other(format!("{}; {} is whole", system_words(&error), copy.display())),
+        true => io::Error::other(format!("{}; a complete copy is in {}", system_words(&error), copy.display())),
         false => error,
     })?;
     if copied { fs::remove_file(&copy) } else { Ok(()) }
 }
 
-/// A name beside a file that nothing else uses.
+/// Returns a temporary name in the same directory.
 fn beside(path: &Path) -> io::Result<PathBuf> {
     let mut name = std::ffi::OsString::from(".");
     name.push(path.file_name().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?);

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a tool could not do what it was asked, and what it exits with.
+//! Fatal errors of client programs.
 
 use ipc::{ConnectError, RequestError};
 use model::{ExitCode, LegacyRc};
 use std::fmt;
 
-/// What ends a tool early: an exit code, and words if there is more to say than the code does.
+/// A fatal error: an exit code and an optional message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The exit code.
     pub code: ExitCode,
     /// The message; `None` uses the exit code's description.
     pub text: Option<String>,
-    /// What there is to know beyond Pacemaker's words, told before them.
+    /// Extra lines, printed before the Pacemaker-compatible message.
     pub details: Vec<String>,
 }
 
@@ -22,25 +21,25 @@ impl Failure {
         Failure { code, text: Some(text.to_string()), details: Vec::new() }
     }
 
-    /// With more to know, in a line of its own.
+    /// Adds a line of detail.
     pub fn with_detail(mut self, detail: impl fmt::Display) -> Failure {
         self.details.push(detail.to_string());
         self
     }
 
-    /// The command line makes no sense.
+    /// Creates a usage error.
     pub fn usage(text: impl fmt::Display) -> Failure {
         Failure::new(ExitCode::USAGE, text)
     }
 
-    /// With nothing to say but what the code does.
+    /// Creates a failure without a message.
     pub const fn bare(code: ExitCode) -> Failure {
         Failure { code, text: None, details: Vec::new() }
     }
 
-    /// What it has to say cannot be printed.
+    /// Output could not be written.
     pub fn unwritable(error: std::io::Error) -> Failure {
-        Failure::new(ExitCode::IOERR, format_args!("cannot print: {}", system_words(&error)))
+        Failure::new(ExitCode::IOERR, format_args!("cannot write output: {}", system_words(&error)))
     }
 
     /// A daemon could not be reached.
@@ -48,22 +47,22 @@ impl Failure {
         Failure::new(ExitCode::DISCONNECT, format_args!("Could not connect to {what}: {error}"))
     }
 
-    /// A daemon went away, or did not answer.
+    /// A daemon disconnected, timed out or sent a malformed reply.
     pub fn asking(what: &str, error: &RequestError) -> Failure {
         let code = match error {
             RequestError::Timeout { .. } => ExitCode::TIMEOUT,
             RequestError::Frame(_) => ExitCode::PROTOCOL,
             RequestError::Disconnected(_) | RequestError::Io { .. } => ExitCode::DISCONNECT,
         };
-        Failure::new(code, format_args!("Could not ask {what}: {error}"))
+        Failure::new(code, format_args!("Request to {what} failed: {error}"))
     }
 
-    /// A daemon refused.
+    /// A daemon rejected the request.
     pub fn refused(rc: LegacyRc) -> Failure {
         Failure::bare(rc.exit_code())
     }
 
-    /// What is said of it at last, without the details.
+    /// Formats the final error line, without the details.
     pub fn words(&self, program: &str) -> String {
         match &self.text {
             Some(text) => format!("{program}: {text}"),
@@ -72,7 +71,7 @@ impl Failure {
     }
 }
 
-/// The system's words for an error, without the number that Rust adds to them.
+/// Returns the text of an I/O error without Rust's "(os error N)" suffix.
 pub fn system_words(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or_default().to_owned()

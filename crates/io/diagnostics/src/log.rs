@@ -1,34 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The log of tools, which goes to the standard error of whoever asks for it: by `PCMK_stderr`, by `--verbose`, or, of
-//! single functions, by `PCMK_trace_functions`.
+//! Log lines of the tools, enabled by `PCMK_stderr`, `--verbose` or, per function, `PCMK_trace_functions`.
 //!
-//! Decides: what is shown, and in what form (Pacemaker's, which names the function of its sources that would say it; so
-//! scripts that look for it find it). Given: the environment and how verbose the tool was called. Leaves to others: every
-//! word.
+//! Lines use Pacemaker's format and function names, because scripts match on them.
 
 use scheduler::{ConfigIssue, Severity};
 use std::fmt::Display;
 use xml::{ParseError, ParseErrorKind};
 
-/// How bad it is; the worst first.
+/// Log levels, most severe first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Somebody has to see to it.
     Critical,
-    /// Something does not work.
     Error,
-    /// Something may not work.
     Warning,
-    /// Something was done.
     Info,
-    /// How it was done.
     Debug,
-    /// Every step of it.
     Trace,
 }
 
 impl From<model::Level> for Level {
-    /// As the logs of daemons have them; tools tell the rare ones by the next that they have.
+    /// Maps a daemon log level; notices become `Info`.
     fn from(level: model::Level) -> Level {
         match level {
             model::Level::Critical => Level::Critical,
@@ -52,7 +43,7 @@ impl From<Severity> for Level {
 }
 
 impl Level {
-    /// How much has to be asked for. Between warnings and information Pacemaker has notices.
+    /// Returns the verbosity that enables this level. Verbosity 3 is Pacemaker's notice level.
     const fn loudness(self) -> u8 {
         match self {
             Level::Critical | Level::Error => 1,
@@ -75,27 +66,26 @@ impl Level {
     }
 }
 
-/// The function of Pacemaker's sources that would say it, and the file that is in.
+/// The Pacemaker function and source file that a line is attributed to.
 #[derive(Clone, Copy, Debug)]
 pub struct Source {
-    /// The file, without its ending.
+    /// The file name without its extension.
     pub file: &'static str,
-    /// The function.
     pub function: &'static str,
 }
 
-/// Who asked for how much.
+/// The logging configuration.
 #[derive(Clone, Debug)]
 pub struct Log {
-    /// How many levels are shown, from the worst on.
+    /// Verbosity: the number of enabled levels.
     levels: u8,
-    /// Functions are shown with their files, which is so where some of them are traced.
+    /// Lines include the file name; set when any tracing is enabled.
     with_files: bool,
-    /// The functions of which everything is shown.
+    /// Functions that log at every level.
     traced: Vec<String>,
 }
 
-/// The settings that trace.
+/// Environment variables that enable tracing.
 const TRACES: [&str; 5] = [
     "PCMK_trace_functions",
     "PCMK_trace_files",
@@ -105,12 +95,12 @@ const TRACES: [&str; 5] = [
 ];
 
 impl Log {
-    /// As the environment and the number of `--verbose` say.
+    /// Configures logging from the environment and the number of `--verbose` options.
     pub fn new(program: &str, verbose: u8) -> Log {
         Log::of(program, verbose, |name| std::env::var(name).ok())
     }
 
-    /// As the environment says, whatever the program.
+    /// Configures logging from the environment, ignoring per-program settings.
     pub fn of_environment() -> Log {
         Log::new("", 0)
     }
@@ -129,21 +119,21 @@ impl Log {
         }
     }
 
-    /// Whether everything of a function is shown.
+    /// Returns whether `function` logs at every level.
     pub fn is_traced(&self, function: &str) -> bool {
         self.traced.iter().any(|name| name == function)
     }
 
-    /// The line for it, if somebody wants to know.
+    /// Formats a line, or returns `None` if it is filtered out.
     pub fn line(&self, level: Level, source: Source, text: impl Display) -> Option<String> {
         let Source { file, function } = source;
         let wanted = self.levels >= level.loudness() || self.is_traced(function);
-        // There is no line of that file that we would know.
+        // There is no meaningful line number.
         let place = if self.with_files { format!("@{file}.c:0") } else { String::new() };
         wanted.then(|| format!("({function}{place}) \t{}: {text}", level.word()))
     }
 
-    /// The line for something that is wrong in a configuration, if somebody wants to know.
+    /// Formats a configuration issue, or returns `None` if it is filtered out.
     pub fn issue(&self, issue: &ConfigIssue) -> Option<String> {
         let level = Level::from(issue.severity);
         let Some(function) = issue.function else {
@@ -153,8 +143,7 @@ impl Log {
         self.line(level, Source { file, function }, issue)
     }
 
-    /// Says why a text is no XML, in the three lines that libxml2 has for it: the reason, the line, and a mark below the
-    /// place.
+    /// Formats an XML syntax error in libxml2's three lines: reason, source line and caret. Empty if logging is off.
     pub fn parse_error(&self, text: &str, error: &ParseError) -> Vec<String> {
         let line = text.lines().nth(error.at.line.saturating_sub(1)).unwrap_or_default();
         let (shown, before) = window(line, error.at.column);
@@ -167,7 +156,7 @@ let line = |part| self.line(Level::Error, source, format_args!("XML Error: {part
     }
 }
 
-/// What libxml2 shows of a line, and how many characters of that are before a column (from 1).
+/// Returns the excerpt that libxml2 would show, and the offset of the 1-based `column` in it.
 fn window(line: &str, column: usize) -> (String, usize) {
     const SHOWN: usize = 80;
     let at = column.saturating_sub(1);
@@ -175,7 +164,7 @@ fn window(line: &str, column: usize) -> (String, usize) {
     (line.chars().skip(from).take(SHOWN).collect(), at - from)
 }
 
-/// libxml2's words where it has some for the same thing, else ours.
+/// Returns libxml2's message for the error if it has one, or else ours.
 fn libxml_words(text: &str, kind: &ParseErrorKind) -> String {
     match kind {
         ParseErrorKind::Empty if text.is_empty() => "Document is empty".to_owned(),

@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names that somebody may have meant who wrote one that there is not.
-//!
-//! Decides: which are near enough. Given: the name, and those there are. Leaves to others: saying so.
+//! "Did you mean" suggestions for mistyped names.
 
 use strsim::osa_distance;
 use std::fmt::Display;
 
-/// So many are proposed.
+/// Maximum number of suggestions.
 const PROPOSED: usize = 3;
 
-/// What there is not, with what may have been meant, and what there is.
+/// Formats an error for an unknown name, with suggestions from `known` and the list `all`.
 pub fn unknown(kind: &str, name: &str, known: &[&str], all: impl Display) -> String {
     let meant = meant(name, known).map(|meant| format!(": {meant}")).unwrap_or_default();
-    format!("there is no {kind} '{name}'{meant} (there are {all})")
+    format!("unknown {kind} '{name}'{meant} (available: {all})")
 }
 
-/// The question whether one of the nearest names was meant, if there are such.
+/// Returns "did you mean ...?", or `None` if no known name is close.
 pub fn meant(name: &str, known: &[&str]) -> Option<String> {
     let near = near(name, known);
     (!near.is_empty()).then(|| format!("did you mean {}?", near.join(" or ")))

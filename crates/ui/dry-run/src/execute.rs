@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Simulated execution: the graph is walked, and what would have happened is written into the CIB.
-//!
-//! Decides: what an executor, a fencer and a controller would have recorded. Given: a graph, a CIB, failures asked for.
-//! Leaves to others: the order (the walker) and what the new status means (the scheduler).
+//! Walks a transition graph and records each action's simulated result, including injected failures, in the CIB.
 
 use super::histories::Histories;
 use super::status_edit::{self, AgentRef, Membership, OperationResult};
@@ -19,14 +16,14 @@ use xml::Element;
 /// The origin written into the state of a node that was fenced.
 const FENCING_ORIGIN: &str = "simulate_fencing_action";
 
-/// What the simulated operations record.
+/// The feature set and timestamp recorded with simulated operations.
 #[derive(Clone, Copy, Debug)]
 pub struct Recording {
     pub feature_set: FeatureSet,
     pub at: WallTime,
 }
 
-/// Walks the graph to its end and gives the CIB as it then is; and whether the graph made sense.
+/// Executes the graph. Returns the resulting CIB, and whether the transition was valid.
 pub fn execute(
     telling: &mut Telling<'_, '_>,
     cluster: &Cluster,
@@ -64,7 +61,7 @@ pub fn execute(
 
 struct Execution<'a, 'o, 'w> {
     telling: &'a mut Telling<'o, 'w>,
-    /// The ids of all resources, and those that their histories are kept under.
+    /// All resource IDs and history IDs.
     known: HashSet<&'a str>,
     histories: Histories,
     cib: Element,
@@ -119,7 +116,7 @@ impl Execution<'_, '_, '_> {
         });
     }
 
-    /// The resource's name in what is shown: the instance's, if the common one is no resource's.
+    /// Returns the name to display: the instance ID, if no resource has the base name.
     fn shown_name<'r>(&self, resource: &'r graph::GraphResource) -> &'r str {
         let known = |id: &str| self.known.contains(id);
         match resource.long_id.as_deref() {
@@ -149,7 +146,7 @@ impl Execution<'_, '_, '_> {
             name: resource.agent.clone(),
         };
         let node_id = identity.node.as_ref().map(|node| &*node.id);
-        // Remote nodes, which are reached through others, have their names for ids.
+        // A remote node's ID is its name.
         let node_id = if identity.router_node.is_some() { Some(node) } else { node_id };
         let state = status_edit::node_state(&mut self.cib, node, node_id)?;
         let names = (name, &*resource.id);
@@ -188,7 +185,7 @@ impl Execution<'_, '_, '_> {
         Ok(outcome)
     }
 
-    /// The failure asked for, if any, with the name it was asked for under.
+    /// Returns the matching injected failure and the resource name that it used.
     fn wanted_failure<'n>(
         &mut self,
         name: &'n str,

@@ -1,25 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where the histories of resources are among thousands of others, so that each of a million simulated results finds its
-//! place at once.
-//!
-//! Decides: nothing. Given: the state of nodes. Leaves to others: what is written (`status_edit`).
+//! An index of resource histories by node, so that recording a simulated result needs no linear search.
 
 use std::collections::{HashMap, HashSet};
 use xml::Element;
 
-/// What is known of nodes' lists of histories.
+/// Cached indexes of each node's `lrm_resources`.
 #[derive(Debug, Default)]
 pub struct Histories {
     /// By the nodes' names.
     of: HashMap<String, (Element, Index)>,
 }
 
-/// What is in a list.
+/// The index of one `lrm_resources` element.
 #[derive(Debug, Default)]
 pub struct Index {
-    /// Where the first of an id is.
+    /// The position of each ID's first occurrence.
     places: HashMap<Box<str>, usize>,
-    /// Which ids are there more than once.
+    /// IDs that occur more than once.
     doubled: HashSet<Box<str>>,
 }
 
@@ -35,7 +32,7 @@ impl Index {
         index
     }
 
-    /// A history came to stand there.
+    /// Records a new history at position `at`.
     pub fn added(&mut self, id: &str, at: usize) {
         if self.places.contains_key(id) {
             self.doubled.insert(id.into());
@@ -54,12 +51,11 @@ fn list_of(state: &Element) -> Option<&Element> {
 }
 
 impl Histories {
-    /// Where a node's history is that has one of these ids; none if it is not there, or more than once: which of several
-    /// would be meant?
+    /// Returns the position of the history with either ID, or `None` if it is missing or ambiguous.
     pub fn find(&mut self, state: &Element, name: &str, other_name: &str) -> Option<usize> {
         let list = list_of(state)?;
         let node = state.attr("uname").unwrap_or_default();
-        // A tree never changes under its holder: if the node still has the very same list, all in it is as it was.
+        // Trees are copy-on-write, so an identical pointer means that the index is current.
         let fresh = self.of.get(node).is_some_and(|(known, _)| known.ptr_eq(list));
         if !fresh {
             self.of.insert(node.to_owned(), (list.clone(), Index::of(list)));
@@ -69,13 +65,13 @@ impl Histories {
         once(name).or_else(|| once(other_name))
     }
 
-    /// Hands out what [`Histories::find`] has just found out of a node's list, which is to be changed.
+    /// Takes the index built by [`Histories::find`], before the list is modified.
     pub fn take(&mut self, state: &Element) -> Index {
         let node = state.attr("uname").unwrap_or_default();
         self.of.remove(node).map(|(_, index)| index).unwrap_or_default()
     }
 
-    /// Remembers what is in a node's list now.
+    /// Stores the index of the modified list.
     pub fn put(&mut self, state: &Element, index: Index) {
         if let Some(list) = list_of(state) {
             self.of.insert(state.attr("uname").unwrap_or_default().to_owned(), (list.clone(), index));

@@ -15,7 +15,7 @@ use scheduler::Cluster;
 use std::io;
 use xml::Element;
 
-/// The CIB as it would be after the transition that its cluster's scheduler would begin now, if all went well.
+/// Schedules one transition and returns the CIB after its successful execution.
 pub fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
     let (mut printed, mut told) = (io::sink(), io::sink());
     let mut out = Output::new("crm_simulate", "", Format::Text, true, &mut printed, &mut told);
@@ -23,14 +23,14 @@ pub fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
     let schedule = scheduler::schedule(cluster, &scheduler::Options::default());
     let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: now };
     let cib = cluster.cib.clone();
-    // What is told goes nowhere, so that cannot fail.
+    // Writing to a sink cannot fail.
     match execute::execute(&mut telling, cluster, schedule.graph, cib, &[], recording) {
         Ok((cib, _)) => cib,
         Err(_) => cluster.cib.clone(),
     }
 }
 
-/// Carries out a graph without a word; none if it cannot be carried out.
+/// Executes a graph without output. Returns `None` if the transition is invalid.
 pub fn executed(
     cluster: &scheduler::Cluster,
     graph: graph::TransitionGraph,

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a simulation tells its story: lists for people as it goes, or one report for programs at the end.
-//!
-//! Decides: which of the two a thing is told in. Given: what there is to tell, in both forms. Leaves to others: the words,
-//! how lists and reports are laid out.
+//! Output of a simulation: lists printed as it runs, or one structured report at the end.
 
 use diagnostics::Failure;
 use output::{Entry, Output};
@@ -11,13 +8,12 @@ use status::{Sections, Show, View};
 use scheduler::Cluster;
 use std::fmt::Display;
 
-/// Who listens.
+/// The destination of a simulation's output.
 pub enum Telling<'o, 'w> {
-    /// People: titled lists, blank lines between them, nothing unnecessary if quiet.
+    /// Text: titled lists separated by blank lines.
     People(Lists<'o>),
-    /// Programs: elements in elements. They are told everything, and none of the words between.
+    /// XML or JSON: nested elements, never quiet, without informational lines.
     Programs {
-        /// The report.
         output: &'o mut Output<'w>,
         /// The lists that have begun and not ended, the innermost last.
         open: Vec<Entry>,
@@ -25,7 +21,7 @@ pub enum Telling<'o, 'w> {
 }
 
 impl<'o, 'w> Telling<'o, 'w> {
-    /// To whoever the output is for; `fancy` titles and indents the lists.
+    /// Follows the format of `output`. `fancy` enables list titles and indentation.
     pub fn new(output: &'o mut Output<'w>, fancy: bool) -> Telling<'o, 'w> {
         match output.is_text() {
             true => Telling::People(output.lists(fancy)),
@@ -33,7 +29,6 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// Whether only the essential is to be told.
     pub fn is_quiet(&self) -> bool {
         match self {
             Telling::People(lists) => lists.is_quiet(),
@@ -63,7 +58,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// An item of the list begun last.
+    /// Adds an item to the innermost list.
     pub fn item(&mut self, text: impl Display, entry: impl FnOnce() -> Entry) {
         match self {
             Telling::People(lists) => lists.item(text),
@@ -71,14 +66,14 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// The same, unless only the essential is to be told.
+    /// Adds an item, unless quiet.
     pub fn detail(&mut self, text: impl Display, entry: impl FnOnce() -> Entry) {
         if !self.is_quiet() {
             self.item(text, entry);
         }
     }
 
-    /// An item that a report has in another form.
+    /// Adds an item to text output only, unless quiet.
     pub fn words(&mut self, text: impl Display) {
         match self {
             Telling::People(lists) if !lists.is_quiet() => lists.item(text),
@@ -86,7 +81,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// A line between lists. Says whether it was printed.
+    /// Prints a line between lists. Returns whether it was printed.
     pub fn info(&mut self, text: impl Display) -> bool {
         match self {
             Telling::People(lists) => lists.info(text),
@@ -94,7 +89,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// Something went wrong.
+    /// Reports an error.
     pub fn error(&mut self, text: impl Display) {
         match self {
             Telling::People(lists) => lists.error(text),
@@ -102,7 +97,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// A line of the log, which goes to the standard error whoever listens.
+    /// Writes a log line to standard error, in every format.
     pub fn log(&mut self, line: impl Display) {
         match self {
             Telling::People(lists) => lists.error(line),
@@ -117,7 +112,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// That the cluster is in maintenance mode, if it is. Says whether that was printed.
+    /// Prints the maintenance mode notice if it applies. Returns whether it was printed.
     pub fn maintenance(&mut self, cluster: &Cluster) -> bool {
         match self {
             Telling::People(lists) => {
@@ -140,7 +135,7 @@ impl<'o, 'w> Telling<'o, 'w> {
         }
     }
 
-    /// All is told; an error if it could not be printed.
+    /// Flushes, and returns any write error.
     pub fn finish(self) -> Result<(), Failure> {
         match self {
             Telling::People(lists) => lists.finish().map_err(Failure::unwritable),

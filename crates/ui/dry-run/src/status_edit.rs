@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes of a CIB's status section: how nodes are, what was run on them.
-//!
-//! Decides: what a change looks like in the CIB. Given: a CIB and what (is pretended to have) happened. Leaves to
-//! others: what is pretended.
+//! Edits of the status section: node membership, transient attributes and operation results.
 
 use super::histories::Histories;
 use diagnostics::Failure;
@@ -16,21 +13,21 @@ use xml::{Element, Name};
 /// The origin written into what a simulation changes.
 pub const ORIGIN: &str = "crm_simulate";
 
-/// The controller that never was, in keys of operations that nobody scheduled.
+/// The placeholder controller UUID in simulated transition keys.
 const NOBODY: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
-/// How a node is made to look.
+/// A simulated membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Membership {
-    /// A member in full.
+    /// A full member.
     Up,
-    /// Gone as it was told to.
+    /// Shut down cleanly.
     Down,
-    /// Gone though it should be there.
+    /// Left unexpectedly.
     Lost,
 }
 
-/// Nothing in the CIB says that there is such a node.
+/// The node is not in the CIB.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("Node '{0}' is in neither the configuration nor the status (--node-up would add it)")]
 pub struct UnknownNode(String);
@@ -41,7 +38,7 @@ impl From<UnknownNode> for Failure {
     }
 }
 
-/// A node's state, to be changed; made if there is none.
+/// Returns a node's `node_state`, creating it if needed.
 pub fn node_state<'a>(
     cib: &'a mut Element,
     name: &str,
@@ -58,7 +55,7 @@ pub fn node_state<'a>(
         let id = id.ok_or_else(|| UnknownNode(name.to_owned()))?;
         counted(cib, |cib| {
             let status = cib.child_or_insert("status");
-            // A state may have its id alone as long as the node's name has not been heard of.
+            // A `node_state` may have only an ID until the node's name is known.
             match status.child_with_id_mut("node_state", &id) {
                 Some(state) => state.set_attr("uname", name),
                 None => status.push(Element::new("node_state").with_attr("id", id).with_attr("uname", name)),
@@ -92,11 +89,11 @@ fn node_id(cib: &Element, name: &str) -> Option<String> {
         };
         (is_connection && primitive.id().is_some_and(|id| id.eq_ignore_ascii_case(name))) || is_guest()
     };
-    // Remote and guest nodes have their names for ids.
+    // The ID of a remote or guest node is its name.
     resources.descendants().filter(|e| e.name() == "primitive").find(remote).map(|_| name.to_owned())
 }
 
-/// Makes a node known to the configuration, if it is not.
+/// Adds a node to the configuration if it is missing.
 pub fn ensure_node(cib: &mut Element, name: &str) {
     let nodes = cib.child_or_insert("configuration").child_or_insert("nodes");
     if !nodes.elements().any(|node| node.attr("uname") == Some(name)) {
@@ -105,13 +102,13 @@ pub fn ensure_node(cib: &mut Element, name: &str) {
     }
 }
 
-/// Counts a change of the configuration in the version of the CIB, as its manager would.
+/// Bumps the CIB version for a configuration change, as the CIB manager would.
 pub fn count_configuration_change(cib: &mut Element) {
     raise(cib, "epoch");
     cib.set_attr("num_updates", 0);
 }
 
-/// Changes something outside the configuration, and counts that in the version of the CIB, as its manager would.
+/// Applies a status change and updates the CIB version, as the CIB manager would.
 pub fn counted<R>(cib: &mut Element, change: impl FnOnce(&mut Element) -> R) -> R {
     let before = cib.clone();
     let result = change(cib);
@@ -121,7 +118,7 @@ pub fn counted<R>(cib: &mut Element, change: impl FnOnce(&mut Element) -> R) -> 
     result
 }
 
-/// Counts a change outside the configuration in the version of the CIB, as its manager would.
+/// Bumps the CIB version for a status change.
 pub fn count_change(cib: &mut Element) {
     raise(cib, "num_updates");
 }
@@ -131,7 +128,7 @@ fn raise(cib: &mut Element, part: &'static str) {
     cib.set_attr(part, count.saturating_add(1));
 }
 
-/// Changes what a node looks like, `origin` being who does. A node that is down loses its history and transient
+/// Sets a node's membership, recording `origin` as the source. A node that is down loses its history and transient
 /// attributes.
 pub fn set_membership(
     cib: &mut Element,
@@ -192,7 +189,7 @@ pub fn attribute<'a>(state: &'a Element, name: &str) -> Option<&'a str> {
     nvpairs.find(|nvpair| nvpair.attr("name") == Some(name))?.attr("value")
 }
 
-/// The agent whose history it is.
+/// The agent recorded in a resource history.
 #[derive(Clone, Debug, Default)]
 pub struct AgentRef {
     pub class: Option<String>,
@@ -200,7 +197,7 @@ pub struct AgentRef {
     pub name: Option<String>,
 }
 
-/// A history cannot be begun for such a resource.
+/// A resource history cannot be created.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HistoryError {
     #[error(
@@ -226,7 +223,7 @@ pub fn record_result(
     if known.is_none() {
         check_agent(state, name, agent)?;
     }
-    // Now that nobody else holds the list, a change need not copy any of it.
+    // The list is no longer shared, so modifying it copies nothing.
     let mut index = histories.take(state);
     let resources = histories_of(state);
     let count = resources.children().len();
@@ -259,9 +256,9 @@ fn histories_of(state: &mut Element) -> &mut Element {
     lrm.child_or_insert("lrm_resources")
 }
 
-/// Adds to each history what others of the same id hold. The CIB's manager is given the node's state as a whole, and it
-/// looks for the place of everything in it by name and id: so what stands there twice is written into the first.
-/// What was added after the first `before` has then no place of its own.
+/// Merges histories that share an ID. The CIB manager applies a whole `node_state` by matching names and IDs, so a
+/// duplicate is written into the first match. Duplicates added after the first `before` entries are not kept
+/// separately.
 fn fold_doubled(resources: &mut Element, before: usize) {
     let mut first: BTreeMap<String, usize> = BTreeMap::new();
     let mut doubled: Vec<(usize, usize, Element)> = Vec::new();
@@ -289,7 +286,7 @@ fn fold_doubled(resources: &mut Element, before: usize) {
     }
 }
 
-/// Whether the history of a resource is there or can be begun.
+/// Checks that a resource's history exists or can be created.
 pub fn check_history(
     state: &Element,
     (name, history_name): (&str, &str),
@@ -315,7 +312,7 @@ fn check_agent(state: &Element, resource: &str, agent: &AgentRef) -> Result<(), 
     }
 }
 
-/// What was run, and what came of it.
+/// An operation and its result.
 #[derive(Clone, Debug)]
 pub struct OperationResult<'a> {
     pub resource: &'a str,
@@ -343,7 +340,7 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
     let call_ids = history.elements().filter_map(|op| op.attr("call-id")?.parse::<i32>().ok());
     let call_id = call_ids.max().unwrap_or(0).max(0).saturating_add(1);
     let reload = matches!(result.task, "reload" | "reload-agent");
-    // A reloaded resource is a started one to whoever reads the history.
+    // The history records a reload as a start.
     let task = if reload { "start" } else { result.task };
     let key = OpKey::new(result.resource, task, result.interval);
     let notify = task == "notify";
@@ -408,8 +405,8 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
     }
 }
 
-/// The digest by which a changed parameter is noticed: over what the agent was given, without what the cluster added
-/// (but with the timeout of recurring operations).
+/// Computes the digest that detects parameter changes. It excludes attributes added by the cluster, except the timeout
+/// of a recurring operation.
 fn parameter_digest(result: &OperationResult<'_>) -> String {
     const NOT_PARAMETERS: [&str; 6] =
         ["crm_feature_set", "id", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
@@ -509,7 +506,7 @@ mod tests {
         let lsb = agent("lsb", None);
         let mut histories = Histories::default();
         for agent in [&lsb, &none] {
-            // Once begun, whoever asks under either name gets it.
+            // Once created, the history is found under either name.
             let result = result("start", 0, 0, &[]);
             record_result(&mut state, ("a:0", "a"), agent, &result, &mut histories).unwrap();
             let resources = state.descend(&["lrm", "lrm_resources"]).unwrap();
@@ -568,7 +565,7 @@ mod tests {
             [("CRM_meta_timeout", "20000"), ("crm_feature_set", "3.20.5")]
                 .map(|(name, value)| (Arc::from(name), Arc::from(value)))
                 .into();
-        // What every executor has recorded for resources without parameters since there have been digests.
+        // The well-known digest of an empty parameter list.
         assert_eq!(parameter_digest(&result("start", 0, 0, &attributes)), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
         // ... and for a monitor of theirs with a timeout of 20 s.
         assert_eq!(

@@ -1,24 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a report is made of: elements whose values know what they are (text, number, truth), so that XML and JSON are
-//! both written from one description.
-//!
-//! Decides: nothing. Leaves to others: the two written forms (`xml_form`, `json`).
+//! The report tree: elements with typed attributes, from which both XML and JSON are written.
 
 use xml::{Element, Node};
 
-/// A value of an attribute. XML writes all of them as text; JSON keeps what they are.
+/// An attribute value. XML writes it as text; JSON keeps its type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
-    /// Words, names, and everything that only looks like a number (ids, versions).
+    /// Text, including IDs and versions that look like numbers.
     Text(String),
     /// A count, a code, an amount.
     Number(i64),
-    /// Yes or no.
     Flag(bool),
 }
 
 impl Value {
-    /// As XML has it.
+    /// Returns the XML representation.
     pub fn to_text(&self) -> String {
         match self {
             Value::Text(text) => text.clone(),
@@ -76,16 +72,15 @@ impl From<usize> for Value {
     }
 }
 
-/// What is inside an element.
+/// A child of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Content {
-    /// An element of which there is at most one of its name.
+    /// An element that occurs at most once.
     One(Entry),
-    /// An element of which there may be any number of its name.
+    /// A repeatable element.
     Item(Entry),
-    /// Text.
     Text(String),
-    /// Text kept to the byte, such as a CIB.
+    /// Verbatim text, such as a CIB.
     Raw(String),
 }
 
@@ -98,25 +93,24 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Without anything in it.
     pub fn new(name: impl Into<String>) -> Entry {
         Entry { name: name.into(), attributes: Vec::new(), content: Vec::new() }
     }
 
-    /// Its text is kept to the byte: for XML inside the report.
+    /// Creates an element with verbatim text (CDATA), for embedded XML.
     pub fn raw(name: impl Into<String>, text: impl Into<String>) -> Entry {
         let mut entry = Entry::new(name);
         entry.content.push(Content::Raw(text.into()));
         entry
     }
 
-    /// With one attribute more, at the end. An attribute is given once.
+    /// Appends an attribute. The name must not be set already.
     pub fn attr(mut self, name: impl Into<String>, value: impl Into<Value>) -> Entry {
         self.attributes.push((name.into(), value.into()));
         self
     }
 
-    /// With an attribute if there is a value for it.
+    /// Appends an attribute unless `value` is `None`.
     pub fn attr_opt(self, name: &str, value: Option<impl Into<Value>>) -> Entry {
         match value {
             Some(value) => self.attr(name, value),
@@ -124,36 +118,35 @@ impl Entry {
         }
     }
 
-    /// With text in it.
+    /// Appends text.
     pub fn text(mut self, text: impl Into<String>) -> Entry {
         self.content.push(Content::Text(text.into()));
         self
     }
 
-    /// With an element of which there is at most one of its name in here: an object in JSON.
+    /// Appends an element that occurs at most once: an object in JSON.
     pub fn child(mut self, child: impl Into<Entry>) -> Entry {
         self.content.push(Content::One(child.into()));
         self
     }
 
-    /// With an element of which there may be any number of its name in here: in JSON a member of that name's array.
+    /// Appends a repeatable element: an array member in JSON.
     pub fn item(mut self, item: impl Into<Entry>) -> Entry {
         self.content.push(Content::Item(item.into()));
         self
     }
 
-    /// Its name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// An attribute as XML has it; empty if there is none.
+    /// Returns an attribute as text, empty if it is missing.
     pub fn value(&self, name: &str) -> String {
         let found = self.attributes.iter().find(|(known, _)| known == name);
         found.map(|(_, value)| value.to_text()).unwrap_or_default()
     }
 
-    /// The elements in it.
+    /// Iterates over the child elements.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.content.iter().filter_map(|content| match content {
             Content::One(entry) | Content::Item(entry) => Some(entry),
@@ -161,14 +154,14 @@ impl Entry {
         })
     }
 
-    /// With many of these.
+    /// Appends each element with [`Entry::item`].
     pub fn items<E: Into<Entry>>(mut self, items: impl IntoIterator<Item = E>) -> Entry {
         self.content.extend(items.into_iter().map(|item| Content::Item(item.into())));
         self
     }
 }
 
-/// What is already XML: all its values are text, and any element may be there more than once.
+/// Converts XML: all values are text, and all children are repeatable.
 impl From<&Element> for Entry {
     // Recursion is bounded: trees come from the parser, which limits depth, or from code, which builds shallow ones.
     fn from(element: &Element) -> Entry {

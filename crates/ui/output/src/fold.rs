@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text for people, broken between words so that it fits a width.
-//!
-//! Decides: where lines are broken, and how far in they go on. Given: text and a width. Leaves to others: which text may be
-//! broken at all (never what programs read), and how wide a terminal is (`terminal`).
+//! Word wrapping for human-readable text. Never apply it to output that programs parse.
 
-/// A text broken between words; a line feed in it stays one.
+/// Wraps text at `width` columns, keeping existing newlines.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     text.lines().flat_map(|line| broken(line, width, 0)).collect()
 }
 
-/// Paragraphs that were laid out for one width, laid out for another: lines that follow each other are one, but for those that
-/// are indented, which stay as they are (commands, mostly).
+/// Joins and rewraps paragraphs. Indented lines, usually commands, stay unchanged.
 pub fn reflowed(text: &str, width: usize) -> String {
     let mut lines: Vec<String> = Vec::new();
     let mut open = false;
@@ -32,8 +28,7 @@ pub fn reflowed(text: &str, width: usize) -> String {
     lines.into_iter().flat_map(fit).map(|line| line + "\n").collect()
 }
 
-/// Lines that do not fit go on further in: below their own text, where a label or a bullet comes before it. Lines that
-/// `is_whole` names stay as they are.
+/// Wraps with a hanging indent after any label or bullet. Lines for which `is_whole` returns true stay unchanged.
 pub fn hanging(text: &str, width: usize, is_whole: impl Fn(&str) -> bool) -> String {
     let fit = |line: &str| match seen(line) <= width || is_whole(line) {
         true => vec![line.to_owned()],
@@ -42,7 +37,7 @@ pub fn hanging(text: &str, width: usize, is_whole: impl Fn(&str) -> bool) -> Str
     text.lines().flat_map(fit).map(|line| line + "\n").collect()
 }
 
-/// Where the text of a line begins, after what comes before two or more blanks, or after a bullet.
+/// Returns the column after a bullet, or after a label followed by two or more spaces.
 fn hanging_indent(line: &str, width: usize) -> usize {
     let plain = plain(line);
     let own = plain.len() - plain.trim_start().len();
@@ -58,7 +53,7 @@ fn hanging_indent(line: &str, width: usize) -> usize {
     }
 }
 
-/// One line broken between words, with what goes on `indent` further in.
+/// Wraps one line, indenting its continuations by `indent`.
 fn broken(line: &str, width: usize, indent: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut open = String::new();
@@ -84,12 +79,12 @@ fn broken(line: &str, width: usize, indent: usize) -> Vec<String> {
     lines
 }
 
-/// How many columns a text takes, at most: a tab, as many as there are between its stops.
+/// Returns the maximum display width, counting a tab as eight columns.
 fn seen(text: &str) -> usize {
     plain(text).chars().map(|c| if c == '\t' { 8 } else { 1 }).sum()
 }
 
-/// Text without the marks that colour it.
+/// Strips ANSI colour sequences.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut chars = text.chars();

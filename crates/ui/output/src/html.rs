@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The status as a page of HTML.
-//!
-//! Decides: elements and classes (Pacemaker's, so that its users' style sheets fit), where lines break. Given: an
-//! outline, a title, a style sheet. Leaves to others: the words.
+//! HTML output. Elements and CSS classes match Pacemaker's, so existing style sheets keep working.
 
 use super::outline::{Outline, Piece, Span};
 
-/// How the classes look, unless a style sheet says otherwise.
+/// The default style of each class.
 const STYLE: [(&str, &str); 13] = [
     ("bold", "font-weight: bold"),
     ("online", "color: green"),
@@ -70,12 +67,12 @@ impl Tag {
         self
     }
 
-    /// Elements of running text, around which no line may be broken.
+    /// Returns whether the element is inline, so that no line break may surround it.
     fn is_inline(&self) -> bool {
         self.name == "span"
     }
 
-    /// Elements that never hold anything.
+    /// Returns whether the element has no content or end tag.
     fn is_void(&self) -> bool {
         matches!(self.name, "meta" | "link" | "br")
     }
@@ -118,18 +115,16 @@ fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// Something on a page that is in no outline.
+/// HTML content outside an outline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Block {
-    /// A piece of a line.
+    /// Inline text.
     Piece(String),
-    /// A line.
     Line(String),
-    /// A title.
     Title(&'static str),
-    /// XML as it is.
+    /// Preformatted XML.
     Xml(String),
-    /// Things under a title, each of a class.
+    /// A titled list; each item has an optional CSS class.
     List(&'static str, Vec<(Option<&'static str>, String)>),
 }
 
@@ -151,23 +146,21 @@ impl Block {
     }
 }
 
-/// A page.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// What its window is called.
+    /// The document title.
     pub title: String,
-    /// Where a style sheet is.
+    /// URI of an external style sheet.
     pub stylesheet: Option<String>,
-    /// After how many seconds it is to be loaded again.
+    /// The automatic reload interval.
     pub refresh_secs: Option<u64>,
-    /// What went wrong.
     pub errors: Vec<String>,
-    /// What is told besides an outline.
+    /// Content that follows the outline.
     pub blocks: Vec<Block>,
 }
 
 impl Page {
-    /// The page with an outline on it.
+    /// Renders the document with `outline` as its body.
     pub fn with(&self, outline: &Outline) -> String {
         let mut body = body(outline);
         self.blocks.iter().for_each(|block| block.add_to(&mut body));
@@ -179,7 +172,7 @@ impl Page {
         self.around(body)
     }
 
-    /// The page that says which Pacemaker we are.
+    /// Renders the `--version` page.
     pub fn of_version(&self, text: &str) -> String {
         let lines = text.lines().map(|line| Block::Line(line.to_owned()));
         let blocks = std::iter::once(Block::Title("Version Information")).chain(lines).collect();
@@ -208,7 +201,7 @@ impl Page {
     }
 }
 
-/// Lists within lists stand in an item of the outer one, with their title.
+/// Builds the body. A nested list and its title go in an item of the outer list.
 fn body(outline: &Outline) -> Tag {
     let mut open = vec![Tag::new("body")];
     let close = |open: &mut Vec<Tag>| {

@@ -10,7 +10,7 @@
 
 use super::entry::{Content, Entry, Value};
 
-/// The report, indented, ending with a line feed.
+/// Returns indented JSON with a trailing newline.
 pub(super) fn write(report: &Entry) -> String {
     let mut out = String::new();
     render(&of(report), 0, &mut out);
@@ -18,7 +18,7 @@ pub(super) fn write(report: &Entry) -> String {
     out
 }
 
-/// An element of a report as a value, for those who go on working with it. Its members are in the order of their names.
+/// Converts an element to a JSON value, with members sorted by name.
 pub fn value(entry: &Entry) -> serde_json::Value {
     valued(of(entry))
 }
@@ -53,7 +53,7 @@ fn of(entry: &Entry) -> Json<'_> {
         .collect();
     let mut members: Vec<(String, Json<'_>)> =
         entry.attributes.iter().map(|(name, value)| (name.clone(), Json::Value(value))).collect();
-    // An element has few names in it, so the search among them is short; its items may be many.
+    // A linear search suffices: there may be many items, but few distinct names.
     let mut arrays: Vec<(&str, usize)> = Vec::new();
     for content in &entry.content {
         match content {

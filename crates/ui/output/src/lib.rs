@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a tool says: described once, and printed as text (Pacemaker's own words), as the XML of Pacemaker's API schemas,
-//! or as JSON made from the same report (its rules are in `json`).
+//! Output of the tools: text, XML in Pacemaker's API schema, JSON and HTML.
 //!
-//! Decides: where things go. In text, messages go to the output as they come and errors to the standard error; the two
-//! other forms are one report, written at the end with how it all went. Given: the streams. Leaves to others: every
-//! word (each tool's messages).
+//! A tool passes each [`Message`] to an [`Output`]. Text is written immediately, with errors on standard error. The
+//! other formats collect one report, which [`Output::finish`] writes with the exit status.
 
 pub mod date;
 mod entry;
@@ -34,44 +32,42 @@ use std::io::Write;
 /// The version of the API schema that reports follow.
 pub const API_VERSION: &str = "2.42";
 
-/// How it is printed.
+/// The value of `--output-as`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
-    /// For people.
     #[default]
     Text,
-    /// For programs that know Pacemaker.
+    /// Pacemaker's API schema.
     Xml,
-    /// For programs that do not.
+    /// The XML report, converted to JSON.
     Json,
-    /// For people who browse; of some tools.
+    /// Supported by some tools only.
     Html,
-    /// For nobody: the exit code says it all.
     None,
 }
 
-/// One thing a tool has to say.
+/// A unit of output that can be rendered in each format.
 pub trait Message {
-    /// For people: whole lines. `quiet` says that only the essential is wanted.
+    /// Returns complete lines of text; only the essentials if `quiet`.
     fn text(&self, quiet: bool) -> String;
 
-    /// The same as an element of which a report has at most one.
+    /// Returns the report element, if it occurs at most once.
     fn entry(&self) -> Option<Entry> {
         None
     }
 
-    /// The same on a page.
+    /// Returns the HTML content.
     fn page(&self) -> Vec<Block> {
         self.text(false).lines().map(|line| Block::Line(line.to_owned())).collect()
     }
 
-    /// The same as elements of which a report may have any number.
+    /// Returns the repeatable report elements.
     fn entries(&self) -> Vec<Entry> {
         Vec::new()
     }
 }
 
-/// Where a tool's messages go.
+/// The destination of a tool's messages.
 pub struct Output<'a> {
     program: String,
     format: Format,
@@ -80,7 +76,7 @@ pub struct Output<'a> {
     err: &'a mut dyn Write,
     report: Entry,
     page: Page,
-    /// How it all went stands in the report.
+    /// The report ends with a `status` element.
     has_status: bool,
     errors: Vec<String>,
 }
@@ -109,29 +105,27 @@ impl<'a> Output<'a> {
         }
     }
 
-    /// The report is of another root, and does not tell how it all went, as reports did before there was a schema.
+    /// Selects the legacy XML format: a different root and no `status` element.
     pub fn with_old_root(mut self, root: Entry) -> Output<'a> {
         self.report = root;
         self.has_status = false;
         self
     }
 
-    /// True if it is for people.
     pub fn is_text(&self) -> bool {
         self.format == Format::Text
     }
 
-    /// True if only the essential is wanted.
     pub const fn is_quiet(&self) -> bool {
         self.quiet
     }
 
-    /// From now on, only the essential is wanted.
+    /// Switches to quiet mode.
     pub const fn hush(&mut self) {
         self.quiet = true;
     }
 
-    /// Says it.
+    /// Prints a message or adds it to the report. Fails on a write error.
     pub fn say(&mut self, message: &dyn Message) -> Result<(), Failure> {
         if self.is_text() {
             let text = message.text(self.quiet);
@@ -148,36 +142,36 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    /// Puts elements into the report; people are not told.
+    /// Adds repeatable elements to the report; no effect on text output.
     pub fn add(&mut self, entries: impl IntoIterator<Item = Entry>) {
         let report = std::mem::replace(&mut self.report, Entry::new(""));
         self.report = report.items(entries);
     }
 
-    /// Puts an element into the report of which there is but one there; people are not told.
+    /// Adds a unique element to the report; no effect on text output.
     pub fn add_once(&mut self, entry: Entry) {
         let report = std::mem::replace(&mut self.report, Entry::new(""));
         self.report = report.child(entry);
     }
 
-    /// Puts an element into the report that Pacemaker's schemas have no place for: only our own form, JSON, has it.
+    /// Adds an element to JSON only, because Pacemaker's XML schema does not allow it.
     pub fn add_of_ours(&mut self, entry: Entry) {
         if self.is_ours() {
             self.add_once(entry);
         }
     }
 
-    /// True for the form that is only ours, which may say more than Pacemaker does.
+    /// Returns whether the format is JSON, which may contain more than Pacemaker's output.
     pub fn is_ours(&self) -> bool {
         self.format == Format::Json
     }
 
-    /// A line for people who want to know more than the essential. Not part of a report.
+    /// Prints a line in text mode, unless quiet.
     pub fn info(&mut self, line: impl Display) -> Result<(), Failure> {
         if self.is_text() && !self.quiet { self.print(&format!("{line}\n")) } else { Ok(()) }
     }
 
-    /// XML as it is: in text, the text itself; in a report an element of that name that keeps it to the byte.
+    /// Outputs XML verbatim; in a report, inside an element called `name`.
     pub fn xml(&mut self, name: &str, text: &str) -> Result<(), Failure> {
         if self.is_text() {
             return self.print(text);
@@ -190,10 +184,10 @@ impl<'a> Output<'a> {
         Ok(())
     }
 
-    /// What went wrong: a line on the standard error, or among the report's errors.
+    /// Prints an error to standard error, or adds it to the report's errors.
     pub fn error(&mut self, line: impl Display) {
         if self.is_text() {
-            // What was printed before comes before. If nobody can be told, the exit code has to do.
+            // Flush to keep the order. If writing fails, the exit code still reports the error.
             let _ = self.out.flush();
             let _ = writeln!(self.err, "{line}");
         } else {
@@ -201,7 +195,7 @@ impl<'a> Output<'a> {
         }
     }
 
-    /// A line on the standard error whatever the form is: for what is about the call itself and not its result.
+    /// Prints a line to standard error in every format, for problems with the invocation itself.
     pub fn warn(&mut self, line: impl Display) {
         let _ = self.out.flush();
         let _ = writeln!(self.err, "{line}");
@@ -212,23 +206,22 @@ impl<'a> Output<'a> {
         lines.into_iter().for_each(|line| self.warn(line));
     }
 
-    /// The two streams as titled lists, for tools whose text is laid out in such; `fancy` titles and indents them. Not part
-    /// of a report.
+    /// Returns a list writer on the two streams, bypassing the report. `fancy` enables titles and indentation.
     pub fn lists(&mut self, fancy: bool) -> Lists<'_> {
         Lists::new(self.out, self.err, fancy, self.quiet)
     }
 
-    /// Prints text as it is, which must be in no report.
+    /// Prints text verbatim, bypassing the report.
     pub fn print(&mut self, text: &str) -> Result<(), Failure> {
         self.out.write_all(text.as_bytes()).map_err(Failure::unwritable)
     }
 
-    /// What was printed so far is out: before something waits, or another program prints.
+    /// Flushes the output. Call it before blocking or running another program.
     pub fn flush(&mut self) -> Result<(), Failure> {
         self.out.flush().map_err(Failure::unwritable)
     }
 
-    /// Ends it: a failure is told, a report gets its status and is written.
+    /// Reports any failure, writes the report with its status, and returns the exit code.
     pub fn finish(mut self, ended: Result<ExitCode, Failure>) -> ExitCode {
         let code = match ended {
             Ok(code) => code,
@@ -256,7 +249,7 @@ impl<'a> Output<'a> {
     }
 }
 
-/// How it all went, which every report ends with.
+/// Builds the final `status` element.
 fn status(code: ExitCode, errors: &[String]) -> Entry {
     let status = Entry::new("status").attr("code", code.value()).attr("message", code.to_string());
     if errors.is_empty() {

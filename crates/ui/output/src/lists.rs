@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text as Pacemaker's tools lay it out: titled lists within lists.
-//!
-//! Decides: indentation, bullets, blank lines, what is left out when quiet. Given: titles and items. Leaves to others:
-//! what they say.
+//! Nested, titled lists in the text layout of Pacemaker's tools.
 
 use std::fmt::{Arguments, Display};
 use std::io::{self, Write};
 
-/// Where a tool prints. The first failure to write is kept until [`Lists::finish`]: there is nothing to be done about it
-/// in between.
+/// A list writer. The first write error is deferred until [`Lists::finish`].
 pub struct Lists<'w> {
     out: &'w mut dyn Write,
     err: &'w mut dyn Write,
@@ -19,13 +15,11 @@ pub struct Lists<'w> {
 }
 
 impl<'w> Lists<'w> {
-    /// Prints to `out`, and what went wrong to `err`. `fancy` indents and titles lists; `quiet` leaves out what is not
-    /// essential.
+    /// Creates a writer. `fancy` enables titles and indentation; `quiet` suppresses informational lines.
     pub fn new(out: &'w mut dyn Write, err: &'w mut dyn Write, fancy: bool, quiet: bool) -> Lists<'w> {
         Lists { out, err, fancy, quiet, depth: 0, failure: None }
     }
 
-    /// Whether only the essential is to be printed.
     pub fn is_quiet(&self) -> bool {
         self.quiet
     }
@@ -43,17 +37,17 @@ impl<'w> Lists<'w> {
         self.depth += 1;
     }
 
-    /// Ends the list begun last.
+    /// Ends the innermost list.
     pub fn end(&mut self) {
         self.depth = self.depth.saturating_sub(1);
     }
 
-    /// An item of the list begun last.
+    /// Prints an item of the innermost list.
     pub fn item(&mut self, text: impl Display) {
         self.line(format_args!("{text}"));
     }
 
-    /// An item with a label, which is left out where lists have no titles.
+    /// Prints an item, with its label in fancy mode.
     pub fn labelled(&mut self, label: &str, text: impl Display) {
         if self.fancy {
             self.line(format_args!("{label}: {text}"));
@@ -62,7 +56,7 @@ impl<'w> Lists<'w> {
         }
     }
 
-    /// A line that belongs to no list, unless quiet. Says whether it was printed.
+    /// Prints a line outside any list, unless quiet. Returns whether it was printed.
     pub fn info(&mut self, text: impl Display) -> bool {
         if !self.quiet {
             self.raw(format_args!("{text}\n"));
@@ -70,7 +64,7 @@ impl<'w> Lists<'w> {
         !self.quiet
     }
 
-    /// Something went wrong.
+    /// Prints a line to the error stream.
     pub fn error(&mut self, text: impl Display) {
         let result = writeln!(self.err, "{text}").and_then(|()| self.err.flush());
         self.remember(result);
@@ -81,13 +75,13 @@ impl<'w> Lists<'w> {
         self.raw(format_args!("\n"));
     }
 
-    /// Text as it is.
+    /// Prints text verbatim.
     pub fn raw(&mut self, text: Arguments<'_>) {
         let result = self.out.write_fmt(text);
         self.remember(result);
     }
 
-    /// Ends; says whether everything could be written.
+    /// Flushes, and returns the first write error.
     pub fn finish(self) -> io::Result<()> {
         match self.failure {
             Some(failure) => Err(failure),

@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What people are told, before it is known on what they read it: titled lists within lists, and lines.
-//!
-//! Decides: the shape. Given: words. Leaves to others: how it looks as text (`lists`) and on a page (`html`).
+//! Human-readable output as nested lists and lines, to be rendered as text or HTML.
 
 use super::Lists;
 
-/// Words, and what kind of words (a class of the page's style).
+/// Text with an optional CSS class.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Span {
     pub class: Option<&'static str>,
     pub text: String,
 }
 
-/// Words of no kind.
+/// Creates a span without a class.
 pub fn span(text: impl Into<String>) -> Span {
     Span { class: None, text: text.into() }
 }
 
 impl Span {
-    /// Words of a kind.
+    /// Creates a span with a CSS class.
     pub fn classed(class: &'static str, text: impl Into<String>) -> Span {
         Span { class: Some(class), text: text.into() }
     }
@@ -31,27 +29,27 @@ pub enum Piece {
     Begin(Option<String>),
     /// The list begun last ends.
     End,
-    /// A line of plain words, of a class.
+    /// A line with a CSS class.
     Line { class: Option<&'static str>, text: String },
-    /// A line of different words, after a label.
+    /// A line of spans with a label.
     Spans { label: Option<&'static str>, spans: Vec<Span> },
-    /// A line under which more follows, until `Close`.
+    /// A line with nested content, up to `Close`.
     Open(Vec<Span>),
-    /// What follows the line that was opened last ends.
+    /// Ends the nested content of a line.
     Close,
-    /// A blank line, where lines are all there is.
+    /// A blank line; text only.
     Spacer,
-    /// A banner, where lines are all there is.
+    /// A banner; text only.
     Banner(&'static str),
 }
 
-/// The whole of it.
+/// A sequence of lists and lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outline {
     pub(super) pieces: Vec<Piece>,
 }
 
-/// A list that begins with its first line, so that an empty one leaves no trace.
+/// A list that is opened on first use, so that an empty one prints nothing.
 #[must_use]
 pub struct Section {
     title: String,
@@ -70,47 +68,45 @@ impl Outline {
         self.pieces.push(Piece::Begin(None));
     }
 
-    /// Ends the list begun last.
+    /// Ends the innermost list.
     pub fn end(&mut self) {
         self.pieces.push(Piece::End);
     }
 
-    /// A line.
     pub fn line(&mut self, text: impl Into<String>) {
         self.pieces.push(Piece::Line { class: None, text: text.into() });
     }
 
-    /// A line of a class.
+    /// A line with a CSS class.
     pub fn classed_line(&mut self, class: &'static str, text: impl Into<String>) {
         self.pieces.push(Piece::Line { class: Some(class), text: text.into() });
     }
 
-    /// A line of different words.
+    /// A line of spans.
     pub fn spans(&mut self, spans: Vec<Span>) {
         self.pieces.push(Piece::Spans { label: None, spans });
     }
 
-    /// A line of different words, with a label.
+    /// A line of spans with a label.
     pub fn labelled(&mut self, label: &'static str, spans: Vec<Span>) {
         self.pieces.push(Piece::Spans { label: Some(label), spans });
     }
 
-    /// A line of words under which more follows, until [`Outline::close`].
+    /// Begins a line with nested content, up to [`Outline::close`].
     pub fn open(&mut self, spans: Vec<Span>) {
         self.pieces.push(Piece::Open(spans));
     }
 
-    /// Ends what follows a line.
+    /// Ends the nested content of a line.
     pub fn close(&mut self) {
         self.pieces.push(Piece::Close);
     }
 
-    /// A banner.
     pub fn banner(&mut self, text: &'static str) {
         self.pieces.push(Piece::Banner(text));
     }
 
-    /// A list that begins with its first line, after a blank line if `spacer`.
+    /// Creates a lazily opened list, preceded by a blank line if `spacer`.
     pub fn section(&self, title: impl Into<String>, spacer: bool) -> Section {
         Section { title: title.into(), spacer, open: false }
     }
@@ -146,7 +142,7 @@ impl Section {
         }
     }
 
-    /// Ends the list if it has begun; says whether it had.
+    /// Ends the list, and returns whether it was opened.
     pub fn close(self, out: &mut Outline) -> bool {
         if self.open {
             out.end();

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A command line as reports repeat it: a word that a shell would not read back as itself alone is quoted.
+//! Formats a command line for the `request` field of reports. As in Pacemaker, an argument is quoted only if a shell
+//! would not parse it as exactly one word.
 
 use std::ffi::OsString;
 
-/// The command line as one text.
+/// Joins the arguments, quoting where needed.
 pub fn quoted(args: &[OsString]) -> String {
     let words: Vec<String> = args.iter().map(|arg| word(&arg.to_string_lossy())).collect();
     words.join(" ")
@@ -13,7 +14,7 @@ fn word(arg: &str) -> String {
     if shell_words(arg) == Some(1) { arg.to_owned() } else { shell_quoting::single_quote(arg) }
 }
 
-/// How many words a shell makes of it; `None` if it cannot be read at all, as with a quote that does not end.
+/// Counts the words that a shell would parse; `None` on a syntax error such as an unterminated quote.
 fn shell_words(text: &str) -> Option<usize> {
     let mut words = 0;
     let mut in_word = false;

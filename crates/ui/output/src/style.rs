@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How text for people looks: on a terminal it has colours and fits, elsewhere neither.
+//! Colour and line wrapping for terminal output.
 
 use crate::{Output, fold, terminal};
 
-/// The programs that are told of.
+/// The tools that suggested commands may use. Lines that name one are never wrapped.
 pub const EDITING_TOOLS: [&str; 6] =
     ["cibadmin", "crm_attribute", "crm_resource", "crm_standby", "crm_ticket", "crm_failcount"];
 
-/// What a terminal can show.
+/// Terminal capabilities. The default is plain, unwrapped text.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Style {
-    /// Whether there is colour.
     pub(crate) colour: bool,
-    /// How wide it is.
+    /// Terminal width; `None` disables wrapping.
     pub(crate) columns: Option<usize>,
 }
 
 impl Style {
-    /// Makes a whole text fit. Commands stay in one piece, for who copies them.
+    /// Wraps text to the terminal width. Commands stay on one line so that they can be copied.
     pub fn fit(self, text: String) -> String {
         let is_command = |line: &str| EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")));
         match self.columns {
@@ -30,33 +29,33 @@ impl Style {
         if self.colour { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
     }
 
-    /// What a part is about.
+    /// Bold.
     pub fn heading(self, text: &str) -> String {
         self.with("1", text)
     }
 
-    /// Well.
+    /// Green.
     pub fn good(self, text: &str) -> String {
         self.with("32", text)
     }
 
-    /// To be looked at.
+    /// Yellow.
     pub fn warning(self, text: &str) -> String {
         self.with("33", text)
     }
 
-    /// Bad.
+    /// Bold red.
     pub fn bad(self, text: &str) -> String {
         self.with("1;31", text)
     }
 
-    /// Beside the point.
+    /// Dim.
     pub fn faint(self, text: &str) -> String {
         self.with("2", text)
     }
 }
 
-/// How what is said of it looks: for people at a terminal in colours, and folded to its width.
+/// Selects colour and wrapping for text on a terminal, and the plain style otherwise.
 pub fn style(out: &Output<'_>, to_file: bool) -> Style {
     if !out.is_text() || to_file {
         return Style::default();

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where people read: how wide it is, whether it has colours, and what happens when they stop reading.
-//!
-//! Decides: these three, for every program. Given: the environment and the standard output. Leaves to others: what is
-//! said, and where its lines are broken (`fold`).
+//! Terminal width, colour support, and handling of a closed output pipe.
 
 use diagnostics::system_words;
 use crate::fold::wrapped;
@@ -11,25 +8,24 @@ use std::cell::Cell;
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::os::fd::AsFd;
 
-/// Where there is no terminal, and nobody has said how wide it is.
+/// The width without a terminal or `COLUMNS`.
 const COLUMNS: usize = 80;
-/// Nothing is made to fit less than that.
+/// The minimum wrapping width.
 const COLUMNS_MIN: usize = 60;
-/// What a shell reports of a program that a closed pipe ended (128 and SIGPIPE's number): scripts know it from `cat` and
-/// all others.
+/// The status that a shell reports for SIGPIPE, as scripts expect from `cat` and other filters.
 const ENDED_BY_PIPE: ExitCode = ExitCode::new(128 + 13);
 
-/// How many columns text for people may take.
+/// Returns the width for human-readable text.
 pub fn columns() -> usize {
     own_columns().unwrap_or(COLUMNS)
 }
 
-/// The same, if there is a terminal that the output goes to. What goes elsewhere may be read by programs, line by line.
+/// Returns the width, or `None` if standard output is redirected and may be parsed line by line.
 pub fn columns_of_terminal() -> Option<usize> {
     io::stdout().is_terminal().then(columns)
 }
 
-/// What is told on the standard error, broken into lines if a terminal shows it.
+/// Wraps an error message if standard error is a terminal.
 pub fn fit_error(text: String) -> String {
     match io::stderr().is_terminal().then(|| columns_of(io::stderr())).flatten() {
         Some(columns) => wrapped(&text, columns).join("\n"),
@@ -49,41 +45,40 @@ fn columns_of(stream: impl AsFd) -> Option<usize> {
         .map(|columns| columns.max(COLUMNS_MIN))
 }
 
-/// Whether what goes to the standard output is marked with colours: people see it, at a terminal that has some, and nobody
-/// has said that they want none (<https://no-color.org>).
+/// Returns whether standard output is a colour terminal and `NO_COLOR` is unset (<https://no-color.org>).
 pub fn has_colours() -> bool {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     set("NO_COLOR").is_none() && !is_dumb() && io::stdout().is_terminal()
 }
 
-/// Whether the output is seen on a terminal that can be drawn on anew.
+/// Returns whether standard output is a terminal that can be redrawn.
 pub fn is_screen() -> bool {
     io::stdout().is_terminal() && !is_dumb()
 }
 
-/// Whether the terminal does nothing but print.
+/// Returns whether `TERM` is `dumb`.
 pub fn is_dumb() -> bool {
     std::env::var_os("TERM").is_some_and(|term| term == "dumb")
 }
 
-/// What a program that has printed exits with: `code`, unless that failed, which is told then. That whoever read has gone is
-/// no news.
+/// Returns `code`, or `IOERR` if a write failed in an otherwise successful run. Reports write errors other than a
+/// broken pipe.
 pub fn printed(written: io::Result<()>, code: ExitCode, program: &str, err: &mut dyn Write) -> ExitCode {
     let Err(error) = written else { return code };
     if error.kind() != io::ErrorKind::BrokenPipe {
-        // If nobody can be told, the exit code has to do.
-        let _ = writeln!(err, "{program}: cannot print: {}", system_words(&error));
+        // If this write fails, the exit code still reports the error.
+        let _ = writeln!(err, "{program}: cannot write output: {}", system_words(&error));
     }
     if code == ExitCode::OK { ExitCode::IOERR } else { code }
 }
 
-/// A program's work on the standard output. When whoever reads it has seen enough and goes (`cibadmin ... | head -1`), the
-/// work goes on to its end, since it may be about more than printing; nothing is said of that, only the exit code tells.
+/// Runs `work` with buffered standard output. If the pipe closes (`cibadmin ... | head -1`), further output is
+/// discarded and `work` runs to completion, because it may have side effects. Only the exit code reports this.
 pub fn printing(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
     until_closed(work, false)
 }
 
-/// The same of a program that does nothing but show, maybe for ever: it is told that nobody looks any more.
+/// Like [`printing`], but writes to a closed pipe fail, so that a continuous display can stop.
 pub fn showing(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
     until_closed(work, true)
 }
@@ -92,7 +87,7 @@ fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, is_told: bool) ->
     let is_closed = Cell::new(false);
     let mut out = BufWriter::new(Reader { out: io::stdout().lock(), is_closed: &is_closed, is_told });
     let code = work(&mut out);
-    // What could not be printed was told by who printed it, or is told now by the exit code.
+    // A write error was either reported already or shows in the exit code.
     let flushed = out.flush();
     drop(out);
     match (is_closed.get(), flushed) {
@@ -102,11 +97,11 @@ fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, is_told: bool) ->
     }
 }
 
-/// Somebody who may go.
+/// A writer that detects a closed pipe.
 struct Reader<'a, W> {
     out: W,
     is_closed: &'a Cell<bool>,
-    /// Whether who writes gets to know.
+    /// Propagate `BrokenPipe` to the caller.
     is_told: bool,
 }
 
@@ -136,7 +131,7 @@ impl<W: Write> Write for Reader<'_, W> {
 mod tests {
     use super::*;
 
-    /// Takes five bytes, and then goes.
+    /// A pipe that closes after five bytes.
     struct Hasty(usize);
 
     impl Write for Hasty {

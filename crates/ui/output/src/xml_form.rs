@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A report as XML, laid out as Pacemaker's tools lay it out: two blanks a level, text on the line of its element, no
-//! declaration in front.
+//! Writes a report as XML in Pacemaker's layout: two-space indentation, inline text, no declaration.
 
 use super::entry::{Content, Entry};
 
-/// The report.
 pub(super) fn write(report: &Entry) -> String {
     let mut out = String::new();
     element(report, Some(0), &mut out);
     out
 }
 
-/// Without a depth everything stands on one line. Recursion is bounded by how reports are made (see [`Entry`]).
+/// Writes on one line if `depth` is `None`. Recursion is bounded by how reports are made (see [`Entry`]).
 fn element(entry: &Entry, depth: Option<usize>, out: &mut String) {
     let (line_end, indent) = match depth {
         Some(depth) => ("\n", "  ".repeat(depth)),
@@ -41,7 +39,7 @@ fn element(entry: &Entry, depth: Option<usize>, out: &mut String) {
             Content::One(child) | Content::Item(child) => element(child, inner, out),
             Content::Text(text) => escape_text(text, out),
             Content::Raw(text) => {
-                // The end mark of such a section cannot be in it as it is.
+                // A CDATA section cannot contain its own terminator.
                 let text = text.replace("]]>", "]]]]><![CDATA[>");
                 out.push_str(&format!("<![CDATA[{text}]]>"));
             }
@@ -53,8 +51,8 @@ fn element(entry: &Entry, depth: Option<usize>, out: &mut String) {
     out.push_str(&format!("</{}>{line_end}", entry.name));
 }
 
-/// Control characters become references, so that they survive the reader's normalisation of attributes; those that
-/// XML does not know at all, a replacement character.
+/// Escapes whitespace control characters so that they survive attribute normalization, and replaces those that XML
+/// forbids.
 fn escape_attribute(value: &str, out: &mut String) {
     for c in value.chars() {
         match c {

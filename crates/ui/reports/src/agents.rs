@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the agents that are installed here advise for their operations.
-//!
-//! Decides: of what is said of one action several times, the least counts. Given: the names of agents. Leaves to others:
-//! finding and running them (`agents`), what is made of it (`advice::lint`).
+//! Recommended timeouts and intervals from the meta-data of locally installed agents. If an agent lists an action more
+//! than once, the smallest values apply.
 
 use ::advice::lint::{Advice, Advised, AgentName};
 use agents::{Catalogue, Description, Finder, Standard};
 use model::Interval;
 use std::collections::BTreeSet;
 
-/// What they advise; nothing of those that are not here, or do not say.
+/// Collects the recommendations, skipping agents that are missing or return no meta-data.
 pub(super) fn advice(names: BTreeSet<AgentName>) -> Advice {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let Ok(runtime) = runtime else { return Advice::new() };

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole explain`: why a resource is where it is, what is going to be done with it, and what would move it.
-//!
-//! Decides: options, and the look. Given: a CIB. Leaves to others: everything that is said (`advice::explain`).
+//! The report of `systole explain`: a resource's placement, its pending actions, and changes that would move it.
 
 use super::overview;
 use super::sandbox::Rehearsal;
@@ -18,11 +16,11 @@ use scheduler::{Cluster, ResourceId, Variant};
 use std::fmt::Write as _;
 use xml::Element;
 
-/// In text, so many parts of a bundle are shown.
+/// Maximum number of bundle members in text output.
 const PARTS_SHOWN: usize = 16;
-/// In text, so many nodes are shown; the other forms have all.
+/// Maximum number of nodes in text output; other formats list all.
 const NODES_SHOWN: usize = 12;
-/// The actions there are.
+/// Valid values of `--action`.
 const ACTIONS: [&str; 16] = [
     "start",
     "stop",
@@ -41,7 +39,7 @@ const ACTIONS: [&str; 16] = [
     "clear_failcount",
     "meta-data",
 ];
-/// So many are named to who asked for one that there is not.
+/// Maximum number of IDs listed in an "unknown resource" error.
 const RESOURCES_NAMED: usize = 40;
 
 /// The subject of an explanation.
@@ -66,7 +64,7 @@ pub fn report(cib: &Element, query: &Query<'_>, style: Style, out: &mut Output<'
     let mut perform = |command: &str, cib: &xml::Element| rehearsal.perform(command, cib);
     let Some(name) = query.resource else {
         if query.node.is_some() || query.action.is_some() {
-            return Err(Failure::usage("no resource is named; expected RESOURCE with --on and --action"));
+            return Err(Failure::usage("--on and --action require RESOURCE"));
         }
         let found = explain::overview((cib, now), &cluster, &schedule, query.tries, &mut perform);
         out.say(&overview::Report { overview: found, style })?;
@@ -108,8 +106,7 @@ pub fn report(cib: &Element, query: &Query<'_>, style: Style, out: &mut Output<'
     Ok(ExitCode::OK)
 }
 
-/// The resource that a name means. The configuration knows what a clone or bundle makes instances of by one name, the
-/// cluster each instance by its own: then it is the clone or bundle, with those instances of it that are meant.
+/// Resolves a name. For a cloned or bundled resource, returns the clone or bundle and the matching instances.
 fn meant_by(cluster: &Cluster, name: &str) -> Option<(ResourceId, Vec<ResourceId>)> {
     let all = find_all(cluster, name);
     let configured = all.iter().copied().find(|&id| !cluster.resource(id).state.removed);
@@ -183,7 +180,7 @@ impl Message for Report {
 }
 
 impl Report {
-    /// What everything is about: where it is and will be, and why.
+    /// Writes the current and next location, and the reason.
     fn write_head(&self, text: &mut String, what: &Explanation, indent: &str, causes: &[String]) {
         let style = self.style;
         let within = what.within.as_ref().map(|within| format!(", in {within}")).unwrap_or_default();
@@ -198,7 +195,7 @@ impl Report {
         let _ = writeln!(text, "{indent}  next    {next}");
         let (first, others) =
             causes.split_first().map_or((None, &[][..]), |(first, others)| (Some(first), others));
-        // Of itself it is said without its name.
+        // The resource's own `choice` omits its name.
         let plain = first.map(|cause| cause.replace(&format!(" of {}", what.resource), ""));
         let says = |cause: String| what.choice.as_ref().is_some_and(|choice| choice.contains(&cause));
         let is_said = plain.is_some_and(says);
@@ -227,7 +224,7 @@ impl Report {
         }
     }
 
-    /// A line for each part of something that has many.
+    /// Writes one line per member.
     fn write_briefly(&self, text: &mut String, what: &Explanation, causes: &[String]) {
         self.write_head(text, what, "", causes);
         let mut open: Vec<&Explanation> = what.parts.iter().rev().collect();
@@ -248,10 +245,10 @@ impl Report {
             let _ = writeln!(text, "  {:<width$}  {place}", part.resource);
         }
         if leaves.len() > PARTS_SHOWN {
-            let _ = writeln!(text, "  ... and {} parts more", leaves.len() - PARTS_SHOWN);
+            let _ = writeln!(text, "  ... and {} more members", leaves.len() - PARTS_SHOWN);
         }
         if let Some(part) = leaves.first() {
-            let _ = writeln!(text, "  (systole explain {} tells all of one)", part.resource);
+            let _ = writeln!(text, "  (systole explain {} shows details)", part.resource);
         }
     }
 
@@ -287,7 +284,7 @@ impl Report {
             };
             let score = node.score.map_or_else(|| "-".to_owned(), score);
             let _ = writeln!(text, "{indent}  {:<width$}  {score:>9}  {word}", node.node);
-            // What is among the terms is told with its number.
+            // Skip reasons that are printed as score terms.
             let told = |reason: &&String| !counting(&node.terms).iter().any(|term| term.text == **reason);
             for reason in node.reasons.iter().filter(told) {
                 let _ = writeln!(text, "{indent}  {:width$}             {reason}", "");
@@ -300,7 +297,7 @@ impl Report {
         }
     }
 
-    /// The terms, unless there is nothing to them.
+    /// Writes the score terms, omitting a zero base score.
     fn write_terms(&self, text: &mut String, terms: &[Term], indent: &str) {
         for term in counting(terms) {
             if term.kind == "node" && term.value == 0 {
@@ -316,14 +313,14 @@ impl Report {
         }
         if what.actions.is_empty() {
             let none = match &self.question.action {
-                Some(action) => format!("no {action} is to be done"),
-                None => "nothing is to be done".to_owned(),
+                Some(action) => format!("no {action} is scheduled"),
+                None => "no actions are scheduled".to_owned(),
             };
             let _ = writeln!(text, "{indent}  {none}");
         }
         for action in &what.actions {
             let name = self.style.heading(&action_name(action));
-            let cannot = if action.possible { String::new() } else { self.style.bad(" (cannot be done)") };
+            let cannot = if action.possible { String::new() } else { self.style.bad(" (blocked)") };
             let _ = writeln!(text, "{indent}  {name}{cannot}: {}", action.why);
             for wait in &action.waits {
                 let _ = writeln!(text, "{indent}      after {}: {}", wait.action, wait.cause);
@@ -332,13 +329,13 @@ impl Report {
     }
 
     fn write_search(&self, text: &mut String, search: &Search) {
-        let _ = writeln!(text, "\n{}", self.style.heading("What would move it (tried, each alone)"));
+        let _ = writeln!(text, "\n{}", self.style.heading("What would move it (each change tested separately)"));
         if search.changes.is_empty() {
-            let _ = writeln!(text, "  no single change that was tried would");
+            let _ = writeln!(text, "  none of the tested changes");
         }
         for change in &search.changes {
             let to = change.to.as_deref().unwrap_or("nowhere");
-            let what = if change.promotion { "promoted on" } else { "goes to" };
+            let what = if change.promotion { "promoted on" } else { "moves to" };
             let _ = writeln!(text, "  {}: {what} {to}", change.text);
             if let Some(command) = &change.command {
                 let _ = writeln!(text, "      {}", self.style.faint(command));
@@ -352,8 +349,8 @@ impl Report {
         }
         for (node, reasons) in &search.barred {
             let reasons =
-                if reasons.is_empty() { "no single change is enough".to_owned() } else { reasons.join("; ") };
-            let _ = writeln!(text, "  not to {node} by one change: {reasons}");
+                if reasons.is_empty() { "several are needed".to_owned() } else { reasons.join("; ") };
+            let _ = writeln!(text, "  no single change moves it to {node}: {reasons}");
         }
         if search.untried > 0 {
             let was = if search.untried == 1 { "was" } else { "were" };
@@ -361,7 +358,7 @@ impl Report {
             let _ = writeln!(text, "  ({more} {was} not tried: --on NODE tries one)");
         }
         if search.cut {
-            let _ = writeln!(text, "  (not everything was tried: {} runs; --tries allows more)", search.runs);
+            let _ = writeln!(text, "  (search stopped after {} scheduler runs; raise --tries)", search.runs);
         }
     }
 }
@@ -371,7 +368,7 @@ fn is_restarted(what: &Explanation) -> bool {
     stops && !what.next.is_empty() || what.parts.iter().any(is_restarted)
 }
 
-/// The terms that count: those from the last that replaced all before it.
+/// Returns the effective terms: those from the last one that replaces its predecessors.
 fn counting(terms: &[Term]) -> &[Term] {
     let from = terms.iter().rposition(|term| term.replaces).unwrap_or(0);
     terms.get(from..).unwrap_or_default()
@@ -390,7 +387,7 @@ fn interval(ms: u64) -> String {
     if ms.is_multiple_of(1000) { format!("{} s", ms / 1000) } else { format!("{ms} ms") }
 }
 
-// --- for programs -------------------------------------------------------------------------------------------------
+// XML and JSON output.
 
 fn report_entry(name: &str, what: &Explanation, cause: Option<&String>) -> Entry {
     let place =

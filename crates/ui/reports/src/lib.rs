@@ -20,25 +20,25 @@ use output::Output;
 use std::time::SystemTime;
 use xml::Element;
 
-/// The present moment.
+/// Reads the system clock.
 pub fn now() -> WallTime {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
 }
 
-/// The moment a CIB is about: that for which it was recorded (the scheduler's inputs say so), else the present.
+/// Returns the `execution-date` of a saved scheduler input, or else the current time.
 fn moment(cib: &Element) -> WallTime {
     let recorded = cib.attr("execution-date").and_then(|text| text.parse::<i64>().ok());
     recorded.filter(|&secs| secs != 0).map_or_else(now, WallTime::from_secs)
 }
 
-/// A CIB as it was found, with its text if it is from a file.
+/// A CIB before any upgrade, with its source text if it came from a file.
 pub struct Document {
     pub tree: Element,
     pub text: Option<String>,
 }
 
-/// A CIB in today's schema, and valid.
+/// Upgrades a CIB to the current schema and validates it. Details of a failed upgrade go to `out`.
 pub fn usable(cib: &Element, out: &mut Output<'_>) -> Result<Element, Failure> {
     let mut lines = Vec::new();
     let accepted = acceptable(cib, |line| lines.push(line));

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole lint`: what is dangerous or doubtful in a configuration.
-//!
-//! Decides: options, exit codes, and the look. Given: a CIB. Leaves to others: the rules (`advice::lint`).
+//! The report of `systole lint`, with file positions and exit codes. The rules are in `advice::lint`.
 
 use super::{Document, agents, moment, usable};
 use diagnostics::Failure;
@@ -13,9 +11,9 @@ use std::fmt::Write as _;
 use std::path::Path;
 use xml::{Element, Position};
 
-/// What the program exits with if the worst that was found is a warning.
+/// Exit code if the most severe finding is a warning.
 const WARNINGS: ExitCode = ExitCode::new(1);
-/// What it exits with if something dangerous was found.
+/// Exit code if any finding is a danger.
 const DANGERS: ExitCode = ExitCode::new(2);
 
 /// Writes the findings of all rules not in `ignore`, and returns the exit code for the most severe one.
@@ -37,7 +35,7 @@ pub fn report(document: &Document, file: Option<&Path>, ignore: &[String], style
     })
 }
 
-/// Where findings are in the text of a file: each at the element of its id.
+/// Locates each finding's element in the source text.
 fn places(findings: &[Finding], tree: &Element, text: Option<&str>) -> Vec<Option<Position>> {
     let Some(text) = text else { return vec![None; findings.len()] };
     let name = |name: &str| if name == "master" { "clone".to_owned() } else { name.to_owned() };
@@ -52,7 +50,7 @@ fn places(findings: &[Finding], tree: &Element, text: Option<&str>) -> Vec<Optio
                 slot.get_or_insert_with(|| way.clone());
             }
         }
-        // Nobody finds fault with what is not configured.
+        // Findings never refer to the status section.
         for (index, child) in element.children().iter().enumerate().rev() {
             if let Some(child) = child.element().filter(|child| child.name() != "status") {
                 let mut way = way.clone();
@@ -123,7 +121,7 @@ impl Message for Report {
             if std::mem::replace(&mut last, rule.id) != rule.id {
                 let name = self.style.heading(&format!("{} {}", rule.id, rule.name));
                 let _ = writeln!(text, "{severity} {name}: {}", rule.consequence);
-                let _ = writeln!(text, "    to mend it: {}", rule.remedy);
+                let _ = writeln!(text, "    fix: {}", rule.remedy);
             }
             let _ = writeln!(text, "  {place}{element}: {}", finding.text);
         }
@@ -134,7 +132,7 @@ impl Message for Report {
                 format!("{} {}{}", self.count(severity), severity.as_str(), plural(self.count(severity)))
             })
             .collect();
-        let counts = if counts.is_empty() { "nothing to complain of".to_owned() } else { counts.join(", ") };
+        let counts = if counts.is_empty() { "no problems found".to_owned() } else { counts.join(", ") };
         let ignored = if self.ignored.is_empty() {
             String::new()
         } else {
@@ -188,7 +186,7 @@ impl Message for Description {
             return format!("{}  {:<7}  {}\n", rule.id, rule.severity.as_str(), rule.name);
         }
         self.style.fit(format!(
-            "{} ({})\n  what may come of it: {}\n  how to mend it:      {}\n",
+            "{} ({})\n  risk:  {}\n  fix:   {}\n",
             self.style.heading(&format!("{} {}", rule.id, rule.name)),
             rule.severity.as_str(),
             rule.consequence,

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole explain` without a resource: what does not run, or is not going to stay as it is, and why.
-//!
-//! Decides: the look. Given: an overview. Leaves to others: everything that is said (`advice::explain`).
+//! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
 use output::{Entry, Message, Style};
 use ::advice::explain::{Fortune, Item, Overview, Place};
@@ -24,7 +22,7 @@ fn places(places: &[Place]) -> String {
 }
 
 impl Report {
-    /// Those that have the same cause are told together.
+    /// Writes a group of resources that share a cause.
     fn write_cause(&self, text: &mut String, why: Option<&String>, items: &[&Item]) {
         let width = items.iter().map(|item| item.resource.len()).max().unwrap_or(0);
         for item in items {
@@ -71,16 +69,16 @@ impl Message for Report {
         }
         let is_well = items.is_empty() && self.overview.held_up.is_empty();
         let well = match (self.overview.well, is_well) {
-            (0, true) => "there are no resources".to_owned(),
-            (1, true) => "all is well: 1 runs, and stays as it is".to_owned(),
-            (count, true) => format!("all is well: {count} run, and stay as they are"),
-            (0, false) => "nothing else runs".to_owned(),
-            (1, false) => "1 more runs, and stays as it is".to_owned(),
-            (count, false) => format!("{count} more run, and stay as they are"),
+            (0, true) => "no resources are configured".to_owned(),
+            (1, true) => "no problems: 1 resource is running, with no changes pending".to_owned(),
+            (count, true) => format!("no problems: {count} resources are running, with no changes pending"),
+            (0, false) => "no other resources are running".to_owned(),
+            (1, false) => "1 other resource is running, with no changes pending".to_owned(),
+            (count, false) => format!("{count} other resources are running, with no changes pending"),
         };
         let _ = writeln!(text, "{well}");
         if let Some(item) = items.first() {
-            let _ = writeln!(text, "(systole explain {} tells more, and what would help)", item.resource);
+            let _ = writeln!(text, "(systole explain {} shows details and possible fixes)", item.resource);
         }
         self.style.fit(text)
     }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole plan`: what applying a change of the configuration would do, resource by resource.
-//!
-//! Decides: options, exit codes, and the look. Given: two CIBs. Leaves to others: the plan (`advice::plan`), the simulated
-//! execution (`crm_simulate`).
+//! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
 use super::{moment, usable};
 use dry_run::executed;
@@ -19,7 +16,7 @@ use xml::{Element, Escaping};
 const INTERRUPTED: ExitCode = ExitCode::new(1);
 /// A node is fenced.
 const FENCED: ExitCode = ExitCode::new(2);
-/// The cluster does not come to rest.
+/// The cluster does not settle.
 const RESTLESS: ExitCode = ExitCode::new(3);
 
 /// Writes the effects of changing `old` to `new` (see [`changed`]), and returns the exit code for the most severe one.
@@ -42,12 +39,13 @@ pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -
     Ok(code)
 }
 
-/// The CIB as it would be.
+/// Applies `new` (a CIB, a configuration section or a patchset) to `old`. Fails on any other element, or if the
+/// patchset does not apply.
 pub fn changed(old: &Element, new: Element) -> Result<Element, Failure> {
     if matches!(new.name(), "patch" | "diff") {
         let applied = patch::apply_unversioned(old, &new, Escaping::Modern);
         let refused =
-            |error| Failure::new(ExitCode::CONFIG, format_args!("the patchset does not fit OLD: {error}"));
+            |error| Failure::new(ExitCode::CONFIG, format_args!("the patchset does not apply to OLD: {error}"));
         return applied.map(|applied| applied.cib).map_err(refused);
     }
     let what = "expected <cib>, <configuration> or <diff>";
@@ -87,7 +85,7 @@ impl Report {
         if causes.is_empty() {
             let _ = writeln!(
                 text,
-                "                  because of the differences together, none of which alone would do it"
+                "                  because of several differences combined"
             );
         }
         for cause in causes {
@@ -103,18 +101,18 @@ impl Report {
         }
     }
 
-    /// What happens without the change as well, and what it spares.
+    /// Writes the actions that are pending regardless of the change, and those that it avoids.
     fn write_anyway(&self, text: &mut String) {
         let plan = &self.plan;
         let due = || plan.outcomes.iter().filter(|outcome| outcome.anyway);
         let fenced = || plan.fenced.iter().filter(|fenced| fenced.anyway);
         if due().next().is_some() || fenced().next().is_some() {
-            let _ = writeln!(text, "\n{}", self.style.heading("What is due anyway, without the change"));
+            let _ = writeln!(text, "\n{}", self.style.heading("Pending even without the change"));
             fenced().for_each(|fenced| self.write_fenced(text, fenced));
             due().for_each(|outcome| self.write_outcome(text, outcome));
         }
         if !plan.spared.is_empty() {
-            let _ = writeln!(text, "\n{}", self.style.heading("What the change spares"));
+            let _ = writeln!(text, "\n{}", self.style.heading("Avoided by the change"));
             plan.spared.iter().for_each(|outcome| self.write_outcome(text, outcome));
         }
     }
@@ -132,9 +130,9 @@ impl Report {
         words.extend(counts.iter().map(|(fate, count)| format!("{count} {}", fate.as_str())));
         let due = self.plan.outcomes.iter().filter(|outcome| outcome.anyway).count();
         if due > 0 {
-            words.push(format!("{due} due anyway"));
+            words.push(format!("{due} already pending"));
         }
-        if words.is_empty() { "nothing runs, and nothing is to be done".to_owned() } else { words.join(", ") }
+        if words.is_empty() { "no resources are running, and no actions are needed".to_owned() } else { words.join(", ") }
     }
 }
 
@@ -143,22 +141,22 @@ impl Message for Report {
         let plan = &self.plan;
         let mut text = String::new();
         if !quiet {
-            let _ = writeln!(text, "{}", self.style.heading("What is different"));
+            let _ = writeln!(text, "{}", self.style.heading("Configuration differences"));
             for difference in &plan.differences {
                 let _ = writeln!(text, "  {}", difference.text);
             }
             if plan.differences.is_empty() {
-                let _ = writeln!(text, "  nothing in the configuration");
+                let _ = writeln!(text, "  none");
             }
-            let _ = writeln!(text, "\n{}", self.style.heading("What is done, in this order"));
+            let _ = writeln!(text, "\n{}", self.style.heading("Actions, in order"));
             for (number, step) in plan.steps.iter().enumerate() {
-                let due = if plan.due_steps.contains(step) { " (due anyway)" } else { "" };
+                let due = if plan.due_steps.contains(step) { " (already pending)" } else { "" };
                 let _ = writeln!(text, "  {:>3}  {step}{due}", number + 1);
             }
             if plan.steps.is_empty() {
                 let _ = writeln!(text, "  nothing");
             }
-            let _ = writeln!(text, "\n{}", self.style.heading("What the change does to nodes and resources"));
+            let _ = writeln!(text, "\n{}", self.style.heading("Effects on nodes and resources"));
         }
         let by_change = plan.fenced.iter().filter(|fenced| !fenced.anyway);
         by_change.for_each(|fenced| self.write_fenced(&mut text, fenced));
@@ -184,7 +182,7 @@ impl Message for Report {
             let _ = writeln!(text, "{} {why}", self.style.warning("note:"));
         }
         let verdict = if plan.is_restless() {
-            self.style.bad("with the change the cluster does not come to rest")
+            self.style.bad("with the change the cluster does not settle")
         } else if plan.interrupts() || plan.fences() {
             self.style.bad("the change interrupts service")
         } else {
@@ -192,7 +190,7 @@ impl Message for Report {
         };
         let _ = writeln!(text, "{}: {verdict}", self.summary());
         if plan.cut {
-            let _ = writeln!(text, "(there are too many differences to find the cause of everything)");
+            let _ = writeln!(text, "(too many differences to find every cause)");
         }
         self.style.fit(text)
     }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Commands tried on a copy of a CIB, just as they are told to people: by the very programs that will be called.
-//!
-//! Decides: how a line is taken apart (as a shell does, without anything that a shell would replace). Given: a command, a CIB.
-//! Leaves to others: what the command does (the program of its name), and whether that was meant.
+//! Tests suggested commands by running the real tools, as child processes, on a temporary copy of the CIB.
 
 use output::EDITING_TOOLS;
 use cib_client::{read_file, replace_file};
@@ -13,14 +10,14 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 use xml::Element;
 
-/// A place to try commands at, made when the first is tried.
+/// A temporary directory for commands, created on first use.
 #[derive(Default)]
 pub(super) struct Rehearsal {
     stage: Option<(TempDir, PathBuf)>,
 }
 
 impl Rehearsal {
-    /// The CIB after a command; none if it was refused, or could not be tried.
+    /// Returns the CIB after `command`, or `None` if the command failed or could not be run.
     pub fn perform(&mut self, command: &str, cib: &Element) -> Option<Element> {
         let words = shell_quoting::split(command)?;
         let (name, arguments) = words.split_first()?;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes' attributes, but those the cluster keeps for itself; of those that count what a node can reach, whether that
-//! is enough.
+//! The node attributes section. Internal attributes are hidden; ping attributes are compared with their expected value.
 
 use output::outline::{Outline, Span, span};
 use super::{Medium, View, nodes};
@@ -8,7 +7,6 @@ use output::Entry;
 use scheduler::{Node, NodeId};
 use std::collections::BTreeMap;
 
-/// Attributes the cluster keeps for itself.
 fn is_internal(name: &str) -> bool {
     const PREFIXES: [&str; 6] = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
     PREFIXES.iter().any(|prefix| name.starts_with(prefix))
@@ -36,8 +34,7 @@ fn shown(view: View<'_>) -> impl Iterator<Item = (NodeId, &Node, Vec<Attribute<'
     })
 }
 
-/// What the agents on a node that count what it can reach would write if it reached everything, by the attribute that
-/// they write.
+/// Returns the value of each ping attribute on a node at full connectivity.
 fn expected_on(view: View<'_>, node: NodeId) -> BTreeMap<String, i32> {
     let mut expected = BTreeMap::new();
     for &id in &view.cluster.node(node).state.running {
@@ -50,13 +47,13 @@ fn expected_on(view: View<'_>, node: NodeId) -> BTreeMap<String, i32> {
         let multiplier = parameters.get("multiplier").and_then(|text| text.parse().ok()).unwrap_or(1);
         let hosts = i32::try_from(hosts).unwrap_or(i32::MAX);
         let name = parameters.get("name").map_or("pingd", |name| &**name).to_ascii_lowercase();
-        // Of several that write the same, the first decides.
+        // If several resources set an attribute, the first wins.
         expected.entry(name).or_insert(hosts.saturating_mul(multiplier));
     }
     expected
 }
 
-/// Whether a node reaches less than it should.
+/// The connectivity that a ping attribute indicates.
 enum Reach {
     Lost,
     Degraded(i32),
@@ -64,7 +61,7 @@ enum Reach {
 
 fn reach(attribute: &Attribute<'_>) -> Option<Reach> {
     let expected = attribute.expected?;
-    // What is no number reaches nothing.
+    // A non-numeric value counts as no connectivity.
     let value = attribute.value.parse::<i32>().unwrap_or(0);
     match value {
         ..=0 => Some(Reach::Lost),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Location constraints that keep resources off nodes.
+//! The bans section: negative location constraints.
 
 use super::View;
 use super::nodes::display_name;
@@ -9,19 +9,19 @@ use output::Entry;
 use model::{Role, Score};
 use scheduler::{Location, NodeId};
 
-/// A constraint, a node it keeps the resource off, and how much.
+/// A constraint, the banned node and the score.
 type Ban<'a> = (&'a Location, NodeId, Score);
 
 fn shown<'a>(view: View<'a>) -> impl Iterator<Item = Ban<'a>> {
     let cluster = view.cluster;
     let wanted = move |location: &&'a Location| {
         let named = |id| view.resources.has(printable_id(cluster.resource(id)));
-        // What the health of nodes forbids is no constraint of anybody's; it goes by the name of the strategy.
+        // Skip implicit node health constraints, whose ID is the strategy's name.
         Some(location.id.as_str()) != cluster.options.value("node-health-strategy")
             && location.id.starts_with(view.ban_prefix)
             && (named(location.resource) || named(cluster.top_of(location.resource)))
     };
-    // The last one comes first, as it always has.
+    // Reverse order, for compatibility.
     let locations = cluster.locations.iter().rev().filter(wanted);
     let pairs = locations
         .flat_map(|location| location.nodes.iter().rev().map(move |&(node, score)| (location, node, score)));
@@ -51,7 +51,7 @@ pub(super) fn entry(view: View<'_>) -> Option<Entry> {
             .attr("node", &*view.cluster.node(node).name)
             .attr("weight", score.value())
             .attr("promoted-only", promoted)
-            // The name of before 2.1, which readers still look for.
+            // The pre-2.1 name, kept for existing parsers.
             .attr("master_only", promoted)
     })))
 }

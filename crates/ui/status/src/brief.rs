@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources by their agents: how many, and how many of them are active where.
+//! Brief output: resource counts by agent and node.
 
 use super::View;
 use output::outline::Outline;
@@ -8,21 +8,21 @@ use super::resources::printable_id;
 use scheduler::{NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 
-/// What there is of one agent.
+/// The counts for one agent.
 #[derive(Default)]
 struct Tally {
     all: usize,
     active: BTreeMap<NodeId, usize>,
 }
 
-/// Those of some resources that are looked at, themselves or with what holds them.
+/// Returns the resources that pass the filter, directly or through a parent.
 pub(super) fn wanted(view: View<'_>, resources: &[ResourceId]) -> Vec<ResourceId> {
     let named = |id: ResourceId| view.resources.has(printable_id(view.cluster.resource(id)));
     let wanted = |id: &ResourceId| named(*id) || view.cluster.resource(*id).parent.is_some_and(named);
     resources.iter().copied().filter(wanted).collect()
 }
 
-/// A line per agent and node for the primitives among `resources`; says whether there were any.
+/// Renders a line per agent and node for the primitives in `resources`. Returns whether there were any.
 pub(super) fn tell(out: &mut Outline, view: View<'_>, resources: Vec<ResourceId>) -> bool {
     let (cluster, show) = (view.cluster, view.show);
     let mut tallies: BTreeMap<String, Tally> = BTreeMap::new();

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A bundle: for each replica what runs in its container, under the name of its connection; or, where the parts of a
-//! replica are looked at, each of them.
+//! Bundle status: one line per replica, or one per replica member if those are requested.
 
 use output::outline::Outline;
 use super::primitive;
@@ -9,15 +8,15 @@ use super::{Medium, Show, View};
 use output::Entry;
 use scheduler::{Replica, Resource, ResourceId};
 
-/// A replica of which something is shown.
+/// A replica with visible members.
 struct Shown<'a> {
     number: usize,
     replica: &'a Replica,
-    /// The parts that are looked at, in the order in which they are shown.
+    /// The visible members, in display order.
     parts: Vec<ResourceId>,
 }
 
-/// The replicas of which something is shown.
+/// Returns the replicas with visible members.
 fn shown<'a>(view: View<'a>, id: ResourceId) -> impl Iterator<Item = Shown<'a>> {
     let whole = is_whole(view, id);
     let replicas = view.cluster.resource(id).replicas.iter().enumerate();
@@ -32,7 +31,7 @@ fn shown<'a>(view: View<'a>, id: ResourceId) -> impl Iterator<Item = Shown<'a>> 
     })
 }
 
-/// Whether all of it is looked at, not some parts of it.
+/// Returns whether the filter selects the whole bundle.
 fn is_whole(view: View<'_>, id: ResourceId) -> bool {
     view.resources.has(&view.cluster.resource(id).id)
 }
@@ -90,7 +89,7 @@ fn tell_replica(out: &mut Outline, view: View<'_>, replica: &Replica) {
     primitive::tell_as(out, view, replica.child.unwrap_or(replica.container), &name, node);
 }
 
-/// Its launcher (`docker`) and the image that this starts.
+/// Returns the container runtime (such as `docker`) and the image.
 fn launcher(bundle: &Resource) -> (&str, &str) {
     let known = bundle.xml.elements().find(|child| matches!(child.name(), "docker" | "podman"));
     known.map_or(("unknown", ""), |launcher| (launcher.name(), launcher.attr("image").unwrap_or_default()))

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A clone: what is special about all of it, the instances that are worth a line of their own, and the nodes of the
-//! others by what they do there.
+//! Clone status: flags, the instances that need their own line, and node lists by role for the rest.
 
 use output::outline::Outline;
 use super::resources::{self, active_on, is_active, is_disabled, is_elsewhere, unmanaged_word};
@@ -10,16 +9,16 @@ use model::Role;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where instances that need no line of their own are.
+/// The locations of summarized instances.
 #[derive(Default)]
 struct Places {
     promoted: Vec<NodeId>,
     started: Vec<NodeId>,
-    /// Ids of instances that are nowhere.
+    /// IDs of stopped instances.
     stopped: Vec<String>,
 }
 
-/// The instances that are looked at.
+/// Returns the instances that pass the filter.
 fn shown_instances(view: View<'_>, id: ResourceId) -> impl Iterator<Item = ResourceId> {
     let whole = view.names(id);
     let instances = view.cluster.resource(id).children.iter().copied();
@@ -67,7 +66,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     section.close(out)
 }
 
-/// What instances are called that are not promoted.
+/// Returns the label of active instances that are not promoted.
 fn started_word(cluster: &Cluster, id: ResourceId) -> &'static str {
     match (cluster.is_promotable(id), configured_role(cluster, id)) {
         (false, _) => "Started",
@@ -107,7 +106,7 @@ fn configured_role(cluster: &Cluster, id: ResourceId) -> Option<Role> {
     configured_role_word(cluster, id)?.parse().ok()
 }
 
-/// Whether something holds for a resource or for anything that is in it.
+/// Returns whether `holds` is true for a resource or any descendant.
 fn any_of(cluster: &Cluster, id: ResourceId, holds: fn(&ResourceState) -> bool) -> bool {
     let resource = cluster.resource(id);
     holds(&resource.state) || resource.children.iter().any(|&child| any_of(cluster, child, holds))
@@ -119,7 +118,7 @@ fn current_role(cluster: &Cluster, id: ResourceId) -> Role {
     inner.max().unwrap_or(resource.state.role)
 }
 
-/// Whether an instance has a line of its own; if not, its place is noted.
+/// Returns whether an instance needs its own line; otherwise records its location.
 fn has_line(view: View<'_>, clone: &Resource, instance: ResourceId, places: &mut Places) -> bool {
     let (cluster, show) = (view.cluster, view.show);
     let resource = cluster.resource(instance);
@@ -157,7 +156,7 @@ fn has_line(view: View<'_>, clone: &Resource, instance: ResourceId, places: &mut
     false
 }
 
-/// What is to be said of stopped instances: words, and the nodes (or instances) they are said of.
+/// Returns the labels for stopped instances, with the nodes or instances that they apply to.
 fn stopped(
     view: View<'_>,
     id: ResourceId,
@@ -173,11 +172,11 @@ fn stopped(
         }
         return stopped;
     }
-    // Instances that are all the same have no place of their own: any node without one could have one.
+    // Anonymous instances are interchangeable, so list the nodes that have none.
     let running = active_on(cluster, id);
     let disabled = configured_role(cluster, id) == Some(Role::Stopped);
     let possible: BTreeSet<NodeId> = match clone.possible_on.as_slice() {
-        // Where nothing is allowed by default it may be wherever it has been looked for.
+        // In an opt-in cluster, fall back to the nodes where it was probed.
         [] => {
             let instances = clone.children.iter().map(|&child| &cluster.resource(child).state);
             instances.flat_map(|state| state.known_on.iter().copied()).collect()

@@ -26,7 +26,7 @@ fn key(operation: &Element) -> Option<&str> {
     operation.attr("operation_key").or(operation.id())
 }
 
-/// A probe that failed because the resource cannot run there, which is no failure worth a word.
+/// Returns whether a probe failed only because the resource cannot run on the node.
 fn is_masked_probe(operation: &Element) -> bool {
     let probe = operation.attr("operation") == Some("monitor")
         && number::<i64>(operation, "interval").unwrap_or(0) == 0;
@@ -35,7 +35,7 @@ fn is_masked_probe(operation: &Element) -> bool {
             || status(operation) == ExecStatus::NotInstalled)
 }
 
-/// What a masked probe of a resource found, on a node if one is given.
+/// Returns the result of a resource's masked probe, optionally on one node.
 pub(super) fn failed_probe(cluster: &Cluster, id: ResourceId, node: Option<NodeId>) -> Option<OcfCode> {
     // Probes of a clone's instances are recorded under the name of what is cloned.
     let top = cluster.resource(cluster.top_of(id));

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was fenced, and what is being fenced.
-//!
-//! Decides: order, what is left out, the words. Given: the history as the fencer has it. Leaves to others: asking it.
+//! The fencing history sections: ordering, reduction and formatting.
 
 use output::outline::Outline;
 use super::{Sections, View};
@@ -11,12 +9,12 @@ use messages::fencer::{HistoryEntry, OpState};
 use model::ExitCode;
 use std::cmp::Reverse;
 
-/// What the fencer says: newest first, what goes on before all; or why it says nothing.
+/// The sorted fencing history, or the error from querying it.
 #[derive(Clone, Debug)]
 pub struct FencingHistory(Result<Vec<HistoryEntry>, ExitCode>);
 
 impl FencingHistory {
-    /// Puts it in order.
+    /// Sorts the fencer's reply with [`sort`].
     pub fn new(answer: Result<Vec<HistoryEntry>, ExitCode>) -> FencingHistory {
         FencingHistory(answer.map(|mut entries| {
             sort(&mut entries);
@@ -24,11 +22,11 @@ impl FencingHistory {
         }))
     }
 
-    /// Without what is outdated: of what ended alike for a node, only the last.
+    /// Keeps only the latest equivalent result for each node.
     pub fn reduced(self) -> FencingHistory {
         FencingHistory(self.0.map(|entries| {
             let mut kept: Vec<HistoryEntry> = Vec::new();
-            // Quadratic in the kinds of what happened, which are few; the fencer's history is limited besides.
+            // Quadratic in the number of distinct results, which is small; the history is bounded, too.
             for entry in entries {
                 let outdated =
                     !entry.state.is_pending() && kept.iter().any(|newer| is_of_a_kind(&entry, newer));
@@ -41,7 +39,7 @@ impl FencingHistory {
     }
 }
 
-/// Newest first; what goes on before all.
+/// Sorts pending operations first, then newest first.
 pub fn sort(history: &mut [HistoryEntry]) {
     history.sort_by_key(|entry| (!entry.state.is_pending(), Reverse(entry.completed)));
 }
@@ -58,7 +56,7 @@ fn is_of_a_kind(one: &HistoryEntry, other: &HistoryEntry) -> bool {
         && (one.state == OpState::Done || same(&one.delegate, &other.delegate))
 }
 
-/// Who succeeded later where this one failed, if anybody did.
+/// Returns the node that later succeeded at this failed operation, if any.
 pub fn later_success<'a>(entry: &HistoryEntry, newest_first: &'a [HistoryEntry]) -> Option<&'a str> {
     let later = newest_first.iter().take_while(|other| *other != entry).filter(|other| {
         other.state == OpState::Done
@@ -72,16 +70,16 @@ pub fn later_success<'a>(entry: &HistoryEntry, newest_first: &'a [HistoryEntry])
     Some(found.delegate.as_deref().unwrap_or("some node"))
 }
 
-/// How one is told.
+/// Display options for a fencing event.
 #[derive(Clone, Copy, Debug)]
 pub struct Telling {
-    /// It is one of all there are, not the last of its kind.
+    /// The full history is shown, not just the latest events.
     pub full: bool,
     /// With all technical details.
     pub details: bool,
 }
 
-/// One line.
+/// Formats an event as one line.
 pub fn describe(entry: &HistoryEntry, telling: Telling, later: Option<&str>) -> String {
     let action = match entry.action.as_str() {
         "on" => "unfencing",
@@ -125,7 +123,7 @@ pub fn describe(entry: &HistoryEntry, telling: Telling, later: Option<&str>) -> 
     text
 }
 
-/// When it ended.
+/// Formats the completion time.
 pub fn moment(entry: &HistoryEntry) -> String {
     let text = date::utc(entry.completed.secs);
     let micros = entry.completed.nanos / 1000;
@@ -186,7 +184,7 @@ pub(super) fn tell_failed(out: &mut Outline, view: View<'_>, spacer: bool, failu
     }
 }
 
-/// Fencing that did not fail: all of it, or what still goes on.
+/// Renders successful and pending fencing, or only pending.
 pub(super) fn tell_others(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: bool) -> bool {
     let Sections { fencing_succeeded, fencing_pending, .. } = view.sections;
     let Some(FencingHistory(answer)) = view.fencing.filter(|_| view.sections.has_fencing()) else {
@@ -211,7 +209,7 @@ pub(super) fn tell_others(out: &mut Outline, view: View<'_>, spacer: bool, failu
     }
 }
 
-/// All of it; none unless every kind is looked at.
+/// Returns the report entry, or `None` unless all fencing sections are selected.
 pub(super) fn entry(view: View<'_>) -> Option<Entry> {
     match view.fencing.filter(|_| view.sections.has_all_fencing())? {
         FencingHistory(Err(code)) => Some(Entry::new("fence_history").attr("status", code.value())),

@@ -1,29 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which nodes and resources are looked at, if not all.
-//!
-//! Decides: what a name, or a tag, that was asked for stands for, and whether a resource has to do with it. Given: the
-//! name. Leaves to others: what is shown of it.
+//! Node and resource filters (`--node`, `--resource`), by name or tag.
 
 use super::View;
 use super::resources::printable_id;
 use scheduler::{Cluster, ResourceId, Variant};
 use std::collections::BTreeSet;
 
-/// All, or those of some names.
+/// A filter by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Only {
-    /// All.
     #[default]
     All,
-    /// These (nodes in lower case: their names' case means nothing).
+    /// The selected names. Node names are case-insensitive and stored in lower case.
     These(BTreeSet<String>),
 }
 
 impl Only {
-    /// All.
     pub const ALL: Only = Only::All;
 
-    /// The node of a name, or else those with a tag; without a name, all.
+    /// Selects a node by name, or else by tag. `None` selects all.
     pub fn nodes(cluster: &Cluster, wanted: Option<&str>) -> Only {
         let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return Only::All };
         if cluster.node_named(wanted).is_some() {
@@ -34,7 +29,7 @@ impl Only {
         Only::These(nodes.map(|node| node.name.to_ascii_lowercase()).collect())
     }
 
-    /// The resource of a name (if that is an instance's, this one only), or else those with a tag; without a name, all.
+    /// Selects a resource or single instance by name, or else by tag. `None` selects all.
     pub fn resources(cluster: &Cluster, wanted: Option<&str>) -> Only {
         let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return Only::All };
         if let Some(found) = named(cluster, wanted) {
@@ -47,7 +42,7 @@ impl Only {
         Only::These(found.map(|id| printable_id(cluster.resource(id)).to_owned()).collect())
     }
 
-    /// Whether a name is among them.
+    /// Returns whether a name passes the filter.
     pub fn has(&self, name: &str) -> bool {
         match self {
             Only::All => true,
@@ -55,7 +50,7 @@ impl Only {
         }
     }
 
-    /// Whether a node's name is among them.
+    /// Returns whether a node name passes the filter, ignoring case.
     pub fn has_node(&self, name: &str) -> bool {
         match self {
             Only::All => true,
@@ -63,14 +58,14 @@ impl Only {
         }
     }
 
-    /// Whether a resource is among them by name: the one it is shown under, or its own if it is an instance.
+    /// Returns whether a resource's display name or instance ID passes the filter.
     fn names(&self, cluster: &Cluster, id: ResourceId) -> bool {
         let resource = cluster.resource(id);
         self.has(printable_id(resource)) || (resource.id.contains(':') && self.has(&resource.id))
     }
 }
 
-/// The resource of an id, of a history, or whose instances have that name in common; outer ones first.
+/// Finds a resource by ID, history ID or base name, parents first.
 fn named(cluster: &Cluster, wanted: &str) -> Option<ResourceId> {
     if let Some(found) = cluster.resource_known_as(wanted) {
         return Some(found);
@@ -83,12 +78,12 @@ fn named(cluster: &Cluster, wanted: &str) -> Option<ResourceId> {
 }
 
 impl View<'_> {
-    /// Whether the resource itself is among those looked at.
+    /// Returns whether the resource itself is selected.
     pub(super) fn names(self, id: ResourceId) -> bool {
         self.resources.names(self.cluster, id)
     }
 
-    /// Whether a resource is one of those looked at or holds one; or, `within`, is in one.
+    /// Returns whether the resource or a descendant is selected, or with `within` an ancestor.
     pub(super) fn wants(self, id: ResourceId, within: bool) -> bool {
         if *self.resources == Only::All {
             return true;
@@ -123,7 +118,7 @@ impl View<'_> {
         }
     }
 
-    /// Whether a resource runs on one of the nodes looked at.
+    /// Returns whether a resource is active on a selected node.
     pub(super) fn is_on_wanted_node(self, id: ResourceId) -> bool {
         let nodes = super::resources::active_on(self.cluster, id);
         nodes.into_iter().any(|node| self.nodes.has_node(&self.cluster.node(node).name))

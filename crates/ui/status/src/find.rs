@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which resource a name means.
+//! Resource lookup by the names that users give.
 
 use scheduler::{Cluster, Resource, ResourceId};
 
-/// How a resource may be named besides by its id.
+/// The names that match a resource in addition to its ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Naming {
-    /// By the id of its history.
+    /// The history ID.
     History,
-    /// By that, or by what instances have in common that are all the same.
+    /// The history ID, or the base name of anonymous clone instances.
     Anonymous,
-    /// By that, or by what any instances have in common.
+    /// The history ID, or the base name of any clone instances.
     Base,
 }
 
-/// The first resource that a name fits, each one before what is in it.
+/// Returns the first match, parents before children.
 pub fn find(cluster: &Cluster, name: &str, naming: Naming) -> Option<ResourceId> {
     in_order(cluster).find(|&id| fits(cluster.resource(id), name, naming))
 }
 
-/// All resources that a name fits: one, or the instances of what is configured under it.
+/// Returns all matches: one resource, or all instances of a cloned one.
 pub fn find_all(cluster: &Cluster, name: &str) -> Vec<ResourceId> {
     in_order(cluster).filter(|&id| fits(cluster.resource(id), name, Naming::Base)).collect()
 }
 
-/// The resource of an id, or of the id of a history.
+/// Finds a resource by its ID or history ID.
 pub fn find_by_history(cluster: &Cluster, name: &str) -> Option<ResourceId> {
     find(cluster, name, Naming::History)
 }
 
-/// All resources, each one before what is in it.
+/// Iterates over all resources, parents before children.
 pub fn in_order(cluster: &Cluster) -> impl Iterator<Item = ResourceId> {
     let mut waiting: Vec<ResourceId> = cluster.top.iter().rev().copied().collect();
     std::iter::from_fn(move || {
@@ -50,7 +50,7 @@ fn fits(resource: &Resource, name: &str, naming: Naming) -> bool {
         || (by_base && base_name(&resource.id) == name)
 }
 
-/// An instance's id without its number.
+/// Strips the instance number from an ID.
 pub fn base_name(id: &str) -> &str {
     match id.rsplit_once(':') {
         Some((base, number)) if !number.is_empty() && number.bytes().all(|b| b.is_ascii_digit()) => base,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A group: what is special about all of it, then its members.
+//! Group status: flags, then the members.
 
 use output::outline::Outline;
 use super::resources::{self, is_active, is_disabled, unmanaged_word};
@@ -27,7 +27,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     section.close(out)
 }
 
-/// Its members: inactive ones only if wanted, or asked for by name.
+/// Returns the visible members. Inactive ones appear only if requested or selected by name.
 fn shown_members(view: View<'_>, id: ResourceId) -> impl Iterator<Item = ResourceId> {
     let whole = view.names(id);
     view.cluster.resource(id).children.iter().copied().filter(move |&member| {
@@ -62,7 +62,7 @@ pub(super) fn entry(view: View<'_>, id: ResourceId) -> Option<Entry> {
     }
     let group = view.cluster.resource(id);
     let mut members = shown_members(view, id).peekable();
-    // Counted from the first that is shown to the last there is, as it always has been.
+    // For compatibility, count from the first visible member to the end of the group.
     let first = *members.peek()?;
     let count = group.children.iter().skip_while(|&&member| member != first).count();
     let entry = Entry::new("group")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was run on each node, and how often it failed.
+//! The operation history and fail count sections.
 
 use output::outline::Outline;
 use super::resources::printable_id;
@@ -11,7 +11,7 @@ use scheduler::{NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// What a node's history says of a resource.
+/// A resource's history on one node.
 struct Record<'a> {
     /// The name it is shown under.
     name: &'a str,
@@ -49,7 +49,7 @@ fn record<'a>(view: View<'a>, node: NodeId, history: &'a Element) -> Option<Reco
     let resource = cluster.resource(id);
     let (count, last_failure) = cluster.failures_on(id, node);
     Some(Record {
-        // Failures alone are shown under the name their history has.
+        // The fail count section uses the history ID.
         name: if view.sections.operations { printable_id(resource) } else { kept_as },
         threshold: resource.state.migration_threshold,
         count,
@@ -58,7 +58,7 @@ fn record<'a>(view: View<'a>, node: NodeId, history: &'a Element) -> Option<Reco
     })
 }
 
-/// Of a group's members, only those asked for by name, or with the whole group.
+/// Group members pass only if selected by name or through their group.
 fn is_wanted(view: View<'_>, id: ResourceId) -> bool {
     let cluster = view.cluster;
     let top = cluster.resource(cluster.top_of(id));
@@ -104,7 +104,7 @@ fn heading(record: &Record<'_>) -> String {
     text
 }
 
-/// All of it; none if there is nothing.
+/// Returns the report entry, or `None` if it is empty.
 pub(super) fn entry(view: View<'_>) -> Option<Entry> {
     let mut nodes = of_nodes(view).peekable();
     nodes.peek()?;

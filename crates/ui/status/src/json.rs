@@ -10,18 +10,16 @@ use scheduler::Cluster;
 use serde_json::Value;
 use xml::Element;
 
-/// An element of what `crm_mon --output-as=json` has, by its section and its name, which may come twice.
+/// An element of `crm_mon --output-as=json`, keyed by section and name. Keys may repeat.
 pub type Piece = ((String, String), Value);
 
-/// How a cluster is.
+/// The status elements, and the unpacked cluster that they describe.
 pub struct Status {
-    /// In pieces, so that what has changed can be told alone.
     pub pieces: Vec<Piece>,
-    /// As the scheduler knows it.
     pub cluster: Cluster,
 }
 
-/// The status that `crm_mon` would show of a CIB; if it cannot be used, why.
+/// Computes the status that `crm_mon` would show. Fails if the CIB cannot be upgraded.
 pub fn status(
     cib: &Element,
     now: WallTime,
@@ -32,7 +30,7 @@ pub fn status(
     let cluster = scheduler::unpack(&cib, now).0.with_lost_tickets();
     let daemons = Daemons { node_name: node.map(str::to_owned), ..Daemons::default() };
     let fencing = fencing.map(|history| FencingHistory::new(Ok(history)));
-    // What was run on nodes is as long as all the rest together, and is asked for by resource.
+    // The operation history would double the size; clients request it per resource.
     let sections = Sections { operations: false, ..Sections::ALL };
     let show = Show { inactive: true, pending: true, descriptions: true, ..Show::default() };
     let view = View { daemons: &daemons, fencing: fencing.as_ref(), ..View::new(&cluster, sections, show) };
@@ -44,18 +42,19 @@ pub fn status(
     Ok(Status { pieces, cluster })
 }
 
-/// What resources have gone through on each node, with fail counts and thresholds, as `crm_mon` has it in `node_history`.
+/// Returns `crm_mon`'s `node_history` section (operations, fail counts, migration thresholds), or `None` if it is
+/// empty.
 pub fn histories(cluster: &Cluster) -> Option<Value> {
     let sections = Sections { operations: true, ..Sections::default() };
     let entries = View::new(cluster, sections, Show::default()).entries();
     entries.iter().find(|entry| entry.name() == "node_history").map(value)
 }
 
-/// By which section and name an element of a report is known.
+/// Returns the key of a status element.
 fn place(section: &str, entry: &Entry) -> Option<(String, String)> {
     let named = |section: &str, name: &str| Some((section.to_owned(), entry.value(name)));
     match section {
-        // When it was taken is no news of the cluster.
+        // The timestamp changes even when the cluster does not.
         "summary" if entry.name() == "last_update" => None,
         "summary" => Some((section.to_owned(), entry.name().to_owned())),
         "nodes" => named("node", "name"),

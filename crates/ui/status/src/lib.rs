@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cluster status, as `crm_mon`, `crm_simulate` and `crm_resource` show it.
+//! The cluster status, as shown by `crm_mon`, `crm_simulate`, `crm_resource` and the web interface.
 //!
-//! Decides: which sections are shown, of what, how, in which words. Given: a cluster as the scheduler read it, and what
-//! the daemons say besides. Leaves to others: where the CIB comes from, and what the states mean.
-//!
-//! A [`View`] says what of a cluster is looked at. Every part of the status (nodes, clones, bans, ...) has a file that knows
-//! its facts and tells them twice: to people as a part of an [`Outline`], which is printed as text (`lists`) or as a page
-//! (`html`), and to programs as report entries, which become XML or JSON (`output`).
+//! A [`View`] selects parts of an unpacked cluster. Each section has a module that renders it twice: into an
+//! [`Outline`] for text and HTML, and into report entries for XML and JSON.
 
 mod attributes;
 mod bans;
@@ -37,36 +33,30 @@ pub use summary::{Daemons, maintenance_notice};
 use output::{Entry, Lists, Outline};
 use scheduler::{Cluster, ResourceId};
 
-/// What people read the status on. The words are the same but in few places.
+/// The human-readable format. The wording differs in a few places.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Medium {
-    /// Text.
     #[default]
     Text,
     /// A page of HTML.
     Page,
 }
 
-/// What of a cluster is shown, and how.
+/// A cluster with the sections, filters and display options to render.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    /// What is looked at.
     pub cluster: &'a Cluster,
-    /// Which parts.
     pub sections: Sections,
-    /// In which way.
     pub show: Show,
-    /// For whom; of no meaning to entries.
+    /// Ignored for report entries.
     pub medium: Medium,
-    /// Which nodes.
     pub nodes: &'a Only,
-    /// Which resources.
     pub resources: &'a Only,
-    /// How ids of the bans that are shown begin.
+    /// Only bans whose ID has this prefix are shown.
     pub ban_prefix: &'a str,
-    /// What the daemons say.
+    /// Daemon state that is not in the CIB.
     pub daemons: &'a Daemons,
-    /// What was fenced, if that is looked at.
+    /// The fencing history, if it was requested.
     pub fencing: Option<&'a FencingHistory>,
 }
 
@@ -86,17 +76,17 @@ impl<'a> View<'a> {
         }
     }
 
-    /// The same with every resource.
+    /// Removes the resource filter.
     fn of_all_resources(self) -> View<'a> {
         View { resources: &Only::ALL, ..self }
     }
 
-    /// The same with another way of showing.
+    /// Replaces the display options.
     fn shown(self, show: Show) -> View<'a> {
         View { show, ..self }
     }
 
-    /// The status for people; says whether there was anything to show.
+    /// Renders the status into `out`. Returns whether anything was added.
     pub fn tell(self, out: &mut Outline) -> bool {
         let mut told = summary::tell(out, self);
         if self.sections.nodes {
@@ -116,7 +106,7 @@ impl<'a> View<'a> {
         }
         let mut history_failure_told = false;
         told |= fencing::tell_failed(out, self, told, &mut history_failure_told);
-        // Pages have what was fenced before tickets and bans, texts after them.
+        // The fencing history precedes tickets and bans in HTML, and follows them in text.
         if self.medium == Medium::Page {
             told |= fencing::tell_others(out, self, told, false);
         }
@@ -132,14 +122,14 @@ impl<'a> View<'a> {
         told
     }
 
-    /// One resource with all that is in it, for people; says whether there was anything to show.
+    /// Renders one resource and its children. Returns whether anything was added.
     pub fn tell_resource(self, out: &mut Outline, id: ResourceId) -> bool {
         resources::tell_one(out, self, id)
     }
 
-    /// The status for programs, a section an entry.
+    /// Returns one report entry per section.
     pub fn entries(self) -> Vec<Entry> {
-        // What is for programs is never brief: they choose themselves.
+        // Structured output is never brief.
         let view = self.shown(Show { brief: false, ..self.show });
         let sections = [
             summary::entry(view),
@@ -155,13 +145,13 @@ impl<'a> View<'a> {
         sections.into_iter().flatten().collect()
     }
 
-    /// One resource with all that is in it, for programs; none if nothing of it is shown.
+    /// Returns the entry of one resource and its children, or `None` if it is filtered out.
     pub fn resource_entry(self, id: ResourceId) -> Option<Entry> {
         resources::entry_of(self, id)
     }
 }
 
-/// Prints the status; says whether there was anything to print.
+/// Prints the status. Returns whether anything was printed.
 pub fn print_status(lists: &mut Lists<'_>, cluster: &Cluster, sections: Sections, show: Show) -> bool {
     let mut outline = Outline::default();
     let told = View::new(cluster, sections, show).tell(&mut outline);
@@ -169,7 +159,7 @@ pub fn print_status(lists: &mut Lists<'_>, cluster: &Cluster, sections: Sections
     told
 }
 
-/// Prints one resource with all that is in it.
+/// Prints one resource and its children. Returns whether anything was printed.
 pub fn print_resource(lists: &mut Lists<'_>, cluster: &Cluster, id: ResourceId, show: Show) -> bool {
     let mut outline = Outline::default();
     let told = View::new(cluster, Sections::default(), show).tell_resource(&mut outline, id);
@@ -177,21 +167,21 @@ pub fn print_resource(lists: &mut Lists<'_>, cluster: &Cluster, id: ResourceId, 
     told
 }
 
-/// Prints into a text: lists as people see them, without what went wrong.
+/// Captures list output as a string, discarding errors.
 pub fn rendered(fancy: bool, quiet: bool, print: impl FnOnce(&mut Lists<'_>)) -> String {
     let (mut out, mut err) = (Vec::new(), Vec::new());
     print(&mut Lists::new(&mut out, &mut err, fancy, quiet));
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// A primitive's line but for where it is.
+/// Returns a primitive's status line without its location.
 pub fn state_of(cluster: &Cluster, id: ResourceId) -> String {
     let show = Show { resource_only: true, pending: true, ..Show::default() };
     let name = resources::printable_id(cluster.resource(id));
     primitive::describe(View::new(cluster, Sections::default(), show), id, name, None)
 }
 
-/// Whether nothing may be run on a node because of its health: as far as the strategy says so by itself.
+/// Returns whether the `migrate-on-red` or `only-green` health strategy bans resources from a node.
 pub fn is_too_ill(cluster: &Cluster, node: scheduler::NodeId) -> bool {
     let health = nodes::health(cluster, cluster.node(node));
     match cluster.options.value("node-health-strategy") {

@@ -26,7 +26,7 @@ pub(super) fn display_name(view: View<'_>, id: NodeId) -> String {
     name
 }
 
-/// How a node is introduced where something of it is listed.
+/// Returns the heading of a per-node list.
 pub(super) fn heading(view: View<'_>, id: NodeId) -> String {
     match view.medium {
         Medium::Text => format!("Node: {}", display_name(view, id)),
@@ -34,7 +34,7 @@ pub(super) fn heading(view: View<'_>, id: NodeId) -> String {
     }
 }
 
-/// How healthy a node is by its `#health` attributes.
+/// Node health, from the `#health` attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Health {
     Red,
@@ -52,7 +52,7 @@ impl Health {
     }
 }
 
-/// The worst of a node's health attributes, if the cluster looks at health at all.
+/// The worst of a node's health attributes, if a health strategy is set.
 pub(super) fn health(cluster: &Cluster, node: &Node) -> Health {
     let strategy = cluster.options.value("node-health-strategy").unwrap_or("none");
     if strategy == "none" {
@@ -113,7 +113,7 @@ fn status(node: &Node) -> &'static str {
     }
 }
 
-/// The same for a page, where everything that is to be said of a node has its own words.
+/// Returns a node's state as HTML spans.
 fn status_spans(view: View<'_>, node: &Node) -> Vec<Span> {
     let state = &node.state;
     let mut spans = vec![match state.online {
@@ -143,7 +143,7 @@ fn status_spans(view: View<'_>, node: &Node) -> Vec<Span> {
     spans
 }
 
-/// A node that has a line of its own, because something about it is worth one.
+/// Returns whether a node's state needs a line of its own.
 fn stands_out(cluster: &Cluster, node: &Node) -> bool {
     let state = &node.state;
     state.unclean
@@ -154,7 +154,7 @@ fn stands_out(cluster: &Cluster, node: &Node) -> bool {
         || health(cluster, node) != Health::Green
 }
 
-/// The nodes that are looked at.
+/// Returns the nodes that pass the filter.
 pub(super) fn shown(view: View<'_>) -> impl Iterator<Item = (NodeId, &Node)> {
     let all = view.cluster.nodes.iter().enumerate();
     all.filter(move |(_, node)| view.nodes.has_node(&node.name))
@@ -184,7 +184,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
             (NodeKind::Cluster, online) => usize::from(!online),
             (NodeKind::Remote, online) => 2 + usize::from(!online),
             (NodeKind::Guest, true) => 4,
-            // A guest that is down is its launcher's business, which is listed.
+            // An offline guest shows in the status of its launcher resource.
             (NodeKind::Guest, false) => continue,
         };
         if let Some((_, names)) = lists.get_mut(list) {
@@ -250,7 +250,7 @@ fn tell_on_page(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     out.end();
 }
 
-/// What runs on a node, below it: where, need not be said.
+/// Renders a node's active resources, without their location.
 fn tell_running(out: &mut Outline, view: View<'_>, node: &Node) {
     let view = view.shown(Show { resource_only: true, ..view.show });
     if view.show.brief {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A primitive: what it is, what it does, where, and what is special about it.
+//! Primitive status: agent, role, location and flags.
 
 use output::outline::{Outline, Span};
 use super::resources::{description, is_active, printable_id, unmanaged_word};
@@ -12,13 +12,13 @@ use scheduler::{Cluster, NodeId, Resource, ResourceId};
 fn displayed_role(cluster: &Cluster, id: ResourceId) -> Role {
     match cluster.resource(id).state.role {
         Role::Started if cluster.is_promotable(id) => Role::Unpromoted,
-        // What nobody knows anything of does not run.
+        // An unknown role is displayed as stopped.
         Role::Unknown => Role::Stopped,
         role => role,
     }
 }
 
-/// The words for an action that will change what the resource does.
+/// Returns the label of a pending action that changes the role.
 fn pending_state(resource: &Resource) -> Option<&'static str> {
     match resource.state.pending_action.as_deref()? {
         "start" => Some("Starting"),
@@ -30,7 +30,7 @@ fn pending_state(resource: &Resource) -> Option<&'static str> {
     }
 }
 
-/// The word for an action that will not.
+/// Returns the label of any other pending action.
 fn pending_action(resource: &Resource, show: Show) -> Option<&'static str> {
     let monitors = resource.state.pending_action.as_deref() == Some("monitor");
     (show.pending && monitors).then_some("Monitoring")
@@ -66,7 +66,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     tell_as(out, view, id, printable_id(resource), node)
 }
 
-/// Its line under another name, and on another node, than its own.
+/// Renders the status line with the given name and node.
 pub(super) fn tell_as(
     out: &mut Outline,
     view: View<'_>,
@@ -82,7 +82,7 @@ pub(super) fn tell_as(
     true
 }
 
-/// How it looks on a page.
+/// Returns the CSS class.
 fn class(resource: &Resource) -> &'static str {
     let state = &resource.state;
     if !state.managed {
@@ -98,7 +98,7 @@ fn class(resource: &Resource) -> &'static str {
     }
 }
 
-/// Its line.
+/// Formats the status line.
 pub(super) fn describe(view: View<'_>, id: ResourceId, name: &str, node: Option<NodeId>) -> String {
     let (cluster, show) = (view.cluster, view.show);
     let resource = cluster.resource(id);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The list of resources.
-//!
-//! Decides: which resources are listed, and where one is said to be. Leaves to the variants' files: what is said of one.
+//! The resources section: selects the resources to list, and dispatches on their variant.
 
 use output::outline::Outline;
 use super::{View, brief, bundle, clone, group, primitive};
@@ -10,23 +8,23 @@ use model::Role;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use std::collections::BTreeSet;
 
-/// The name under which a resource is shown: instances that are all the same go by their common name.
+/// Returns the display name. Anonymous clone instances use their base name.
 pub(super) fn printable_id(resource: &Resource) -> &str {
     if resource.state.unique { &resource.id } else { resource.xml.id().unwrap_or(&resource.id) }
 }
 
-/// What the configuration says it is for, if that is wanted.
+/// Returns the configured description, if descriptions are enabled.
 pub(super) fn description(view: View<'_>, id: ResourceId) -> Option<&str> {
     let wanted = view.show.descriptions || view.show.resource_only;
     view.cluster.resource(id).xml.attr("description").filter(|_| wanted)
 }
 
-/// The same in brackets.
+/// Returns the description in brackets.
 pub(super) fn description_in_brackets(view: View<'_>, id: ResourceId) -> String {
     description(view, id).map(|text| format!(" ({text})")).unwrap_or_default()
 }
 
-/// That the cluster does not care for it, if so.
+/// Returns the label of an unmanaged resource.
 pub(super) fn unmanaged_word(resource: &Resource) -> Option<&'static str> {
     match (resource.state.maintenance, resource.state.managed) {
         (true, _) => Some("maintenance"),
@@ -45,7 +43,7 @@ pub fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
     }
 }
 
-/// The nodes a resource, or what is in it, is active on.
+/// Returns the nodes on which a resource or its descendants are active.
 pub(super) fn active_on(cluster: &Cluster, id: ResourceId) -> BTreeSet<NodeId> {
     let resource = cluster.resource(id);
     let replicas = resource.replicas.iter();
@@ -71,26 +69,24 @@ pub(super) fn is_active(cluster: &Cluster, id: ResourceId, all: bool) -> bool {
     }
 }
 
-/// Whether a resource runs, and only on nodes that are not looked at.
+/// Returns whether a resource is active only on nodes that are filtered out.
 pub(super) fn is_elsewhere(view: View<'_>, id: ResourceId) -> bool {
     is_active(view.cluster, id, false) && !view.is_on_wanted_node(id)
 }
 
-/// How many instances of resources there are.
+/// Resource instance counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// All.
     pub instances: usize,
-    /// Those that should not run.
+    /// Instances disabled by the configuration.
     pub disabled: usize,
-    /// Those that nothing may be done with because of a failure.
+    /// Instances blocked by a failure.
     pub blocked: usize,
 }
 
 impl Counts {
-    /// Counts a cluster's.
     pub fn of(cluster: &Cluster) -> Counts {
-        // As they were found: what follows from tickets does not count.
+        // Use the counts from unpacking, before tickets are applied.
         let mut counts = Counts { blocked: cluster.blocked_count, ..Counts::default() };
         for (index, resource) in cluster.resources.iter().enumerate() {
             let state = &resource.state;
@@ -105,7 +101,7 @@ impl Counts {
     }
 }
 
-/// The resources that are listed: not those that are neither configured nor active, and inactive ones only if wanted.
+/// Returns the resources to list: never inactive removed ones, and other inactive ones only on request.
 fn listed(view: View<'_>) -> impl Iterator<Item = ResourceId> {
     let cluster = view.cluster;
     cluster.top.iter().copied().filter(move |&id| {
@@ -114,7 +110,7 @@ fn listed(view: View<'_>) -> impl Iterator<Item = ResourceId> {
             return false;
         }
         if view.show.by_node {
-            // The active ones stand below their nodes.
+            // Active resources are listed under their nodes.
             return !all_active;
         }
         match is_active(cluster, id, false) {
@@ -156,7 +152,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     told
 }
 
-/// Tells of a resource with all that is in it; says whether there was anything to tell.
+/// Renders a resource and its children. Returns whether anything was added.
 pub(super) fn tell_one(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     match view.cluster.resource(id).variant {
         Variant::Primitive => primitive::tell(out, view, id),
@@ -166,7 +162,7 @@ pub(super) fn tell_one(out: &mut Outline, view: View<'_>, id: ResourceId) -> boo
     }
 }
 
-/// The listed resources; none where the list has nothing that is not below the nodes.
+/// Returns the report entry, or `None` if all resources are listed under their nodes.
 pub(super) fn entry(view: View<'_>) -> Option<Entry> {
     if view.show.by_node && !view.show.inactive {
         return None;
@@ -176,7 +172,7 @@ pub(super) fn entry(view: View<'_>) -> Option<Entry> {
         .then(|| Entry::new("resources").items(resources.into_iter().filter_map(|id| entry_of(view, id))))
 }
 
-/// A resource with all that is in it; none if nothing of it is shown.
+/// Returns the entry of a resource and its children, or `None` if it is filtered out.
 pub(super) fn entry_of(view: View<'_>, id: ResourceId) -> Option<Entry> {
     match view.cluster.resource(id).variant {
         Variant::Primitive => primitive::entry(view, id),

@@ -1,49 +1,46 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which parts of the status are shown, by the names they have on command lines, and how.
+//! Status sections, their command-line names, and display options.
 
-/// Which parts of the status are shown.
+/// The sections to show.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sections {
-    /// What the cluster runs on.
+    /// The cluster stack.
     pub stack: bool,
-    /// Who decides.
+    /// The current DC.
     pub dc: bool,
-    /// When the status was taken, and when the configuration was changed.
+    /// The times of the last update and the last configuration change.
     pub times: bool,
-    /// How many nodes and resources there are.
+    /// Node and resource counts.
     pub counts: bool,
-    /// That nothing is managed, if so.
+    /// The maintenance mode notice.
     pub maintenance: bool,
     /// Cluster options.
     pub options: bool,
-    /// Nodes.
     pub nodes: bool,
-    /// Resources.
     pub resources: bool,
     /// Node attributes.
     pub attributes: bool,
-    /// How often resources failed on nodes.
+    /// Fail counts by node.
     pub fail_counts: bool,
-    /// What was run on nodes, with fail counts.
+    /// The operation history, with fail counts.
     pub operations: bool,
     /// Failed actions.
     pub failures: bool,
     /// Failed fencing.
     pub fencing_failed: bool,
-    /// Fencing that goes on.
+    /// Pending fencing.
     pub fencing_pending: bool,
-    /// Fencing that worked.
+    /// Successful fencing.
     pub fencing_succeeded: bool,
-    /// Tickets.
     pub tickets: bool,
-    /// Location constraints that keep resources off nodes.
+    /// Negative location constraints.
     pub bans: bool,
 }
 
 /// Gives access to one section.
 pub type Slot = fn(&mut Sections) -> &mut bool;
 
-/// The sections by name. The names of several stand for all of them.
+/// Section names. Some select several sections.
 pub const NAMED: [(&str, &[Slot]); 19] = [
     ("attributes", &[|s| &mut s.attributes]),
     ("bans", &[|s| &mut s.bans]),
@@ -70,7 +67,6 @@ pub const NAMED: [(&str, &[Slot]); 19] = [
 ];
 
 impl Sections {
-    /// All.
     pub const ALL: Sections = Sections {
         stack: true,
         dc: true,
@@ -91,7 +87,7 @@ impl Sections {
         bans: true,
     };
 
-    /// What people see if they say nothing.
+    /// The default for human-readable formats.
     pub const FOR_PEOPLE: Sections = Sections {
         options: false,
         attributes: false,
@@ -105,14 +101,14 @@ impl Sections {
         ..Sections::ALL
     };
 
-    /// Shows or hides the sections of a name; says whether it is one.
+    /// Enables or disables sections by name. Returns false for an unknown name.
     pub fn set(&mut self, name: &str, on: bool) -> bool {
         let named = NAMED.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
         named.iter().flat_map(|(_, slots)| slots.iter()).for_each(|slot| *slot(self) = on);
         named.is_some()
     }
 
-    /// Shows others, too.
+    /// Enables the sections in `others` as well.
     pub fn show_also(&mut self, mut others: Sections) {
         for slot in NAMED.iter().flat_map(|(_, slots)| slots.iter()) {
             *slot(self) |= *slot(&mut others);
@@ -130,12 +126,12 @@ impl Sections {
     }
 }
 
-/// How they are shown.
+/// Display options.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Show {
     /// Inactive resources too.
     pub inactive: bool,
-    /// What is being done with resources right now.
+    /// Pending actions.
     pub pending: bool,
     /// Nodes' ids, where they differ from their names.
     pub node_ids: bool,
@@ -153,14 +149,14 @@ pub struct Show {
     pub by_node: bool,
     /// Resources without the nodes they run on.
     pub resource_only: bool,
-    /// Operations with when and how long they ran.
+    /// Operation timestamps and durations.
     pub timing: bool,
     /// Failed actions with all technical details.
     pub failure_details: bool,
 }
 
 impl Show {
-    /// Shows more, or less, of everything that has more to it.
+    /// Sets all detail options at once.
     pub fn set_details(&mut self, on: bool) {
         self.node_ids = on;
         self.feature_sets = on;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cluster summary: what runs it, who decides, when it changed, how much there is of it, how it is configured.
+//! The cluster summary: stack, DC, timestamps, counts and options.
 
 use super::nodes::display_name;
 use output::outline::{Outline, Span, span};
@@ -9,7 +9,7 @@ use output::date;
 use output::Entry;
 use scheduler::{Cluster, Node, NodeKind, QuorumPolicy};
 
-/// What cannot be read from the CIB.
+/// Daemon state that is not in the CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Daemons {
     /// The state of pacemakerd (`running`, …), if it was asked.
@@ -19,16 +19,16 @@ pub struct Daemons {
 }
 
 impl Daemons {
-    /// Nobody was asked.
+    /// No daemon was queried.
     pub const UNKNOWN: Daemons = Daemons { pacemakerd_state: None, node_name: None };
 
-    /// The state of pacemakerd in the words of people.
+    /// Returns the description of pacemakerd's state.
     fn friendly_state(&self) -> Option<&'static str> {
         self.pacemakerd_state.as_deref().map(friendly_state)
     }
 }
 
-/// A state of pacemakerd in the words of people.
+/// Returns the description of pacemakerd's state.
 pub fn friendly_state(state: &str) -> &'static str {
     match state {
         "init" => "Initializing pacemaker",
@@ -42,12 +42,12 @@ pub fn friendly_state(state: &str) -> &'static str {
     }
 }
 
-/// The property by which the cluster says what it runs on.
+/// Returns the name of the cluster stack.
 fn stack(cluster: &Cluster) -> &str {
     cluster.options.value("cluster-infrastructure").unwrap_or("unknown")
 }
 
-/// What a node can do, if that is known: one that does not say so is of a time when nodes did not.
+/// Returns a node's feature set, if known. A node that publishes none predates the attribute.
 pub(super) fn feature_set(node: &Node) -> Option<&str> {
     let asked = node.state.online && node.state.expected_up && node.kind == NodeKind::Cluster;
     asked.then(|| node.attributes.get("#feature-set").map_or("<3.15.1", |set| &**set))
@@ -59,7 +59,7 @@ fn is_mixed(cluster: &Cluster) -> bool {
     sets.next().is_some_and(|first| sets.any(|other| other != first))
 }
 
-/// Who changed the CIB last, and when.
+/// Formats the time and origin of the last CIB change.
 fn last_change(cluster: &Cluster) -> String {
     let mut text = cluster.cib.attr("cib-last-written").unwrap_or_default().to_owned();
     for (word, name) in [(" by ", "update-user"), (" via ", "update-client"), (" on ", "update-origin")] {
@@ -88,7 +88,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>) -> bool {
         }
         out.labelled("Stack", spans);
     }
-    // A page says it whenever nobody decides.
+    // HTML always reports a missing DC.
     if sections.dc || (view.medium == Medium::Page && view.cluster.dc.is_none()) {
         section.open(out);
         out.labelled("Current DC", dc_spans(view));
@@ -143,7 +143,7 @@ fn tell_times(out: &mut Outline, view: View<'_>) {
     }
     out.labelled("Last updated", updated);
     let changed = last_change(view.cluster);
-    // A text has always had a second blank here.
+    // The text format has two spaces here.
     let blank = if view.medium == Medium::Text { " " } else { "" };
     out.labelled("Last change", vec![span(format!("{blank}{changed}"))]);
 }
@@ -182,7 +182,7 @@ fn tell_options(out: &mut Outline, view: View<'_>) {
     };
     out.line(format!("No quorum policy: {policy}"));
     if view.medium == Medium::Text {
-        // There the notice says it.
+        // The maintenance notice covers this.
         return;
     }
     let (word, consequence) = match (options.maintenance_mode, options.stop_all) {
@@ -196,7 +196,7 @@ fn tell_options(out: &mut Outline, view: View<'_>) {
     out.spans(vec![span("Resource management: "), Span::classed("bold", word), span(consequence)]);
 }
 
-/// What is to be said if the cluster leaves its resources alone, or keeps all of them stopped.
+/// Returns the notice for `maintenance-mode` or `stop-all-resources`.
 fn notice(cluster: &Cluster) -> Option<&'static str> {
     let options = &cluster.options;
     match (options.maintenance_mode, options.stop_all) {
@@ -210,14 +210,14 @@ fn notice(cluster: &Cluster) -> Option<&'static str> {
     }
 }
 
-/// Says so if the cluster leaves its resources alone, or keeps all of them stopped; says whether it did.
+/// Prints the notice for `maintenance-mode` or `stop-all-resources`. Returns whether there was one.
 pub fn maintenance_notice(lists: &mut Lists<'_>, cluster: &Cluster) -> bool {
     let notice = notice(cluster);
     notice.into_iter().for_each(|text| lists.raw(format_args!("{text}")));
     notice.is_some()
 }
 
-/// All of it; none if nothing of it is looked at.
+/// Returns the report entry, or `None` if no summary section is selected.
 pub(super) fn entry(view: View<'_>) -> Option<Entry> {
     let (cluster, sections) = (view.cluster, view.sections);
     if !(sections.stack || sections.dc || sections.times || sections.counts || sections.options) {
@@ -292,7 +292,7 @@ fn options_entry(cluster: &Cluster) -> Entry {
         .attr("maintenance-mode", options.maintenance_mode)
         .attr("stop-all-resources", options.stop_all)
         .attr("priority-fencing-delay-ms", ms(options.priority_fencing_delay_ms))
-        // The names of before 3.0.2, which readers still look for.
+        // The pre-3.0.2 names, kept for existing parsers.
         .attr("stonith-enabled", options.fencing_enabled)
         .attr("stonith-timeout-ms", timeout_ms)
 }

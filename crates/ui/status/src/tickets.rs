@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tickets: which this cluster has, of those it knows.
+//! The tickets section.
 
 use super::View;
 use output::outline::Outline;
@@ -31,7 +31,7 @@ fn shown(cluster: &Cluster) -> impl Iterator<Item = (&str, &Ticket)> {
     })
 }
 
-/// What the CIB holds of tickets.
+/// Returns the ticket state elements.
 fn states(cluster: &Cluster) -> impl Iterator<Item = &Element> {
     let lists = cluster.cib.child("status").into_iter().flat_map(|status| status.elements_named("tickets"));
     lists.flat_map(|list| list.elements_named("ticket_state"))
@@ -57,7 +57,7 @@ pub(super) fn entry(view: View<'_>) -> Option<Entry> {
             .attr("status", status(ticket))
             .attr("standby", ticket.standby)
             .attr_opt("last-granted", ticket.last_granted.map(date::local));
-        // What the ones above say already is not said twice.
+        // Skip attributes that are already reported.
         let said = ["last-granted", "expires", "standby", "id", "status"];
         let others = ticket.attributes.iter().filter(|(name, _)| !said.contains(&&***name));
         others.fold(entry, |entry, (name, value)| entry.attr(&**name, &**value))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `attrd_updater`: values of node attributes, as the attribute managers know them.
-//!
-//! Decides: options, what is asked of the attribute manager, how its answer is printed.
+//! `attrd_updater`: queries and updates node attributes through the attribute manager.
 
 use crate::attributes;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
@@ -18,7 +16,7 @@ use xml::Element;
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     command: Command,
 
@@ -86,7 +84,7 @@ struct Options {
     #[arg(short = 'z', long, help_heading = "Additional Options")]
     utilization: bool,
 
-    /// Accepted for what it meant of old
+    /// Ignored; accepted for compatibility
     #[arg(short = 'q', long, hide = true)]
     quiet: bool,
 }
@@ -159,7 +157,7 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let node = local_node(|name| std::env::var(name).ok());
     command_line::main(&args, |options, out| {
@@ -167,7 +165,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     })
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tools' talk with the attribute manager of this node.
+//! Client of the local attribute manager.
 
 use diagnostics::Failure;
 use ipc::ClientOptions;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The frame of a tool (shared options, help, output formats), for commands that live in other crates.
+//! The command-line framework (shared options, help, output formats), for commands that live in other crates.
 
 pub use output::{Style, style};
 pub use crate::command_line::{CommonOptions, Tool, documentation, main, run};

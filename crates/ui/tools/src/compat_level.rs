@@ -29,7 +29,8 @@ const CIB_TIMEOUT: Duration = Duration::from_secs(30);
 /// A raise takes effect at once, restarts nothing, and cannot be undone: older Pacemaker nodes can no longer join. It
 /// is refused if a node, or a program on a node, could not read the result.
 ///
-/// Exit codes: 0 on success; 64 for wrong usage; 102 if the cluster does not run here; 107 if a raise is refused.
+/// Exit codes: 0 on success; 64 for a usage error; 102 if the cluster is not running on this node; 107 if a raise is
+/// refused.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -68,12 +69,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &Host::from_environment(), out))
 }
 
-/// The definition for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -180,7 +181,7 @@ impl Report {
         obstacles.retain(|(severity, _)| !force || *severity == Severity::Unsafe);
         let Some(worst) = obstacles.iter().map(|(severity, _)| *severity).max() else { return Ok(()) };
         let reasons: String = obstacles.iter().map(|(_, reason)| format!("\n  {reason}")).collect();
-        let remedy = if worst == Severity::Degraded { "\nUse --force to raise it all the same." } else { "" };
+        let remedy = if worst == Severity::Degraded { "\nUse --force to raise it anyway." } else { "" };
         Err(Failure::new(
             ExitCode::UNSAFE,
             format_args!("Not raising the level to {target}:{reasons}{remedy}"),

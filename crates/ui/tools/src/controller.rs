@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tools' talk with the controller of this node: requests that it passes on to whom they concern, and the replies.
+//! Client of the local controller, which routes requests to other nodes.
 
 use diagnostics::Failure;
 use ipc::ClientOptions;

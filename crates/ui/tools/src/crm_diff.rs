@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_diff`: what is different between two CIBs, as a patch; and what a patch makes of a CIB.
-//!
-//! Decides: options, which documents are compared, and what of their versions counts. Leaves to others: making and
-//! applying patches (`cib::patch`).
+//! `crm_diff`: creates and applies CIB patchsets.
 
 use cib_client::{DocumentError, read_file_or_stdin, read_pipe};
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
@@ -27,11 +24,11 @@ Get the configurations of two clusters:
 
 \t# cibadmin --query > cib-new.xml
 
-Save what is different between them:
+Save the differences between them:
 
 \t# crm_diff --original cib-old.xml --new cib-new.xml > patch.xml
 
-Apply that to the first of them:
+Apply the patch to the first file:
 
 \t# crm_diff --original cib-old.xml --patch patch.xml > updated.xml
 
@@ -48,8 +45,8 @@ struct Options {
     #[arg(short = 'O', long, value_name = "STRING", help_heading = "Original XML")]
     original_string: Option<String>,
 
-    /// Compare the original XML to the contents of the named file (--new-string overrides this; of this and --patch, the
-    /// last names the file)
+    /// Compare the original XML to the contents of the named file (--new-string overrides this; if --patch is also
+    /// given, the last file name is used)
     #[arg(short = 'n', long, value_name = "FILE", help_heading = "Operation")]
     new: Option<PathBuf>,
     /// Compare the original XML with the contents of the supplied string
@@ -93,12 +90,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_error`: what a result code is called and means.
-//!
-//! Decides: which of the three number languages is meant, and how codes are listed. Leaves to others: the codes
-//! (`model`).
+//! `crm_error`: names and descriptions of legacy, standard and exit codes.
 
 use crate::command_line::{self, CommonOptions, Order, Tool};
 use diagnostics::Failure;
@@ -93,12 +90,12 @@ struct Described {
     text: String,
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -122,7 +119,7 @@ fn number(word: &str) -> Result<i32, Failure> {
     word.parse().or_else(|error: std::num::ParseIntError| match error.kind() {
         IntErrorKind::PosOverflow => Ok(i32::MAX),
         IntErrorKind::NegOverflow => Ok(i32::MIN),
-        _ => Err(Failure::usage(format_args!("'{word}' is no result code: a whole number is expected"))),
+        _ => Err(Failure::usage(format_args!("'{word}' is not a result code: expected an integer"))),
     })
 }
 

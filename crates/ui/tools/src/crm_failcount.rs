@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_failcount`: how often a resource has failed on a node, and making the cluster forget it.
-//!
-//! Decides: which attributes of the node count, and what they come to. Leaves to others: where attributes are
-//! (`crm_attribute`), forgetting (`crm_resource --cleanup`, which needs the live cluster).
+//! `crm_failcount`: sums a resource's fail counts on a node, or clears them through `crm_resource --cleanup`.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, transient_attributes, with_surroundings};
@@ -20,7 +17,7 @@ use std::time::SystemTime;
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     command: Option<Command>,
 
@@ -61,13 +58,13 @@ struct Options {
     )]
     node: Option<String>,
 
-    /// Of old: zero means --delete
+    /// Deprecated: zero means --delete
     #[arg(short = 'v', long, hide = true)]
     attr_value: Option<String>,
-    /// Of old
+    /// Ignored; accepted for compatibility
     #[arg(short = 'i', long, hide = true)]
     attr_id: Option<String>,
-    /// Of old
+    /// Ignored; accepted for compatibility
     #[arg(short = 'l', long, hide = true)]
     lifetime: Option<String>,
 }
@@ -101,14 +98,14 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| {
         with_surroundings(Options::NAME, |around| work(options, around, out))
     })
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_master`: a resource's promotion score on a node, by the name that the tool had before `crm_attribute --promotion`.
-//!
-//! Decides: which attribute that is, and that it stays unless a lifetime is given. Leaves to others: everything about
-//! attributes (`crm_attribute`).
+//! `crm_master`: the deprecated form of `crm_attribute --promotion`. The score is permanent unless a lifetime is given.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, perform};
@@ -22,7 +19,7 @@ struct Options {
     common: CommonOptions,
     #[command(flatten)]
     attribute: NodeAttributeOptions,
-    /// The resource, unless OCF_RESOURCE_INSTANCE says it
+    /// Resource ID (default: OCF_RESOURCE_INSTANCE)
     #[arg(short = 'r', long, help_heading = "Additional Options")]
     resource: Option<String>,
 }
@@ -51,12 +48,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     node_attribute::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_rule`: whether rules of the configuration are in effect at a moment.
-//!
-//! Decides: options, how answers are told. Given: the command line, the CIB, the time and its place. Leaves to others:
-//! the answers (`rules`).
+//! `crm_rule`: checks whether rules are in effect at a given time.
 
 use cib_client::{AccessError, CibAccess};
 use crate::command_line::{self, CommonOptions, Group, Tool};
@@ -63,14 +60,14 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| {
         work(options, &output::date::here_and_now(), &mut io::stdin().lock(), out)
     })
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

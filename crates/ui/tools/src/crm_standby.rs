@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_standby`: whether a node is in standby, which is an attribute of it.
-//!
-//! Decides: which of the two attributes is meant where no lifetime is given: the one that stays, before the one that
-//! lasts only as long as the node is up. Leaves to others: everything about attributes (`crm_attribute`).
+//! `crm_standby`: manages a node's `standby` attribute. Without a lifetime, the permanent attribute takes precedence
+//! over the transient one.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, Surroundings, perform};
@@ -49,12 +47,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     node_attribute::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

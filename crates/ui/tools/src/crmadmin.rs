@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crmadmin`: the state of controllers and of pacemakerd, which controller coordinates, and which nodes there are.
-//!
-//! Decides: options, who is asked, how the answer is printed.
+//! `crmadmin`: queries the controller state, pacemakerd, the DC and the node list.
 
 use cib_client::CibSession;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
@@ -35,7 +33,7 @@ usec, s, sec, m, min, h, or hr), or an ISO 8601 period specification.")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     command: Option<Command>,
 
@@ -59,7 +57,7 @@ struct Options {
     #[arg(short = 'N', long, value_name = "TYPE", num_args = 0..=1, default_missing_value = "", verbatim_doc_comment,
         help_heading = "Commands")]
     nodes: Option<String>,
-    /// Of old
+    /// No longer supported
     #[arg(short = 'H', long, hide = true)]
     health: bool,
 
@@ -116,12 +114,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &Daemons, out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `iso8601`: shows how dates, durations and periods are understood.
-//!
-//! Decides: options, what is shown, exit codes. Given: the command line; the time and its place, from outside. Leaves to
-//! others: every date (`rules`).
+//! `iso8601`: parses and prints dates, durations and periods.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use diagnostics::Failure;
@@ -104,12 +101,12 @@ impl Form {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &output::date::here_and_now(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The command-line tools: one module each, named after the program.
+//! The command-line tools, one module per program.
 //!
-//! Decides: options, what is asked of which daemon (or file), and how the answer is printed. Leaves to others: every
-//! privilege check (the daemons') and every decision about the cluster.
+//! Each parses its options, sends requests to a daemon or edits a CIB file (`cib_client`), and prints the result
+//! (`output`). The daemons check privileges and make all cluster decisions.
 
 pub mod advice;
 pub mod attrd_updater;

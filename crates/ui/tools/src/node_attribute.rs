@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What tools have in common that each are about one attribute of a node: their commands, and which node is meant.
-//!
-//! Decides: the shared options, which command counts, the exit code of wrong usage. Leaves to others: which attribute it is
-//! (each tool), their own words for the options ([`Tool::WORDS`]), and everything about attributes (`crm_attribute`).
+//! Options and commands shared by the tools that manage one node attribute. Each tool overrides the help through
+//! [`Tool::WORDS`].
 
 use crate::command_line::{self, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, Surroundings, with_surroundings};
@@ -20,7 +18,7 @@ pub(crate) const GROUPS: &[Group] = &[
 /// Their options.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct NodeAttributeOptions {
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     pub command: Command,
 

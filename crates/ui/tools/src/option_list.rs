@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What options there are of some kind, for `--list-options`.
+//! The output of `--list-options`.
 
 use output::{Entry, Message};
 use agents::option_list::{Dialect, Heading, option_list};

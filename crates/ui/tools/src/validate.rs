@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole validate`: whether files are CIBs as the schema has them, and if not, where and why not.
-//!
-//! Decides: what is said of each file, and the exit code. Given: files. Leaves to others: what is valid (`cib::schema`), and
-//! whether a cluster can work with it (`crm_verify`).
+//! `systole validate`: validates CIB files against the schema and reports errors with their positions.
 
 use cib_client::{DocumentError, read_bytes_or_stdin};
 use crate::command_line::{self, CommonOptions, Tool};
@@ -16,14 +13,14 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use xml::{Limits, TextPolicy};
 
-/// Hold CIB files against the schema
+/// Validate CIB files against the schema
 ///
-/// Each file is held against the version of the schema that its 'validate-with' names. Whatever has no place is told with
-/// its line and column, what was expected there, and what may have been meant. Nothing is asked of a cluster, and whether
-/// a cluster could work with the configuration is another question, which crm_verify answers.
+/// Validates each file against the schema version in its 'validate-with' attribute. Each error gives the line and
+/// column, what was expected, and a likely correction. No cluster is contacted. Use crm_verify to check whether a
+/// cluster could run the configuration.
 ///
-/// Exit codes: 0 if all files are valid, 78 if one is not, 65 if one is no XML, 66 if one cannot be read; of several,
-/// the last of these in this order.
+/// Exit codes: 0 if all files are valid; 78 if one is invalid; 65 if one is not XML; 66 if one cannot be read. Later
+/// codes in this list take precedence.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -31,16 +28,16 @@ Check two files:
 
 \tsystole validate cib.xml new.xml
 
-See what stands in the way of a newer version:
+Check a file against a newer schema:
 
 \tsystole validate --schema pacemaker-4.0 cib.xml")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Use this version of the schema, such as pacemaker-4.0, whatever the files claim
+    /// Use this schema version, such as pacemaker-4.0, instead of 'validate-with'
     #[arg(short = 's', long, value_name = "VERSION", value_parser = version)]
     schema: Option<SchemaVersion>,
-    /// Say nothing but by the exit code
+    /// Print nothing; only set the exit code
     #[arg(short = 'q', long)]
     quiet: bool,
     /// The files (decompressed if the name ends in .bz2; "-" for stdin)
@@ -67,19 +64,19 @@ fn version(text: &str) -> Result<SchemaVersion, String> {
     known.map_err(|_: schema::UnknownSchema| schema::UnknownSchema(text.to_owned()).to_string())
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     if options.files.is_empty() {
-        return Err(Failure::usage("no file is named; expected FILE... (\"-\" for stdin)"));
+        return Err(Failure::usage("no file given; expected FILE... (\"-\" for stdin)"));
     }
     let mut worst = Verdict::Valid;
     for file in &options.files {
@@ -191,7 +188,7 @@ impl Message for Checked {
             text += &format!("{}: {}\n", self.place(issue.at), issue.words());
         }
         if self.is_cut() {
-            text += &format!("{}: only the first {} issues are told\n", self.file, schema::MAX_ISSUES);
+            text += &format!("{}: only the first {} issues are shown\n", self.file, schema::MAX_ISSUES);
         }
         if let Some(trouble) = &self.trouble {
             text += &format!("{}: {}\n", self.place(trouble.at), trouble.text);
@@ -199,7 +196,7 @@ impl Message for Checked {
         match (self.verdict, self.schema.as_str()) {
             (Verdict::Valid, "none") => {
                 text += &format!(
-                    "{}: not held against anything, as it asks for (validate-with=\"none\")\n",
+                    "{}: not validated (validate-with=\"none\")\n",
                     self.file
                 );
             }

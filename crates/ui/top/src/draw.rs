@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How the screen looks, at 80 columns and above. Colours only underline what words say.
+//! Draws the screen, at 80 columns or more. Colour never carries information alone.
 
 use crate::rows::{About, Row};
 use crate::screen::{Over, Screen};
@@ -10,7 +10,7 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Clear, Paragraph, Wrap};
 use watch::Tone;
 
-/// So many troubles are told beside the first.
+/// Maximum number of problems shown below the title.
 const TROUBLES: usize = 2;
 
 fn style(tone: Option<Tone>) -> Style {
@@ -24,7 +24,7 @@ fn style(tone: Option<Tone>) -> Style {
     Style::new().fg(colour)
 }
 
-/// A mark that says the same as the colour.
+/// Returns the symbol that accompanies a colour.
 const fn mark(tone: Tone) -> &'static str {
     match tone {
         Tone::Bad => "!",
@@ -35,7 +35,7 @@ const fn mark(tone: Tone) -> &'static str {
     }
 }
 
-/// A text in a column. What a terminal would obey stays in its place as a mark: ratatui leaves control characters out.
+/// Pads or truncates text to `width`. Control characters become `?`, because ratatui would drop them.
 fn fit(text: &str, width: usize) -> String {
     let mut shown: String = text.chars().map(|c| if c.is_control() { '?' } else { c }).take(width).collect();
     if text.chars().count() > width && width > 0 {
@@ -57,7 +57,7 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
     match over {
         Some(Over::Text { title, text, from, deed }) => {
             let foot = match deed {
-                Some(_) => " y do it   Esc do not ",
+                Some(_) => " y apply   Esc cancel ",
                 None => " Esc back   arrows scroll ",
             };
             let text: String =
@@ -74,7 +74,7 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
             let title = if kind == "move" {
                 format!(" Move {resource} to ")
             } else {
-                format!(" Keep {resource} off ")
+                format!(" Ban {resource} from ")
             };
             let line = |(index, name): (usize, &String)| {
                 let chosen = if index == at { Modifier::REVERSED } else { Modifier::empty() };
@@ -86,7 +86,7 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
             let height = u16::try_from(lines.len() + 2).unwrap_or(list.height).min(list.height);
             let area = Rect { x: list.x + 4, width: 40.min(list.width.saturating_sub(4)), height, ..list };
             frame.render_widget(Clear, area);
-            let block = Block::bordered().title(title).title_bottom(" Enter what it would do   Esc back ");
+            let block = Block::bordered().title(title).title_bottom(" Enter preview   Esc back ");
             frame.render_widget(Paragraph::new(lines).block(block), area);
         }
         None => {}
@@ -96,7 +96,7 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
 fn draw_head(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
     let head = &screen.head;
     let bold = Style::new().add_modifier(Modifier::BOLD);
-    let title = if head.title.is_empty() { "Looking at the cluster ..." } else { &head.title };
+    let title = if head.title.is_empty() { "Connecting to the cluster ..." } else { &head.title };
     let mut lines = vec![
         Line::from(vec![
             Span::styled(format!(" {}  ", head.name), bold),
@@ -123,9 +123,9 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
         let is_node = matches!(row.about, About::Node { .. });
         if last != Some(is_node) {
             let title = if is_node {
-                ("NODE", "STATE", "WHAT RUNS THERE")
+                ("NODE", "STATE", "RESOURCES")
             } else {
-                ("SERVICE", "STATE", "WHAT IT IS")
+                ("RESOURCE", "STATE", "TYPE")
             };
             let text = format!("   {} {} {}", fit(title.0, name), fit(title.1, words), fit(title.2, more));
             lines.push((None, Line::styled(text, Style::new().add_modifier(Modifier::UNDERLINED))));
@@ -142,15 +142,15 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
     }
     if shown.is_empty() {
         let text = if screen.search.is_empty() {
-            "   Nothing to be seen yet."
+            "   No data yet."
         } else {
-            "   Nothing is called like this."
+            "   No matches."
         };
         lines.push((None, Line::from(text)));
     }
     screen.room = usize::from(area.height).max(1);
     let place = lines.iter().position(|(index, _)| *index == Some(at)).unwrap_or(0);
-    // The chosen line is seen, with the heading above it if it is the first.
+    // Keep the selected row visible, and its heading if it is the first.
     screen.from = screen.from.min(place.saturating_sub(1)).max((place + 1).saturating_sub(screen.room));
     let seen: Vec<Line<'_>> =
         lines.into_iter().map(|(_, line)| line).skip(screen.from).take(screen.room).collect();
@@ -159,7 +159,7 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
 
 fn draw_foot(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
     let line = if screen.is_searching || !screen.search.is_empty() {
-        let cursor = if screen.is_searching { "_" } else { "   (Esc shows all again)" };
+        let cursor = if screen.is_searching { "_" } else { "   (Esc clears)" };
         format!(" Search: {}{cursor}", screen.search)
     } else {
         " Enter why  m move  b ban  s stop/start  c clean up  t standby  / search  ? q".to_owned()
@@ -204,7 +204,7 @@ mod tests {
     fn everything_is_seen_at_80_columns() {
         let text = drawn(&mut screen(EXAMPLE));
         for expected in
-            [" + node1", "NODE", "mail", "runs on node3", "systemd:postfix", "web", "does not run"]
+            [" + node1", "NODE", "mail", "running on node3", "systemd:postfix", "web", "not running"]
         {
             assert!(text.contains(expected), "{expected}:\n{text}");
         }
@@ -225,7 +225,7 @@ mod tests {
         screen.answer(number + 1, Ok("late".into()));
         screen.answer(number, Ok("MOVED mail".into()));
         let text = drawn(&mut screen);
-        assert!(text.contains("MOVED mail") && text.contains("y do it"), "{text}");
+        assert!(text.contains("MOVED mail") && text.contains("y apply"), "{text}");
         assert_eq!(press(&mut screen, KeyCode::Char('y')), Some(Wish::Do(number + 1, deed)));
         press(&mut screen, KeyCode::Esc);
         press(&mut screen, KeyCode::Esc);
@@ -240,7 +240,7 @@ mod tests {
         let Some(Wish::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else { panic!("no plan") };
         screen.answer(number, Err("denied".into()));
         assert!(press(&mut screen, KeyCode::Char('y')).is_none());
-        assert!(drawn(&mut screen).contains("This cannot be done"));
+        assert!(drawn(&mut screen).contains("Request failed"));
     }
 
     #[test]

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole top`: the cluster in a terminal, live.
-//!
-//! Decides: when the screen is drawn anew, and what is worked out beside it. Given: keys, and a cluster that is watched
-//! (`watch`). Leaves to others: what keys do (`screen`), how it looks (`draw`), every word about the cluster.
+//! `systole top`: live cluster status in a terminal. This file has the event loop; `screen` handles keys, `draw`
+//! renders, and the `watch` crate supplies the data.
 
 mod draw;
 mod rows;
@@ -19,26 +17,27 @@ use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 use watch::{As, Site, Watch};
 
-/// So often it is looked whether there is something new; keys are heard at once.
+/// Interval between checks for updates. Keys are handled immediately.
 const BEAT: Duration = Duration::from_millis(50);
 
 #[derive(Parser)]
 #[command(
     name = "systole top",
-    about = "The cluster in this terminal, live: nodes, services, why, and what if"
+    about = "Live cluster status in the terminal, with explanations and change previews"
 )]
 #[command(
-    after_help = "Keys: arrows or j and k move, Enter tells why, m moves, s stops or starts, b keeps off a node, c cleans up, \
-t is for standby, / searches, ? shows all keys, q ends. Each change shows its plan first."
+    after_help = "Keys: arrows or j and k select, Enter explains, m moves, s stops or starts, b bans, c cleans \
+     up, t toggles standby, / searches, ? lists all keys, q quits. Each change is previewed \
+     before it is applied."
 )]
 struct Arguments {}
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     Arguments::command().name("top").override_usage("systole top")
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let understood =
         command().try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches));
@@ -47,7 +46,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         return if error.use_stderr() { ExitCode::USAGE } else { ExitCode::OK };
     }
     if !io::stdout().is_terminal() || !io::stdin().is_terminal() {
-        eprintln!("top: this needs a terminal (crm_mon -1 prints the status once, wherever to)");
+        eprintln!("top: a terminal is required (use crm_mon -1 for redirected output)");
         return ExitCode::USAGE;
     }
     match Site::here().and_then(Watch::start).and_then(|watch| run(&watch)) {
@@ -60,7 +59,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn run(watch: &Arc<Watch>) -> io::Result<()> {
-    // The terminal is given back as it was, also if we panic (see `ratatui::try_init`).
+    // `ratatui::try_init` also restores the terminal on a panic.
     let mut terminal = ratatui::try_init()?;
     let ended = show(watch, &mut terminal);
     ratatui::try_restore()?;
@@ -101,12 +100,12 @@ fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Resu
     }
 }
 
-/// Finds something out, or does it, beside the screen.
+/// Handles a request on a background thread.
 fn work_out(watch: &Arc<Watch>, wish: Wish, answers: Sender<(u64, Result<String, String>)>) {
     let watch = Arc::clone(watch);
     std::thread::spawn(move || {
         let sight = watch.sight();
-        let cib = sight.cib.as_ref().ok_or_else(|| "No cluster answers.".to_owned());
+        let cib = sight.cib.as_ref().ok_or_else(|| "The cluster is not reachable.".to_owned());
         let site = watch.site();
         let (number, text) = match wish {
             Wish::End => return,
@@ -115,7 +114,7 @@ fn work_out(watch: &Arc<Watch>, wish: Wish, answers: Sender<(u64, Result<String,
             }
             Wish::Plan(number, deed) => (number, cib.and_then(|cib| watch::planned(site, cib, &deed))),
             Wish::Do(number, deed) => {
-                let place = watch.place().ok_or_else(|| "No cluster answers.".to_owned());
+                let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
                 let done = place.and_then(|place| {
                     watch::perform(site, place, &deed, &As::Ourselves).map_err(|error| error.to_string())
                 });
@@ -126,7 +125,7 @@ fn work_out(watch: &Arc<Watch>, wish: Wish, answers: Sender<(u64, Result<String,
                 (number, done)
             }
         };
-        // Whoever asked may have gone.
+        // The event loop may have exited.
         let _ = answers.send((number, text));
     });
 }

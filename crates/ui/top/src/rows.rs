@@ -1,31 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The lines of the list: nodes with what runs on them, then services. All words are those of the status.
+//! Builds the header and the node and resource rows from a snapshot.
 
 use serde_json::Value;
 use std::collections::BTreeMap;
 use watch::{Sight, THINGS, Tone, nodes_of, primitives};
 
-/// What a line is about.
+/// The subject of a row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum About {
     /// A node, and whether it is in standby.
     Node { standby: bool },
-    /// A resource, and whether it was told to stop.
+    /// A resource, and whether it is disabled.
     Resource { stopped: bool },
 }
 
-/// A line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     pub about: About,
     pub name: String,
     pub tone: Tone,
     pub words: String,
-    /// What runs there, or what it is made of.
+    /// A node's resources, or a resource's agent or members.
     pub more: String,
 }
 
-/// What stands above all lines.
+/// The header above the list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Head {
     pub name: String,
@@ -44,7 +43,7 @@ fn pieces<'a>(sight: &'a Sight, section: &'a str) -> impl Iterator<Item = Value>
     of_section.filter_map(|(_, piece)| serde_json::from_str(piece).ok())
 }
 
-/// What is said first.
+/// Builds the header.
 pub fn head(sight: &Sight) -> Head {
     let summary = |name: &str| {
         let piece = sight.pieces().get(&("summary".to_owned(), name.to_owned()));
@@ -66,7 +65,7 @@ pub fn head(sight: &Sight) -> Head {
     if let Some(trouble) = &sight.trouble {
         head = Head {
             tone: Some(Tone::Bad),
-            title: "The cluster cannot be seen".into(),
+            title: "The cluster is not reachable".into(),
             facts: trouble.clone(),
             ..head
         };
@@ -77,7 +76,7 @@ pub fn head(sight: &Sight) -> Head {
     head
 }
 
-/// All lines, nodes first; names in the order in which people count.
+/// Returns all rows, nodes first, in natural order.
 pub fn rows(sight: &Sight) -> Vec<Row> {
     let mut things: Vec<(&str, Value)> =
         THINGS.iter().flat_map(|kind| pieces(sight, kind).map(move |piece| (*kind, piece))).collect();

@@ -1,45 +1,43 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is on the screen, and what keys do: those that users of htop, k9s and less expect.
-//!
-//! Decides: everything between a key and a picture. Given: looks at the cluster, keys, answers. Does nothing itself: what it wants
-//! done it returns.
+//! Screen state and key handling, with bindings familiar from htop, k9s and less. Performs no I/O: key presses return
+//! requests for the event loop.
 
 use crate::rows::{About, Head, Row, head, rows};
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use watch::{Deed, Sight};
 
-/// What is to be done for somebody. Answers come with the number, so that late ones are no answers.
+/// A request to the event loop. Its sequence number identifies stale replies.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wish {
-    /// Nothing any more.
+    /// Quit.
     End,
-    /// To know why a resource is where it is.
+    /// Explain a resource's placement.
     Why(u64, String),
-    /// To know what a change would do.
+    /// Preview an action.
     Plan(u64, Deed),
-    /// To have it done.
+    /// Apply an action.
     Do(u64, Deed),
 }
 
-/// What is over the list.
+/// A dialog on top of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Over {
     /// A text that can be scrolled.
     Text { title: String, text: String, from: usize, deed: Option<Deed> },
-    /// A node is to be chosen for this deed on this resource.
+    /// A node picker for a move or ban.
     Choice { kind: &'static str, resource: String, nodes: Vec<String>, at: usize },
 }
 
-/// All of it.
+/// The state of the user interface.
 #[derive(Clone, Debug, Default)]
 pub struct Screen {
     pub head: Head,
     pub rows: Vec<Row>,
-    /// The chosen line, by name: it stays the same when others come and go.
+    /// The selected row as (is a node, name), which is stable when rows come and go.
     pub chosen: Option<(bool, String)>,
-    /// The first line that is seen.
+    /// The first visible line.
     pub from: usize,
-    /// How many lines there is room for; told by who draws.
+    /// The list's height in lines; set when drawing.
     pub room: usize,
     pub search: String,
     pub is_searching: bool,
@@ -48,27 +46,27 @@ pub struct Screen {
 }
 
 pub const KEYS: &str = "\
- Up Down  j k     the line above, below        PgUp PgDn  g G   further; first, last
- Tab              to nodes, to services        /  F3            search; Esc ends it
- Enter  F5        why is it there?             q  F10           end
- m                move it to another node      b                keep it off a node
- s                stop it, or start it         x                forget moves and bans
- c                clean up its failures        t                standby of a node
+ Up Down  j k     previous, next row        PgUp PgDn  g G   page; first, last
+ Tab              nodes or resources        /  F3            search (Esc ends)
+ Enter  F5        explain placement         q  F10           quit
+ m                move to another node      b                ban from a node
+ s                stop or start             x                clear moves, bans
+ c                clean up failures         t                toggle standby
 
- Every change first shows what it would do: y does it, Esc does not.";
+ Each change is previewed first: y applies it, Esc cancels.";
 
 fn is_node(row: &Row) -> bool {
     matches!(row.about, About::Node { .. })
 }
 
 impl Screen {
-    /// The cluster has changed.
+    /// Loads a new snapshot.
     pub fn see(&mut self, sight: &Sight) {
         self.head = head(sight);
         self.rows = rows(sight);
     }
 
-    /// The lines that are looked at.
+    /// Returns the rows that match the search.
     pub fn shown(&self) -> Vec<&Row> {
         let search = self.search.to_lowercase();
         let has = |row: &&Row| {
@@ -77,7 +75,7 @@ impl Screen {
         self.rows.iter().filter(has).collect()
     }
 
-    /// The place of the chosen line.
+    /// Returns the index of the selected row.
     pub fn at(&self) -> usize {
         let is_it = |row: &&Row| {
             self.chosen.as_ref().is_some_and(|(node, name)| *node == is_node(row) && *name == row.name)
@@ -91,7 +89,7 @@ impl Screen {
         self.chosen = row.map(|row| (is_node(row), row.name.clone()));
     }
 
-    /// What was found out.
+    /// Shows the reply to request `number`, unless it is stale.
     pub fn answer(&mut self, number: u64, answer: Result<String, String>) {
         let Some(Over::Text { text, title, deed, .. }) = self.over.as_mut().filter(|_| number == self.number)
         else {
@@ -101,7 +99,7 @@ impl Screen {
             Ok(said) => said,
             Err(why) => {
                 *deed = None;
-                *title = "This cannot be done".into();
+                *title = "Request failed".into();
                 why
             }
         };
@@ -111,16 +109,16 @@ impl Screen {
         self.number += 1;
         let wish = wish(self.number);
         let deed = if let Wish::Plan(_, deed) = &wish { Some(deed.clone()) } else { None };
-        self.over = Some(Over::Text { title, text: "Working it out ...".into(), from: 0, deed });
+        self.over = Some(Over::Text { title, text: "Working ...".into(), from: 0, deed });
         Some(wish)
     }
 
     fn plan(&mut self, kind: &str, resource: Option<&str>, node: Option<&str>) -> Option<Wish> {
         let deed = Deed::new(kind, resource, node).ok()?;
-        self.ask(format!("What if: {}", deed.line()), |number| Wish::Plan(number, deed))
+        self.ask(format!("Preview: {}", deed.line()), |number| Wish::Plan(number, deed))
     }
 
-    /// A key was hit.
+    /// Handles a key press.
     pub fn press(&mut self, key: KeyEvent) -> Option<Wish> {
         if key.modifiers.contains(KeyModifiers::CONTROL) && key.code == KeyCode::Char('c') {
             return Some(Wish::End);
@@ -203,7 +201,7 @@ impl Screen {
         None
     }
 
-    /// What is done with the chosen line.
+    /// Handles a key that acts on the selected row.
     fn press_on(&mut self, code: KeyCode, row: &Row) -> Option<Wish> {
         let name = Some(row.name.as_str());
         match (code, &row.about) {
@@ -212,7 +210,7 @@ impl Screen {
                 About::Resource { .. },
             ) => {
                 let resource = row.name.clone();
-                self.ask(format!("Why is {resource} there?"), |number| Wish::Why(number, resource))
+                self.ask(format!("Placement of {resource}"), |number| Wish::Why(number, resource))
             }
             (KeyCode::Char('s'), About::Resource { stopped }) => {
                 self.plan(if *stopped { "start" } else { "stop" }, name, None)

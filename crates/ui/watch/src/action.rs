@@ -1,36 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What people want done, and the command of ours that does it: the same that they would type.
-//!
-//! Decides: the commands. Given: a wish with its names, which may be anything. Leaves to others: whether it may be done (the
-//! daemons), what it would do (`plan`).
+//! Administrative actions and the command lines that perform them. Names are untrusted input; the daemons check
+//! permissions.
 
 use shell_quoting::quote;
 
-/// What a wish needs to be told.
+/// The arguments that an action requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Needs {
-    /// A resource.
     Resource,
     /// A resource and a node.
     Both,
-    /// A resource, and a node if it is about one alone.
+    /// A resource and an optional node.
     ResourceMaybeNode,
-    /// A node.
     Node,
-    /// Nothing: it is about the whole cluster.
+    /// No arguments: the action is cluster-wide.
     Nothing,
 }
 
-/// A kind of wish.
+/// A type of action.
 #[derive(Debug)]
 pub struct Kind {
-    /// Its name.
     pub name: &'static str,
-    /// What it needs.
     pub needs: Needs,
-    /// What it does, for people.
+    /// A description for users.
     pub about: &'static str,
-    /// The words of its command; `{rsc}` and `{node}` stand for names.
+    /// The command template, with `{rsc}` and `{node}` placeholders.
     words: &'static [&'static str],
 }
 
@@ -38,80 +32,80 @@ const fn kind(name: &'static str, needs: Needs, words: &'static [&'static str], 
     Kind { name, needs, about, words }
 }
 
-/// Names stand behind `=`, so that none is taken for an option.
+/// Names follow `=`, so that they cannot be parsed as options.
 const RSC: &str = "--resource={rsc}";
 const NODE: &str = "--node={node}";
 
-/// All of them.
+/// All supported actions.
 pub const KINDS: [Kind; 16] = [
-    kind("move", Needs::Both, &["crm_resource", RSC, "--move", NODE], "Run it on this node, and stay there"),
-    kind("ban", Needs::Both, &["crm_resource", RSC, "--ban", NODE], "Keep it off this node"),
-    kind("clear", Needs::Resource, &["crm_resource", RSC, "--clear"], "Forget moves and bans of it"),
+    kind("move", Needs::Both, &["crm_resource", RSC, "--move", NODE], "Move the resource to this node"),
+    kind("ban", Needs::Both, &["crm_resource", RSC, "--ban", NODE], "Ban the resource from this node"),
+    kind("clear", Needs::Resource, &["crm_resource", RSC, "--clear"], "Clear move and ban constraints"),
     kind(
         "cleanup",
         Needs::ResourceMaybeNode,
         &["crm_resource", RSC, "--cleanup", NODE],
-        "Forget its failures, and look again how it is",
+        "Clear the resource's failures and probe it again",
     ),
     kind(
         "start",
         Needs::Resource,
         &["crm_resource", RSC, "--meta", "--set-parameter=target-role", "--parameter-value=Started"],
-        "Have it run",
+        "Start the resource",
     ),
     kind(
         "stop",
         Needs::Resource,
         &["crm_resource", RSC, "--meta", "--set-parameter=target-role", "--parameter-value=Stopped"],
-        "Stop it, and keep it stopped",
+        "Stop the resource and keep it stopped",
     ),
     kind(
         "unmanage",
         Needs::Resource,
         &["crm_resource", RSC, "--meta", "--set-parameter=is-managed", "--parameter-value=false"],
-        "Leave it as it is, whatever happens",
+        "Make the resource unmanaged",
     ),
     kind(
         "manage",
         Needs::Resource,
         &["crm_resource", RSC, "--meta", "--delete-parameter=is-managed"],
-        "Have the cluster care for it again",
+        "Make the resource managed",
     ),
     kind(
         "standby",
         Needs::Node,
         &["crm_attribute", NODE, "--name=standby", "--update=on"],
-        "Run nothing on this node",
+        "Put the node in standby",
     ),
     kind(
         "online",
         Needs::Node,
         &["crm_attribute", NODE, "--name=standby", "--delete"],
-        "Let this node run resources again",
+        "Take the node out of standby",
     ),
     kind(
         "maintenance",
         Needs::Node,
         &["crm_attribute", NODE, "--name=maintenance", "--update=true"],
-        "Leave all on this node as it is",
+        "Put the node in maintenance mode",
     ),
     kind(
         "ready",
         Needs::Node,
         &["crm_attribute", NODE, "--name=maintenance", "--delete"],
-        "Care for what is on this node again",
+        "Take the node out of maintenance mode",
     ),
     kind(
         "maintenance-all",
         Needs::Nothing,
         &["crm_attribute", "--name=maintenance-mode", "--update=true"],
-        "Leave all as it is, on all nodes",
+        "Put the cluster in maintenance mode",
     ),
     kind(
         "ready-all",
         Needs::Nothing,
         &["crm_attribute", "--name=maintenance-mode", "--delete"],
-        "Care for everything again",
+        "Take the cluster out of maintenance mode",
     ),
     kind(
         "edit",
@@ -119,26 +113,26 @@ pub const KINDS: [Kind; 16] = [
         &["cibadmin", "--replace", "--scope=configuration", "--xml-pipe"],
         "Replace the configuration",
     ),
-    kind("command", Needs::Nothing, &[], "Do what explain has offered"),
+    kind("command", Needs::Nothing, &[], "Run a command suggested by explain"),
 ];
 
-/// A wish with all it needs.
+/// An action that is ready to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deed {
-    /// The words of its command.
+    /// The program name and its arguments.
     pub words: Vec<String>,
-    /// What the command reads.
+    /// The command's standard input.
     pub input: Option<String>,
 }
 
 impl Deed {
-    /// A wish by name; if it makes no sense, why.
+    /// Builds an action. Fails on an unknown kind, a missing argument, or a NUL in a name.
     pub fn new(kind: &str, resource: Option<&str>, node: Option<&str>) -> Result<Deed, String> {
         let named = KINDS.iter().find(|known| known.name == kind && !known.words.is_empty());
         let Some(kind) = named else {
             let known: Vec<&str> = KINDS.iter().map(|kind| kind.name).collect();
             return Err(format!(
-                "'{kind}' is nothing that can be done; expected one of: {}",
+                "unknown action '{kind}'; expected one of: {}",
                 known.join(", ")
             ));
         };
@@ -159,7 +153,7 @@ impl Deed {
             return Err(format!("'{}' needs {what}", kind.name));
         }
         if [resource, node].into_iter().flatten().any(|name| name.contains('\0')) {
-            return Err("no name has a NUL in it".to_owned());
+            return Err("names must not contain NUL characters".to_owned());
         }
         let word = |word: &&str| match (word.strip_suffix("{rsc}"), word.strip_suffix("{node}")) {
             (Some(option), _) => resource.map(|name| format!("{option}{name}")),
@@ -169,18 +163,18 @@ impl Deed {
         Ok(Deed { words: kind.words.iter().filter_map(word).collect(), input: None })
     }
 
-    /// What would replace the configuration.
+    /// Builds an action that replaces the configuration.
     pub fn edit(configuration: String) -> Result<Deed, String> {
         Ok(Deed { input: Some(configuration), ..Deed::new("edit", None, None)? })
     }
 
-    /// A command line as `explain` tells it.
+    /// Parses a command suggested by `explain`. Fails if it is empty or has an unterminated quote.
     pub fn of_command(line: &str) -> Result<Deed, String> {
         let words = shell_quoting::split(line).filter(|words| !words.is_empty());
-        Ok(Deed { words: words.ok_or("a quote in the command is not ended")?, input: None })
+        Ok(Deed { words: words.ok_or("the command has an unterminated quote")?, input: None })
     }
 
-    /// The command as a shell has to be told it.
+    /// Returns the shell-quoted command line.
     pub fn line(&self) -> String {
         self.words.iter().map(|word| quote(word)).collect::<Vec<String>>().join(" ")
     }

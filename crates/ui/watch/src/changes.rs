@@ -1,21 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has changed between two looks at a cluster, and the last of such changes: whoever was away for a while is told what
-//! has happened since, and not everything anew.
-//!
-//! Decides: how much is kept. Given: states in pieces. Leaves to others: who is told.
+//! Differences between snapshots, and a bounded log of them so that a reconnecting client can catch up.
 
 use crate::verdict::Pieces;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-/// So many changes are kept,
+/// Maximum number of changes in the log.
 const KEPT_MAX: usize = 256;
-/// but no more than so many bytes of them.
+/// Maximum total size of the log.
 const BYTES_MAX: usize = 4 << 20;
 
-/// What has changed, as JSON: `set` has new and changed elements by section and name, `gone` the names of those that are no
-/// more. None if nothing has.
+/// Returns the JSON members `set` (new and changed elements, by section and name) and `gone` (removed names), or `None`
+/// if nothing changed.
 pub fn difference(old: &Pieces, new: &Pieces) -> Option<String> {
     let set = new.iter().filter(|(key, piece)| old.get(*key) != Some(piece));
     let set = sections(set.map(|((section, name), piece)| {
@@ -57,15 +54,15 @@ fn sections<'a>(members: impl Iterator<Item = (&'a str, String)>) -> Vec<(&'a st
 /// The last changes.
 #[derive(Debug, Default)]
 pub struct News {
-    /// By the number of the look that saw them.
+    /// Changes by snapshot number.
     kept: VecDeque<(u64, Arc<str>)>,
     bytes: usize,
-    /// What is older is forgotten.
+    /// The number of the last evicted change.
     since: u64,
 }
 
 impl News {
-    /// One more.
+    /// Appends a change, evicting the oldest beyond the limits.
     pub fn add(&mut self, number: u64, change: String) {
         self.bytes += change.len();
         self.kept.push_back((number, change.into()));
@@ -76,7 +73,7 @@ impl News {
         }
     }
 
-    /// All after a look; none if they are not known any more, or not yet.
+    /// Returns the changes after snapshot `number`, or `None` if it is outside the log.
     pub fn after(&self, number: u64) -> Option<Vec<(u64, Arc<str>)>> {
         let last = self.kept.back().map_or(self.since, |(last, _)| *last);
         let known = (self.since..=last).contains(&number);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How long resources took to stop and to start when that was last done: what an interruption will cost, as far as it is known.
+//! The last stop and start durations of resources, for estimating downtime.
 
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Of one resource.
+/// The durations of one resource; `None` if the history has no such operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Durations {
     /// The last stop, in milliseconds.
@@ -13,7 +13,7 @@ pub struct Durations {
     pub start_ms: Option<u64>,
 }
 
-/// Of all resources whose history says so, by id; instances of clones go by their common name.
+/// Returns durations by resource ID. Clone instances share their base name.
 pub fn durations(cib: &Element) -> BTreeMap<String, Durations> {
     let mut last: BTreeMap<(String, bool), (i64, u64)> = BTreeMap::new();
     let resources = cib

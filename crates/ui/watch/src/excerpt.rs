@@ -1,33 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The part of a cluster that a change is about, as a CIB of its own: looking at that takes as long as the change is large, and
-//! not as long as the cluster is.
-//!
-//! Decides: which nodes and resources a change is about, and that some changes are about everything. Given: the CIB before and
-//! after. Leaves to others: what is seen (`sight`).
+//! Extracts the nodes and resources affected by a change into a smaller CIB, so that a status update takes time
+//! proportional to the change and not to the cluster.
 
 use crate::verdict::{Key, THINGS};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::{Element, Node};
 
-/// With more than one in so many resources, all may be looked at as well.
+/// A full update is used if more than one in this many resources is affected.
 const WORTH: usize = 3;
 
-/// A part of a CIB. What it says of these nodes and resources is what the whole CIB says of them.
+/// A partial CIB that yields the same status as the full CIB for the listed nodes and resources.
 #[derive(Clone, Debug)]
 pub struct Excerpt {
     pub cib: Element,
     /// By name.
     pub nodes: BTreeSet<String>,
-    /// By id: primitives that are in nothing, groups, clones.
+    /// IDs of top-level resources.
     pub things: BTreeSet<String>,
 }
 
 impl Excerpt {
-    /// Whether it says of an element of the status what the whole CIB says of that.
+    /// Returns whether the excerpt is authoritative for a status element.
     pub fn is_about(&self, (section, name): &Key) -> bool {
         match section.as_str() {
-            // How many resources there are, and how it is on the whole, can be seen of the whole alone.
+            // These two need the full CIB.
             "summary" => !matches!(name.as_str(), "resources_configured" | "verdict"),
             "fencing" => true,
             "node" | "attributes" | "fail_counts" => self.nodes.contains(name),
@@ -38,13 +35,13 @@ impl Excerpt {
     }
 }
 
-/// The resources of a configuration: where each primitive is.
+/// An index of the resources section.
 #[derive(Debug, Default)]
 pub struct Places {
     resources: Option<Element>,
-    /// The position of what a primitive is in.
+    /// The position of each primitive's top-level resource.
     of_primitive: HashMap<Arc<str>, usize>,
-    /// What matters to all: templates, and fence devices, if only by being there.
+    /// Positions that every excerpt needs: templates and fence devices.
     common: BTreeSet<usize>,
 }
 
@@ -66,7 +63,7 @@ impl Places {
         self
     }
 
-    /// Where that is to which a history belongs: `id`, or `id:2` of an instance.
+    /// Returns the position for a history entry, whose ID may have an instance suffix.
     fn of_history(&self, history: &Element) -> Option<usize> {
         let id = history.id()?;
         let name = || id.rsplit_once(':').map(|(name, _)| name);
@@ -74,7 +71,7 @@ impl Places {
     }
 }
 
-/// What a change is about; none if that is too much, or not to be said in parts.
+/// Returns the excerpt for a change, or `None` if a full update is needed.
 pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<Excerpt> {
     let (old, new) = (before.child("configuration")?, now.child("configuration")?);
     let (old_status, new_status) = (before.child("status")?, now.child("status")?);
@@ -119,7 +116,7 @@ pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<E
     if chosen().any(is_entangled) {
         return None;
     }
-    // What has failed somewhere can be a reason to fence the node, which changes how all is that runs there.
+    // A failure can lead to fencing, which affects every resource on the node.
     let failed =
         new_status.elements_named("node_state").flat_map(histories).filter(|history| has_failed(history));
     let mut context: BTreeSet<usize> = things.union(&places.common).copied().collect();
@@ -131,7 +128,7 @@ pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<E
     })
 }
 
-/// The elements of a list that are not as they were, with their positions; none if it has others than before.
+/// Returns the modified children with their positions, or `None` if the list's structure changed.
 fn changed<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<(usize, &'a Element)>> {
     let (before, now) = (old.children(), new.children());
     if before.len() != now.len() || old.attributes() != new.attributes() {
@@ -150,7 +147,7 @@ fn changed<'a>(old: &'a Element, new: &'a Element) -> Option<Vec<(usize, &'a Ele
     Some(all?.into_iter().filter(|(_, _, differs)| *differs).map(|(at, is, _)| (at, is)).collect())
 }
 
-/// What a ticket allows depends on more than a resource.
+/// Ticket constraints have effects beyond a single resource.
 fn has_tickets(configuration: &Element) -> bool {
     configuration.child("constraints").is_some_and(|all| all.elements_named("rsc_ticket").next().is_some())
 }
@@ -160,7 +157,7 @@ fn histories(state: &Element) -> impl Iterator<Item = &Element> {
     list.flat_map(|list| list.elements_named("lrm_resource"))
 }
 
-/// Whether there is more to a history than that the resource was not found on the node.
+/// Returns whether a history has more than probes that found the resource stopped.
 fn says_something(history: &Element) -> bool {
     let found_nothing = |operation: &Element| {
         [("operation", "monitor"), ("interval", "0"), ("rc-code", "7"), ("op-status", "0")]
@@ -179,7 +176,7 @@ fn has_failed(history: &Element) -> bool {
     history.elements().any(is_failure)
 }
 
-/// Whether something is more than a resource (it is a node, too), or has settings that stand elsewhere.
+/// Returns whether a resource defines a remote or guest node, or uses `id-ref`.
 fn is_entangled(thing: &Element) -> bool {
     thing.descendants().any(|element| {
         element.attr("id-ref").is_some()
@@ -192,7 +189,7 @@ fn is_entangled(thing: &Element) -> bool {
 fn with_only(cib: &Element, places: &Places, positions: &BTreeSet<usize>) -> Option<Element> {
     let mut part = cib.clone();
     let configuration = part.child_mut("configuration")?;
-    // What forbids a resource a node does not change how it is.
+    // Constraints do not affect the current status.
     configuration.child_mut("constraints")?.clear();
     let resources = configuration.child_mut("resources")?;
     let all = resources.children();
@@ -258,7 +255,7 @@ mod tests {
         cib.child_mut("status").unwrap().child_with_id_mut("node_state", &node.to_string()).unwrap()
     }
 
-    /// An operation was run on a node, and is all that is known of the resource there.
+    /// Replaces a resource's history on a node with one operation.
     fn run(cib: &mut Element, node: usize, id: &str, operation: &str, code: i32) {
         let text = format!(
             "<lrm_resource id='{id}' class='ocf' provider='pacemaker' type='Dummy'><lrm_rsc_op id='{id}_last_0' \
@@ -270,7 +267,7 @@ mod tests {
         list.push(xml::parse(&text).unwrap());
     }
 
-    /// Something that happens to a cluster, chosen by a number.
+    /// Applies the cluster event selected by `choice`.
     fn change(cib: &mut Element, choice: usize) {
         let (node, other) = (choice % NODES + 1, choice / 7);
         let ids = [

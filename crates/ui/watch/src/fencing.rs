@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a node's fencer tells, for as long as somebody wants to know.
-//!
-//! The fencer may come later than who looks, end, hang or be started anew: nobody waits for it, and it is asked again.
+//! Follows the fencing history. The fencer may start late, hang or restart; this reconnects without blocking status
+//! updates.
 
 use crate::site::Place;
 use ipc::Client;
@@ -10,15 +9,15 @@ use std::time::Duration;
 use tokio::sync::watch::Sender;
 use tokio::time::{sleep, timeout};
 
-/// What is known of fencing, if the fencer answers.
+/// The fencing history; `None` until the fencer has replied.
 pub type Fencing = Option<Vec<HistoryEntry>>;
 
-/// How long until a fencer that does not answer is asked again.
+/// Delay between connection attempts.
 const RETRY: Duration = Duration::from_millis(500);
-/// How long it may take to answer.
+/// Timeout for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Tells the history whenever it has changed; what was told stays known while nobody answers. It never ends.
+/// Publishes the history on each change, and keeps the last value while disconnected. Never returns.
 pub async fn follow(place: &Place, history: &Sender<Fencing>) {
     let mut has_told = false;
     loop {
@@ -31,13 +30,13 @@ pub async fn follow(place: &Place, history: &Sender<Fencing>) {
                 }
             }
         }
-        // Who waits for the first answer learns that there is none.
+        // Wake receivers that are waiting for the first result.
         history.send_if_modified(|_| !std::mem::replace(&mut has_told, true));
         sleep(RETRY).await;
     }
 }
 
-/// A connection that brings news.
+/// Connects and subscribes to notifications.
 async fn connected(place: &Place) -> Option<Client> {
     let mut client = Client::connect("stonith-ng", &place.ipc).await.ok()?;
     let hello = Request::Register { client_name: "systole".into() };

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Keeping up with a cluster, however large: what a change is about is looked at at once, and all of it when there is time.
-//!
-//! Decides: when all is looked at. Given: the CIB after each change. Leaves to others: what is seen (`sight`), and who is told
-//! (`look`).
+//! Chooses between incremental status updates, which are immediate, and full updates, which run in the background.
 
 use crate::excerpt::Places;
 use crate::fencing::Fencing;
@@ -13,24 +10,24 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use xml::Element;
 
-/// Some things change only with time (failures that are forgotten, rules): then all is looked at again.
+/// Interval between full updates, for time-dependent state such as failure timeouts and rules.
 const AGAIN: Duration = Duration::from_secs(20);
-/// So long after the last change, all is looked at.
+/// Idle time after an incremental update before a full one.
 const CALM: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub struct Follower {
-    /// Through which node it is seen.
+    /// The node that is connected to.
     node: Option<String>,
     places: Places,
     last: Option<Sight>,
-    /// When all was looked at last.
+    /// Time of the last full update.
     whole_at: Instant,
-    /// Only a part was since.
+    /// There has been an incremental update since.
     partly: bool,
-    /// Somebody looks at all of it.
+    /// The full update in progress.
     looking: Option<oneshot::Receiver<Sight>>,
-    /// Something was told since that began.
+    /// A newer snapshot was published during the full update.
     told: bool,
 }
 
@@ -47,7 +44,7 @@ impl Follower {
         }
     }
 
-    /// Whether this is how it was last.
+    /// Returns whether the last snapshot was built from these inputs.
     pub fn knows(&self, cib: &Element, fencing: &Fencing) -> bool {
         let same = |last: &Sight| {
             last.cib.as_ref().is_some_and(|known| known.ptr_eq(cib)) && last.fencing == *fencing
@@ -55,7 +52,8 @@ impl Follower {
         self.last.as_ref().is_some_and(same)
     }
 
-    /// How it is now, if that can be said at once; else it is worked out, and [`Follower::seen`] has it.
+    /// Returns an incrementally updated snapshot if possible. Starts a full update when one is due; [`Follower::seen`]
+    /// returns its result.
     pub fn look(&mut self, cib: &Element, fencing: &Fencing, now: WallTime) -> Option<Sight> {
         let is_known = self.knows(cib, fencing);
         let quick =
@@ -79,14 +77,14 @@ impl Follower {
         let node = self.node.clone();
         tokio::task::spawn_blocking(move || {
             let (sight, rest) = Sight::with_rest(cib, now, node.as_deref(), fencing);
-            // Nobody waits for it any more if the node was left.
+            // The receiver is gone after a disconnect.
             let _ = done.send(sight);
             drop(rest);
         });
         (self.looking, self.told) = (Some(looking), false);
     }
 
-    /// Waits until all was looked at: how it was then, unless something newer was told.
+    /// Waits for the full update. Returns `None` if a newer snapshot was published meanwhile.
     pub async fn seen(&mut self) -> Option<Sight> {
         let Some(looking) = &mut self.looking else { return std::future::pending().await };
         let seen = looking.await;
@@ -97,7 +95,7 @@ impl Follower {
         (!self.told).then_some(sight)
     }
 
-    /// How long it may take until it is looked at again if nothing happens.
+    /// Returns the time until the next update if nothing changes.
     pub fn patience(&self) -> Duration {
         if self.partly { CALM } else { AGAIN }
     }

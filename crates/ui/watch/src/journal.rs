@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the cluster's daemons have logged lately, without what is only for finding faults.
-//!
-//! Decides: which lines tell of something that happened. Given: the site. Leaves to others: the log's form, which is Pacemaker's:
-//! `Dec 20 14:57:21.123 NODE PROGRAM[PID] (FUNCTION) <tab>LEVEL: TEXT`.
+//! Reads recent log entries of level notice and above, in Pacemaker's format: `Dec 20 14:57:21.123 NODE PROGRAM[PID]
+//! (FUNCTION) <tab>LEVEL: TEXT`.
 
 use crate::site::Site;
 use jiff::civil::DateTime;
@@ -10,21 +8,18 @@ use jiff::tz::TimeZone;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 
-/// So much of the end of each log is looked at.
+/// Bytes read from the end of each log.
 const TAIL_BYTES: u64 = 512 << 10;
 
-/// A line.
+/// A parsed log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// When, in milliseconds since the epoch.
+    /// Milliseconds since the epoch.
     pub at_ms: i64,
-    /// On which node.
     pub node: String,
-    /// Which daemon.
     pub program: String,
-    /// How bad it is: `notice`, `warning`, `error`, `crit`.
+    /// `notice`, `warning`, `error` or `crit`.
     pub level: String,
-    /// What happened.
     pub text: String,
 }
 
@@ -64,7 +59,7 @@ fn understood(line: &str, now: DateTime, zone: &TimeZone) -> Option<Line> {
     Some(Line { at_ms: moment(&stamp, now, zone)?, node, program, level: level.to_owned(), text })
 }
 
-/// The log does not say which year it is: the last in which that day was not in the future.
+/// Parses a timestamp. The log has no year, so this assumes the latest one that is not in the future.
 fn moment(stamp: &str, now: DateTime, zone: &TimeZone) -> Option<i64> {
     let in_year = |year: i16| DateTime::strptime("%Y %b %d %H:%M:%S%.f", format!("{year} {stamp}")).ok();
     let tomorrow = now.checked_add(jiff::Span::new().days(1)).ok()?;

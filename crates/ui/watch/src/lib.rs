@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A cluster as those see it who stay and look: how it is, what changes, what a change would do, what happened before.
+//! A live model of the cluster for `systole web` and `systole top`.
 //!
-//! Decides: through which node it is seen, when it is looked at again, how what has changed is told alone, and by which
-//! commands of ours a wish is carried out. Given: the nodes it can be seen through. Leaves to others: every word about the
-//! cluster (`tools`, `advice`), every right (the daemons), and what it is shown on (`web`, `top`).
+//! [`Watch`] follows the CIB and the fencing history and publishes each state as a [`Sight`]. An [`Deed`] is previewed
+//! or applied by running our tools as child processes, so the daemons enforce permissions.
 
 mod action;
 mod durations;

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Two numbers about a cluster that nobody tells: when its configuration was changed, and how long it takes to plan for it.
+//! Inputs for two metrics: the time of the last configuration change, and the scheduler's run time.
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use scheduler::Cluster;
 use std::time::{Duration, Instant};
 
-/// The moment that a CIB has as `cib-last-written` (`Sun Dec 20 21:00:00 2026`, in its node's local time, which is taken for
-/// ours), in seconds since the epoch.
+/// Parses `cib-last-written` (`Sun Dec 20 21:00:00 2026`) into seconds since the epoch, assuming the local time zone.
 pub fn written(text: &str) -> Option<i64> {
     in_zone(text, TimeZone::system())
 }
@@ -17,7 +16,7 @@ fn in_zone(text: &str, zone: TimeZone) -> Option<i64> {
     Some(at.to_zoned(zone).ok()?.timestamp().as_second())
 }
 
-/// How long the scheduler takes for a cluster, here and now.
+/// Runs the scheduler and returns the elapsed time.
 pub fn planning_time(cluster: &Cluster) -> Duration {
     let begun = Instant::now();
     let _schedule = scheduler::schedule(cluster, &scheduler::Options::default());

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Commands carried out: on the cluster, as a user; or on a copy of its CIB, to see what comes of them.
-//!
-//! Decides: whose process it is. Given: a deed. Leaves to others: whether that user may do it. The daemons ask the kernel who
-//! the process belongs to, and their ACLs what that user may change.
+//! Runs actions as child processes, on the cluster or on a copy of the CIB. The daemons get the caller's identity from
+//! the kernel and apply ACLs.
 
 use crate::action::Deed;
 use crate::site::{Place, Site};
@@ -12,11 +10,11 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How long a command may take on a cluster.
+/// A command is killed after this time.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// So much of what it says is told.
+/// Maximum captured output, in bytes.
 const SAID_MAX: u64 = 64 << 10;
-/// What leads tools to another cluster, or has them speak for somebody else.
+/// Variables that would redirect a tool to another CIB or user, or add log output.
 const ELSEWHERE: [&str; 9] = [
     "CIB_file",
     "CIB_shadow",
@@ -29,25 +27,25 @@ const ELSEWHERE: [&str; 9] = [
     "HA_stderr",
 ];
 
-/// Whose process a command is.
+/// The user that a command runs as.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum As {
     /// Our own user.
     Ourselves,
-    /// This user, whom root can become.
+    /// Another user; requires root.
     User(String),
 }
 
-/// What came of a command.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// What it exited with; none if it was ended.
+    /// The exit code; `None` if the command was killed.
     pub code: Option<i32>,
-    /// What it said.
+    /// Standard output and standard error, interleaved.
     pub said: String,
 }
 
-/// Does it on the cluster.
+/// Runs an action on the cluster.
 pub fn perform(site: &Site, place: &Place, deed: &Deed, user: &As) -> std::io::Result<Outcome> {
     let mut command = Command::new(&site.program);
     match user {
@@ -59,9 +57,9 @@ pub fn perform(site: &Site, place: &Place, deed: &Deed, user: &As) -> std::io::R
     run(command, deed)
 }
 
-/// Does it on a copy of a CIB; if it cannot be done there, what was said.
+/// Runs an action on a copy of `cib`. Returns the new CIB, or the command's output if it failed.
 pub fn rehearse(site: &Site, deed: &Deed, cib: &Element) -> Result<Element, String> {
-    let words = |error: std::io::Error| format!("the change cannot be tried: {error}");
+    let words = |error: std::io::Error| format!("could not simulate the change: {error}");
     let folder = tempfile::tempdir().map_err(words)?;
     let file = folder.path().join("cib.xml");
     std::fs::write(&file, cib.to_string()).map_err(words)?;
@@ -73,21 +71,21 @@ pub fn rehearse(site: &Site, deed: &Deed, cib: &Element) -> Result<Element, Stri
     if outcome.code != Some(0) {
         let said = outcome.said.trim();
         return Err(if said.is_empty() {
-            "the change is refused, without a word why".into()
+            "the command failed without output".into()
         } else {
             said.into()
         });
     }
     let bytes = std::fs::read(&file).map_err(words)?;
-    xml::parse_bytes(&bytes).map_err(|error| format!("the change leaves no CIB: {error}"))
+    xml::parse_bytes(&bytes).map_err(|error| format!("the command produced invalid XML: {error}"))
 }
 
-/// What `systole explain` says of a resource of a CIB, for people.
+/// Returns the text of `systole explain` for a resource.
 pub fn explained(site: &Site, cib: &Element, resource: &str) -> Result<String, String> {
     told(site, cib, None, ["explain", "--", resource].map(str::to_owned).to_vec())
 }
 
-/// What `systole plan` says of a deed on a CIB, for people.
+/// Returns the text of `systole plan` for an action.
 pub fn planned(site: &Site, cib: &Element, deed: &Deed) -> Result<String, String> {
     let new = rehearse(site, deed, cib)?;
     told(site, cib, Some(&new), ["plan", "--quiet", "live"].map(str::to_owned).to_vec())
@@ -122,7 +120,7 @@ fn without_other_clusters(command: &mut Command) {
 }
 
 fn run(mut command: Command, deed: &Deed) -> std::io::Result<Outcome> {
-    // One file for both streams keeps their order, and nobody has to read while the command runs.
+    // One file for both streams keeps their order, and needs no concurrent reader.
     let said = tempfile::tempfile()?;
     command.args(deed.words.get(1..).unwrap_or_default()).process_group(0);
     command.stdout(said.try_clone()?).stderr(said.try_clone()?);
@@ -154,7 +152,7 @@ fn run(mut command: Command, deed: &Deed) -> std::io::Result<Outcome> {
     said.take(SAID_MAX).read_to_end(&mut text)?;
     let mut said = String::from_utf8_lossy(&text).into_owned();
     if code.is_none() {
-        said.push_str(&format!("\nIt took more than {} s, and was ended.", PATIENCE.as_secs()));
+        said.push_str(&format!("\nThe command timed out after {} s and was killed.", PATIENCE.as_secs()));
     }
     Ok(Outcome { code, said })
 }

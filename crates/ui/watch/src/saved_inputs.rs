@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the scheduler was asked before: the CIBs it saved, each a moment that can be looked at as if it were now.
-//!
-//! Decides: which files these are, and how large one may be. Given: the site. Leaves to others: what was going on then.
+//! Lists and opens saved scheduler inputs (`pe-*.bz2`), to show past cluster states.
 
 use crate::site::Site;
 use bzip2::read::BzDecoder;
@@ -10,23 +8,23 @@ use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 use xml::Element;
 
-/// A CIB that is larger than that is not opened.
+/// Maximum decompressed size of an input.
 pub const MOMENT_BYTES_MAX: u64 = 64 << 20;
-/// Where they are.
+/// The scheduler's input directory, relative to the node's root.
 const FOLDER: &str = "var/lib/pacemaker/pengine";
 
-/// One of them.
+/// A saved scheduler input.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
-    /// When it was saved, in milliseconds since the epoch.
+    /// Milliseconds since the epoch.
     pub at_ms: u64,
-    /// `PLACE.FILE`: the number of the place, and the file without its ending.
+    /// `INDEX.FILE`: the index in [`Site::places`], and the file name without `.bz2`.
     pub name: String,
-    /// `input`, `warn` or `error`: whether the scheduler had something to complain of.
+    /// The series: `input`, `warn` or `error`.
     pub kind: String,
 }
 
-/// All of them.
+/// The saved inputs of a site.
 #[derive(Clone, Debug)]
 pub struct Moments<'a>(pub &'a Site);
 
@@ -52,24 +50,24 @@ impl Moments<'_> {
         all
     }
 
-    /// The CIB of one; if it cannot be had, why.
+    /// Reads an input. Fails if the name is invalid, or the file is missing, too large or malformed.
     pub fn open(&self, name: &str) -> Result<Element, String> {
         let path = self.path(name).ok_or_else(|| {
             format!(
-                "'{name}' is no moment; expected a name that the list of moments has, such as 0.pe-input-7"
+                "'{name}' is not a saved scheduler input; expected a name such as 0.pe-input-7"
             )
         })?;
-        let gone = |error: std::io::Error| format!("the moment '{name}' is not there any more: {error}");
+        let gone = |error: std::io::Error| format!("could not open scheduler input '{name}': {error}");
         let file = std::fs::File::open(path).map_err(gone)?;
         let mut bytes = Vec::new();
         BzDecoder::new(file).take(MOMENT_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(gone)?;
         if bytes.len() as u64 > MOMENT_BYTES_MAX {
-            return Err(format!("the moment '{name}' is larger than {} MiB", MOMENT_BYTES_MAX >> 20));
+            return Err(format!("scheduler input '{name}' is larger than {} MiB", MOMENT_BYTES_MAX >> 20));
         }
-        xml::parse_bytes(&bytes).map_err(|error| format!("the moment '{name}' cannot be read: {error}"))
+        xml::parse_bytes(&bytes).map_err(|error| format!("scheduler input '{name}' cannot be read: {error}"))
     }
 
-    /// Only what the scheduler names its files: nothing else can be opened by a name.
+    /// Accepts only scheduler file names, so that no other file can be opened.
     fn path(&self, name: &str) -> Option<PathBuf> {
         let (index, file) = name.split_once('.')?;
         let file = format!("{file}.bz2");
@@ -116,9 +114,9 @@ mod tests {
         assert_eq!(moments.before(1, 9).len(), 0);
         assert_eq!(moments.open("0.pe-input-1").unwrap().attr("a"), Some("1"));
         assert!(moments.open("0.pe-warn-2").unwrap_err().contains("cannot be read"));
-        assert!(moments.open("0.pe-error-9").unwrap_err().contains("not there any more"));
+        assert!(moments.open("0.pe-error-9").unwrap_err().contains("could not open"));
         for wrong in ["0.secret", "0.pe-input-1/../../x", "1.pe-input-1", "pe-input-1", "0.pe-input-", ""] {
-            assert!(moments.open(wrong).unwrap_err().contains("is no moment"), "{wrong}");
+            assert!(moments.open(wrong).unwrap_err().contains("is not a saved scheduler input"), "{wrong}");
         }
     }
 }

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The nodes through which a cluster can be seen: this one alone, but where several are on one machine.
+//! The nodes that the watcher can connect to: normally the local one, several in the demo.
 
 use ipc::ClientOptions;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-/// A node that can be asked.
+/// A source of cluster status: a node or a CIB file.
 #[derive(Clone, Debug)]
 pub struct Place {
-    /// Its name, if it is known beforehand.
+    /// The node name, if known in advance.
     pub node: Option<String>,
-    /// A CIB in a file, if that is looked at instead of a cluster.
+    /// A CIB file to watch instead of a cluster.
     pub file: Option<PathBuf>,
-    /// How its daemons are reached.
+    /// Connection settings for the node's daemons.
     pub ipc: ClientOptions,
-    /// What the environment of a program has to say for it to work on this node.
+    /// Environment variables that direct a tool to this node.
     pub environment: Vec<(String, OsString)>,
-    /// The folder before all its files; empty on a real node.
+    /// The prefix of the node's paths; empty on a real node.
     pub root: PathBuf,
 }
 
 impl Place {
-    /// The node, or the file, that the environment says, as all tools have it.
+    /// Returns the local node, or `CIB_file` if it is set.
     pub fn here() -> Place {
         let file = std::env::var_os("CIB_file").filter(|file| !file.is_empty());
         Place {
@@ -39,10 +39,10 @@ impl Place {
     }
 }
 
-/// All of them, and the program that answers to the names of our tools.
+/// The available nodes, and the binary that provides the tools.
 #[derive(Clone, Debug)]
 pub struct Site {
-    /// Of these, whoever answers and has quorum is asked.
+    /// The first reachable node with quorum is used.
     pub places: Vec<Place>,
     /// Our own binary.
     pub program: PathBuf,

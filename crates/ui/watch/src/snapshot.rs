@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a cluster was at a moment, and its form for programs: the elements of `crm_mon --output-as=json` by section and name.
+//! Snapshots of the cluster status, and their JSON form: the elements of `crm_mon --output-as=json` by section and
+//! name.
 
 use crate::excerpt::{Places, excerpt};
 use crate::fencing::Fencing;
@@ -9,34 +10,32 @@ use scheduler::Cluster;
 use std::sync::Arc;
 use xml::Element;
 
-/// One look at it.
+/// The cluster status at one point in time.
 #[derive(Clone, Debug, Default)]
 pub struct Sight {
-    /// Grows with whatever has changed.
+    /// A sequence number, incremented on each change.
     pub number: u64,
-    /// When.
     pub taken: WallTime,
-    /// Through which of the site's places.
+    /// The source, as an index in [`crate::Site::places`].
     pub place: usize,
-    /// It is Pacemaker's daemons that answer there: what our scheduler plans need not be what theirs does.
+    /// The node runs Pacemaker, whose scheduler may decide differently from ours.
     pub is_foreign: bool,
-    /// The CIB; none if nobody answers.
+    /// `None` if the cluster is unreachable.
     pub cib: Option<Element>,
-    /// What is known of fencing, if the fencer answers.
+    /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
-    /// How it is.
     pub(crate) told: Arc<Told>,
-    /// Why there is nothing to be seen, or less than there should be.
+    /// The reason why the status is missing or incomplete.
     pub trouble: Option<String>,
 }
 
 impl Sight {
-    /// As it is in a CIB.
+    /// Computes a snapshot from a CIB.
     pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Sight {
         Sight::with_rest(cib, taken, node, fencing).0
     }
 
-    /// The same, with what is left over: clearing that away takes time in a large cluster, which has time until all is told.
+    /// Also returns the unpacked cluster, so that the caller can publish the snapshot before the slow drop.
     pub fn with_rest(
         cib: Element,
         taken: WallTime,
@@ -51,7 +50,7 @@ impl Sight {
         (Sight { taken, cib: Some(cib), fencing, told, trouble, ..Sight::default() }, rest)
     }
 
-    /// How it is after a change, found out from what the change is about; none if that is too much of the cluster.
+    /// Updates the snapshot incrementally. Returns `None` if a full update is needed.
     pub fn after(
         &self,
         cib: &Element,
@@ -67,12 +66,12 @@ impl Sight {
         Some(Sight { taken, cib: Some(cib.clone()), fencing, told, ..Sight::default() })
     }
 
-    /// How it is, in pieces.
+    /// Returns the status elements.
     pub fn pieces(&self) -> &Pieces {
         &self.told.pieces
     }
 
-    /// What a user may see of it.
+    /// Returns the snapshot filtered by `user`'s ACLs.
     pub fn for_user(&self, user: &str) -> Sight {
         let Some(cib) = &self.cib else { return self.clone() };
         match cib_client::filtered::view_for_user(cib, user) {
@@ -85,19 +84,19 @@ impl Sight {
                 number: self.number,
                 taken: self.taken,
                 place: self.place,
-                trouble: Some(format!("{user} may see nothing of the cluster: {why}")),
+                trouble: Some(format!("{user} has no read access to the CIB: {why}")),
                 ..Sight::default()
             },
         }
     }
 
-    /// The version of the configuration that was seen.
+    /// Returns the configuration version, `admin_epoch.epoch`.
     pub fn version(&self) -> String {
         let number = |name| self.cib.as_ref().and_then(|cib| cib.attr(name)).unwrap_or("0");
         format!("{}.{}", number("admin_epoch"), number("epoch"))
     }
 
-    /// What has changed (see [`crate::difference`]), with what tells it from other changes.
+    /// Builds a change event from the result of [`crate::difference`].
     pub fn change(&self, revision: &str, changes: &str) -> String {
         format!(
             "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{},{changes}}}",
@@ -108,7 +107,7 @@ impl Sight {
         )
     }
 
-    /// All of it, as an object of sections, each an object by name.
+    /// Serializes the full state, by section and name.
     pub fn to_json(&self, revision: &str) -> String {
         let mut text = format!(
             "{{\"revision\":{},\"taken\":{},\"configuration\":{},\"trouble\":{}",
@@ -135,7 +134,7 @@ impl Sight {
     }
 }
 
-/// What a user may see of a CIB, as a CIB: with the versions and the empty sections that make it one, and tell nothing.
+/// Adds the root attributes and empty sections that make an ACL-filtered view a valid CIB.
 fn framed(mut seen: Element, whole: &Element) -> Element {
     for name in ["validate-with", "admin_epoch", "epoch", "num_updates", "have-quorum", "dc-uuid"] {
         seen.set_attr_opt(name, whole.attr(name));
@@ -194,7 +193,7 @@ mod tests {
         let sight = Sight::of(cib, WallTime::from_secs(9), None, None);
         let seen = sight.for_user("ann");
         assert!(seen.pieces().is_empty() && seen.cib.is_none());
-        assert!(seen.trouble.unwrap().contains("ann may see nothing"));
+        assert!(seen.trouble.unwrap().contains("ann has no read access"));
         assert_eq!(sight.for_user("root").pieces(), sight.pieces());
     }
 

@@ -1,29 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The status in a few words for people in a hurry, the same on every screen.
-//!
-//! Decides: how bad something is ([`Tone`]), and how it is said in a line. Given: elements of the status as programs get them.
-//! Leaves to others: what the states mean (`tools`), and why (`advice`).
+//! One-line summaries and severities of nodes and resources, shared by `web` and `top`.
 
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// How bad it is, the worst first.
+/// Severity, most severe first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
-    /// Somebody misses something.
+    /// Failed or unavailable.
     Bad,
-    /// The cluster is at work on it.
+    /// In transition.
     Busy,
-    /// It is well, but not as usual.
+    /// Working, but in an unusual state.
     Warn,
-    /// It is well.
+    /// Healthy.
     Good,
-    /// It is not there, and is not meant to be.
+    /// Disabled or offline.
     Off,
 }
 
 impl Tone {
-    /// As one word.
+    /// Returns the name used in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Tone::Bad => "bad",
@@ -34,17 +31,17 @@ impl Tone {
         }
     }
 
-    /// That of a word.
+    /// Parses an API name; unknown names are `Off`.
     pub fn named(word: &str) -> Tone {
         let all = [Tone::Bad, Tone::Busy, Tone::Warn, Tone::Good];
         all.into_iter().find(|tone| tone.as_str() == word).unwrap_or(Tone::Off)
     }
 }
 
-/// What is said of something.
+/// A severity and its text.
 pub type Words = (Tone, String);
 
-/// Names as people list them.
+/// Joins names as "a, b and c", abbreviating after five.
 pub fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     const SHOWN: usize = 5;
     let all: Vec<&str> = names.into_iter().collect();
@@ -65,7 +62,7 @@ pub fn nodes_of(piece: &Value) -> Vec<&str> {
     array(piece, "node").filter_map(|node| node["name"].as_str()).collect()
 }
 
-/// The primitives in something, in their order.
+/// Returns the primitives of a resource, in order.
 pub fn primitives(piece: &Value) -> Vec<&Value> {
     if piece["resource_agent"].is_string() {
         return vec![piece];
@@ -88,9 +85,9 @@ fn is_disabled(piece: &Value) -> bool {
         || piece["disabled"] == true
 }
 
-const DISABLED: &str = "stopped, as it was told";
+const DISABLED: &str = "stopped (disabled)";
 
-/// How a primitive is.
+/// Summarizes a primitive.
 pub fn primitive(piece: &Value) -> Words {
     let on = nodes_of(piece);
     let place = if on.is_empty() { String::new() } else { format!(" on {}", list(on.iter().copied())) };
@@ -103,16 +100,16 @@ pub fn primitive(piece: &Value) -> Words {
         _ if piece["failed"] == true => (Tone::Bad, format!("failed{place}")),
         _ if doing.is_some() => (Tone::Busy, format!("{}{place}", doing.unwrap_or_default().to_lowercase())),
         "Stopped" if is_disabled(piece) => (Tone::Off, DISABLED.to_owned()),
-        "Stopped" => (Tone::Bad, "does not run".to_owned()),
-        _ if on.len() > 1 => (Tone::Bad, format!("runs more than once:{place}")),
-        _ if piece["managed"] == false => (Tone::Warn, format!("left alone{place}")),
+        "Stopped" => (Tone::Bad, "not running".to_owned()),
+        _ if on.len() > 1 => (Tone::Bad, format!("multiply active{place}")),
+        _ if piece["managed"] == false => (Tone::Warn, format!("unmanaged{place}")),
         "Promoted" => (Tone::Good, format!("promoted{place}")),
         role if role.ends_with("ing") => (Tone::Busy, format!("{}{place}", role.to_lowercase())),
-        _ => (Tone::Good, format!("runs{place}")),
+        _ => (Tone::Good, format!("running{place}")),
     }
 }
 
-/// How a group, clone or bundle is. Of a clone, an instance that is nowhere is no fault by itself.
+/// Summarizes a group, clone or bundle. A stopped clone instance is not a fault in itself.
 pub fn whole(kind: &str, piece: &Value) -> Words {
     let all = primitives(piece);
     let active: Vec<&Value> =
@@ -123,7 +120,7 @@ pub fn whole(kind: &str, piece: &Value) -> Words {
         return match doing {
             Some(doing) => doing,
             None if disabled => (Tone::Off, DISABLED.to_owned()),
-            None => (Tone::Bad, "does not run".to_owned()),
+            None => (Tone::Bad, "not running".to_owned()),
         };
     }
     let counts = if kind == "group" { &all } else { &active };
@@ -136,7 +133,7 @@ pub fn whole(kind: &str, piece: &Value) -> Words {
             (tone, format!("{} {words}", one["id"].as_str().unwrap_or_default()))
         }
         Some(((tone, _), _)) if promoted.is_empty() => {
-            let word = if tone == Tone::Warn { "left alone" } else { "runs" };
+            let word = if tone == Tone::Warn { "unmanaged" } else { "running" };
             (tone, format!("{word} on {}", list(names)))
         }
         Some(((tone, _), _)) => {
@@ -148,20 +145,20 @@ pub fn whole(kind: &str, piece: &Value) -> Words {
     }
 }
 
-/// How a node is.
+/// Summarizes a node.
 pub fn node(piece: &Value) -> Words {
     let is = |name: &str| piece[name] == true;
     let (tone, word) = match () {
         () if is("unclean") && !is("online") => (Tone::Bad, "lost"),
-        () if is("unclean") => (Tone::Bad, "not in order"),
-        () if !is("online") => (Tone::Off, "off"),
-        () if is("pending") => (Tone::Busy, "joins"),
-        () if is("shutdown") => (Tone::Busy, "shuts down"),
+        () if is("unclean") => (Tone::Bad, "unclean"),
+        () if !is("online") => (Tone::Off, "offline"),
+        () if is("pending") => (Tone::Busy, "joining"),
+        () if is("shutdown") => (Tone::Busy, "shutting down"),
         () if is("maintenance") => (Tone::Warn, "maintenance"),
         () if is("standby") || is("standby_onfail") => (Tone::Warn, "standby"),
         () => match piece["health"].as_str() {
-            Some("red") => (Tone::Warn, "in bad health"),
-            Some("yellow") => (Tone::Warn, "in doubtful health"),
+            Some("red") => (Tone::Warn, "health red"),
+            Some("yellow") => (Tone::Warn, "health yellow"),
             _ => (Tone::Good, "online"),
         },
     };
@@ -190,22 +187,22 @@ mod tests {
             format!("{}: {words}", tone.as_str())
         };
         let runs = one("a", "Started", &["n1"]);
-        assert_eq!(says(&runs), "good: runs on n1");
+        assert_eq!(says(&runs), "good: running on n1");
         assert_eq!(says(&one("a", "Promoted", &["n1"])), "good: promoted on n1");
-        assert_eq!(says(&one("a", "Stopped", &[])), "bad: does not run");
+        assert_eq!(says(&one("a", "Stopped", &[])), "bad: not running");
         assert_eq!(
             says(&with(one("a", "Stopped", &[]), "target_role", json!("stopped"))),
-            "off: stopped, as it was told"
+            "off: stopped (disabled)"
         );
         assert_eq!(says(&with(one("a", "Stopped", &[]), "pending", json!("Starting"))), "busy: starting");
-        assert_eq!(says(&with(runs.clone(), "pending", json!("Monitoring"))), "good: runs on n1");
+        assert_eq!(says(&with(runs.clone(), "pending", json!("Monitoring"))), "good: running on n1");
         assert_eq!(says(&with(runs.clone(), "failed", json!(true))), "bad: failed on n1");
-        assert_eq!(says(&with(runs.clone(), "managed", json!(false))), "warn: left alone on n1");
+        assert_eq!(says(&with(runs.clone(), "managed", json!(false))), "warn: unmanaged on n1");
         assert_eq!(
             says(&with(runs, "node", json!([{"name": "n1", "cached": false}]))),
             "bad: was on n1, which is lost"
         );
-        assert_eq!(says(&one("a", "Started", &["n1", "n2"])), "bad: runs more than once: on n1 and n2");
+        assert_eq!(says(&one("a", "Started", &["n1", "n2"])), "bad: multiply active on n1 and n2");
     }
 
     #[test]
@@ -216,10 +213,10 @@ mod tests {
             format!("{}: {words}", tone.as_str())
         };
         let (up, down) = (one("a", "Started", &["n1"]), one("b", "Stopped", &[]));
-        assert_eq!(says("group", group(vec![up.clone(), one("b", "Started", &["n1"])])), "good: runs on n1");
-        assert_eq!(says("group", group(vec![up.clone(), down.clone()])), "bad: b does not run");
-        assert_eq!(says("clone", group(vec![up, down.clone()])), "good: runs on n1");
-        assert_eq!(says("clone", group(vec![down])), "bad: does not run");
+        assert_eq!(says("group", group(vec![up.clone(), one("b", "Started", &["n1"])])), "good: running on n1");
+        assert_eq!(says("group", group(vec![up.clone(), down.clone()])), "bad: b not running");
+        assert_eq!(says("clone", group(vec![up, down.clone()])), "good: running on n1");
+        assert_eq!(says("clone", group(vec![down])), "bad: not running");
         let promotable = vec![one("a", "Unpromoted", &["n1"]), one("a", "Promoted", &["n2"])];
         assert_eq!(says("clone", group(promotable)), "good: promoted on n2, also on n1");
     }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How the cluster is in one sentence, and what is wrong with it as a whole.
-//!
-//! Decides: the sentence, and which troubles there are, the worst first. Given: the status in pieces. Leaves to others: why a
-//! single resource does not run (`advice`).
+//! Overall cluster health: a one-line verdict and a list of cluster-wide problems, most severe first.
 
 use crate::summary::{Tone, list, node, primitive, whole};
 use serde_json::{Value, json};
@@ -10,25 +7,25 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use status::json::Piece;
 
-/// The status in pieces, each as a line of JSON by section and name.
+/// Status elements as single-line JSON, by section and name.
 pub type Pieces = BTreeMap<Key, Arc<str>>;
 
 /// Section and name.
 pub type Key = (String, String);
 
-/// The sections in which resources are.
+/// The sections that contain resources.
 pub const THINGS: [&str; 4] = ["resource", "group", "clone", "bundle"];
 
-/// The status with words for people: `tone` and `words` in every node and resource, the section `trouble`, and the verdict in
+/// The status with summaries: `tone` and `words` in every node and resource, the section `trouble`, and the verdict in
 /// the summary.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Told {
     pub pieces: Pieces,
-    /// Of each node and resource, what the verdict is made of.
+    /// The verdict's inputs from each node and resource.
     facts: BTreeMap<Key, Fact>,
 }
 
-/// What a piece adds to the verdict.
+/// One element's contribution to the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fact {
     Node { online: bool, unclean: bool },
@@ -42,8 +39,7 @@ impl Told {
         told
     }
 
-    /// The same after a change, of which a part of the cluster was looked at: what that says of what `is_about` takes the place
-    /// of what was known.
+    /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
     pub fn with(&self, found: Vec<Piece>, is_about: impl Fn(&Key) -> bool) -> Told {
         let part = Told::worded(found);
         let mut all = self.clone();
@@ -72,7 +68,7 @@ impl Told {
                 piece["tone"] = tone.as_str().into();
                 piece["words"] = words.into();
             }
-            // Ids of what is removed may come twice: both are there.
+            // IDs of removed resources may repeat; keep both.
             let mut key = (section, name);
             while told.pieces.contains_key(&key) {
                 key.1.push('\'');
@@ -83,7 +79,7 @@ impl Told {
         told
     }
 
-    /// Says anew what is wrong with the cluster as a whole.
+    /// Recomputes the verdict and the problem list.
     fn conclude(&mut self) {
         let facts = Facts::of(self);
         let (troubles, verdict) = (facts.troubles(), facts.verdict());
@@ -105,7 +101,7 @@ impl Fact {
     }
 }
 
-/// Each primitive in something gets its words, too.
+/// Adds summaries to nested primitives.
 fn tell_parts(piece: &mut Value) {
     for inner in ["resource", "group", "replica"] {
         for part in piece[inner].as_array_mut().into_iter().flatten() {
@@ -117,7 +113,7 @@ fn tell_parts(piece: &mut Value) {
                 tell_parts(part);
             }
         }
-        // Asking for a member that is not there makes one.
+        // Mutable indexing inserts a missing member.
         if piece[inner].is_null()
             && let Some(members) = piece.as_object_mut()
         {
@@ -126,7 +122,7 @@ fn tell_parts(piece: &mut Value) {
     }
 }
 
-/// What the sentence is made of.
+/// The inputs of the verdict.
 #[derive(Debug, Default)]
 struct Facts<'a> {
     dc: Value,
@@ -167,7 +163,7 @@ impl Facts<'_> {
         facts
     }
 
-    /// What is wrong with the cluster as a whole, the worst first.
+    /// Returns cluster-wide problems, most severe first.
     fn troubles(&self) -> Vec<Value> {
         let mut all = Vec::new();
         let mut add = |tone: Tone, title: String, text: &str, deed: Option<&str>| {
@@ -177,31 +173,32 @@ impl Facts<'_> {
         let names = |names: &[&str]| list(names.iter().copied());
         let (dc, options) = (&self.dc, &self.options);
         if dc["present"] == true && dc["with_quorum"] == false {
-            let text = "Without quorum nothing new is started, so that no service runs twice. It goes on when more nodes are back.";
-            add(Tone::Bad, "Less than half of the cluster is here".into(), text, None);
+            let text = "Without quorum no resources are started, so that none runs twice. Recovery resumes \
+             when enough nodes rejoin.";
+            add(Tone::Bad, "The partition has no quorum".into(), text, None);
         }
         if !self.lost.is_empty() {
-            let text = "The cluster makes sure that the power is off before what ran there is started elsewhere: so nothing runs twice.";
+            let text = "A lost node is fenced before its resources are recovered elsewhere, so that none runs twice.";
             add(Tone::Bad, format!("{} {} lost", names(&self.lost), are(&self.lost)), text, None);
         }
         if !self.doubtful.is_empty() {
-            let text = "Something there did not do as it was told, so the cluster takes the power away and begins anew.";
+            let text = "The node is unclean, for example after a failed stop. Its resources are recovered after fencing.";
             add(Tone::Bad, format!("{} will be fenced", names(&self.doubtful)), text, None);
         }
         if dc["present"] == false {
-            let text = "The nodes are choosing a coordinator. That takes a moment.";
-            add(Tone::Busy, "Nobody decides for the cluster just now".into(), text, None);
+            let text = "The nodes are electing a DC. This should finish shortly.";
+            add(Tone::Busy, "The cluster has no DC".into(), text, None);
         }
         if options["maintenance-mode"] == true {
-            let text = "It leaves everything as it is, whatever happens.";
-            add(Tone::Warn, "The cluster is in maintenance".into(), text, Some("ready-all"));
+            let text = "Resources are not started, stopped or recovered.";
+            add(Tone::Warn, "The cluster is in maintenance mode".into(), text, Some("ready-all"));
         }
         if options["stop-all-resources"] == true {
-            add(Tone::Warn, "Everything is stopped".into(), "The option stop-all-resources says so.", None);
+            add(Tone::Warn, "All resources are stopped".into(), "The option stop-all-resources is set.", None);
         }
         if options["stonith-enabled"] == false && self.nodes > 1 {
-            let text = "If a node is lost, its services may run twice and destroy their data.";
-            add(Tone::Warn, "Fencing is off".into(), text, None);
+            let text = "If a node is lost, its resources may run twice and corrupt their data.";
+            add(Tone::Warn, "Fencing is disabled".into(), text, None);
         }
         all
     }
@@ -217,31 +214,31 @@ impl Facts<'_> {
         let broken = match self.broken.as_slice() {
             [] => None,
             [one] => Some(format!("{one} needs attention")),
-            many => Some(format!("{} services need attention", many.len())),
+            many => Some(format!("{} resources need attention", many.len())),
         };
         let (tone, title) = if let Some(title) = first(Tone::Bad) {
             (Tone::Bad, title.to_owned())
         } else if let Some(broken) = broken {
             (Tone::Bad, broken)
         } else if self.busy > 0 || first(Tone::Busy).is_some() {
-            (Tone::Busy, "The cluster is at work".to_owned())
+            (Tone::Busy, "A transition is in progress".to_owned())
         } else if let Some(title) = first(Tone::Warn) {
             (Tone::Warn, title.to_owned())
         } else if let Some(first) = self.stopped.first() {
             let title = match self.stopped.len() {
                 1 => format!("{first} is stopped"),
-                many => format!("{many} services are stopped"),
+                many => format!("{many} resources are stopped"),
             };
             (Tone::Warn, title)
         } else if self.online < self.nodes {
-            (Tone::Warn, format!("Everything runs, on {} of {} nodes", self.online, self.nodes))
+            (Tone::Warn, format!("All resources are running, on {} of {} nodes", self.online, self.nodes))
         } else {
-            (Tone::Good, "All is well".to_owned())
+            (Tone::Good, "The cluster is healthy".to_owned())
         };
         let services = match self.running {
-            0 => "No service runs".to_owned(),
-            1 => "1 service runs".to_owned(),
-            many => format!("{many} services run"),
+            0 => "No resources are running".to_owned(),
+            1 => "1 resource is running".to_owned(),
+            many => format!("{many} resources are running"),
         };
         let nodes = if self.nodes == 1 { "node is" } else { "nodes are" };
         let facts = format!("{services}, {} of {} {nodes} online", self.online, self.nodes);
@@ -285,9 +282,9 @@ mod tests {
         let verdict = piece(&well, "summary", "verdict");
         assert_eq!(
             verdict,
-            json!({"tone": "good", "title": "All is well", "facts": "1 service runs, 2 of 2 nodes are online"})
+            json!({"tone": "good", "title": "The cluster is healthy", "facts": "1 resource is running, 2 of 2 nodes are online"})
         );
-        assert_eq!(piece(&well, "resource", "web")["words"], "runs on n1");
+        assert_eq!(piece(&well, "resource", "web")["words"], "running on n1");
         assert_eq!(piece(&well, "resource", "web").get("group"), None);
         let lost = cluster(json!({"name": "n2", "online": false, "unclean": true}), "Stopped");
         assert_eq!(piece(&lost, "summary", "verdict")["title"], "n2 is lost");
@@ -295,6 +292,6 @@ mod tests {
         let off = cluster(json!({"name": "n2", "online": false}), "Stopped");
         assert_eq!(piece(&off, "summary", "verdict")["title"], "web needs attention");
         let off = cluster(json!({"name": "n2", "online": false}), "Started");
-        assert_eq!(piece(&off, "summary", "verdict")["title"], "Everything runs, on 1 of 2 nodes");
+        assert_eq!(piece(&off, "summary", "verdict")["title"], "All resources are running, on 1 of 2 nodes");
     }
 }

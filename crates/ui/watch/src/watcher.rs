@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The look at a running cluster that goes on: by its CIB manager's and its fencer's news.
-//!
-//! Decides: which node is asked, and how long changes are gathered before they are told. Given: a site. Leaves to others:
-//! what is seen (`sight`), and who is told what (`news`).
-//!
-//! All of it is in one thread of its own: however many look at what it tells, the cluster has one who asks.
+//! Subscribes to the CIB manager and the fencer, and publishes snapshots. One thread and one connection per daemon
+//! serve all viewers.
 
 use crate::fencing;
 use crate::follow::Follower;
@@ -22,38 +18,38 @@ use tokio::sync::watch::{Receiver, Sender, channel};
 use tokio::time::{Instant, sleep, sleep_until};
 use xml::{Element, Escaping};
 
-/// Changes come in swarms: so long after the first of one, all that came is told.
+/// Delay after the first change of a burst, to batch the rest.
 const SWARM: Duration = Duration::from_millis(25);
-/// How long it takes until somebody else is asked, or the same again.
+/// Delay between connection attempts.
 const RETRY: Duration = Duration::from_millis(250);
-/// So long it is seen through a node without quorum before others are tried again.
+/// Time spent on a node without quorum before trying the others again.
 const ALONE: Duration = Duration::from_secs(2);
-/// How long a daemon may take.
+/// Timeout for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A cluster that is looked at.
+/// A handle to the watcher thread.
 #[derive(Debug)]
 pub struct Watch {
     site: Site,
     sights: Sender<Arc<Sight>>,
     news: Mutex<News>,
-    /// Tells this life of the program from others in what is told.
+    /// The start time, which distinguishes this process's revisions from those of earlier runs.
     life: u64,
 }
 
-/// Why a place is left.
+/// The reason for disconnecting from a node.
 enum Left {
-    /// It does not answer, or not any more.
+    /// The node is unreachable.
     Lost(String),
-    /// It has no quorum: somebody else may.
+    /// The node has no quorum; another may have.
     Alone,
 }
 
 impl Watch {
-    /// Begins to look. It ends with the process.
+    /// Starts the watcher thread, which runs until the process exits.
     pub fn start(site: Site) -> std::io::Result<Arc<Watch>> {
         let life = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        let first = Sight { trouble: Some("Nobody has answered yet".into()), ..Sight::default() };
+        let first = Sight { trouble: Some("Waiting for the cluster to respond".into()), ..Sight::default() };
         let (sights, _) = channel(Arc::new(first));
         let news = Mutex::default();
         let watch = Arc::new(Watch { site, sights, news, life: u64::try_from(life).unwrap_or(0) });
@@ -65,32 +61,31 @@ impl Watch {
         Ok(watch)
     }
 
-    /// The last look.
+    /// Returns the latest snapshot.
     pub fn sight(&self) -> Arc<Sight> {
         Arc::clone(&self.sights.borrow())
     }
 
-    /// All that follow.
+    /// Subscribes to new snapshots.
     pub fn subscribe(&self) -> Receiver<Arc<Sight>> {
         self.sights.subscribe()
     }
 
-    /// Where it is seen.
     pub fn site(&self) -> &Site {
         &self.site
     }
 
-    /// The place that answered last.
+    /// Returns the source of the latest snapshot.
     pub fn place(&self) -> Option<&Place> {
         self.site.places.get(self.sight().place)
     }
 
-    /// What programs know a look by.
+    /// Returns the API revision for a snapshot number.
     pub fn revision(&self, number: u64) -> String {
         format!("{:x}-{number}", self.life)
     }
 
-    /// What has changed since a revision; none if that is not known any more.
+    /// Returns the changes after `revision`, or `None` if it is unknown or too old.
     pub fn since(&self, revision: &str) -> Option<Vec<(u64, Arc<str>)>> {
         let (life, number) = revision.split_once('-')?;
         let same_life = u64::from_str_radix(life, 16) == Ok(self.life);
@@ -98,14 +93,14 @@ impl Watch {
     }
 
     fn news(&self) -> MutexGuard<'_, News> {
-        // Whoever panicked while holding it left whole changes behind.
+        // The log stays consistent even if a holder panicked.
         self.news.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn keep_looking(&self) {
         'again: loop {
             let mut trouble = None;
-            // Through a node without quorum it is seen only if no other has any; then the others are tried now and then.
+            // Use a node without quorum only if none has it, and keep retrying the others.
             for accept_alone in [false, true] {
                 for (index, place) in self.site.places.iter().enumerate() {
                     match self.look_through(index, place, accept_alone).await {
@@ -135,7 +130,7 @@ impl Watch {
         self.sights.send_replace(Arc::new(sight));
     }
 
-    /// Looks at a file, and again whenever it has been written.
+    /// Polls a CIB file for changes.
     async fn look_at_file(&self, index: usize, file: &Path) -> Left {
         let mut last = None;
         loop {
@@ -147,7 +142,7 @@ impl Watch {
             match read.map(|bytes| bytes.map(|bytes| xml::parse_bytes(&bytes))) {
                 Ok(None) => {}
                 Ok(Some(Ok(cib))) => self.tell(Sight { place: index, ..Sight::of(cib, now(), None, None) }),
-                Ok(Some(Err(error))) => return Left::Lost(format!("{} is no CIB: {error}", file.display())),
+                Ok(Some(Err(error))) => return Left::Lost(format!("{} is not a CIB: {error}", file.display())),
                 Err(error) => return Left::Lost(format!("{} cannot be read: {error}", file.display())),
             }
             sleep(RETRY).await;
@@ -160,13 +155,13 @@ impl Watch {
         }
         let lost = |why: &dyn std::fmt::Display| {
             let node = place.node.as_deref().unwrap_or("this node");
-            Left::Lost(format!("No cluster answers on {node}: {why}"))
+            Left::Lost(format!("The cluster is not reachable on {node}: {why}"))
         };
         let (mut manager, mut cib, is_foreign) = match connected(place).await {
             Ok(connected) => connected,
             Err(why) => return lost(&why),
         };
-        // A fencer that does not answer is no reason to see nothing, but one that does is heard before anything is told.
+        // Wait briefly for the fencing history before the first snapshot, but do not require it.
         let (tell_fencing, mut fencing) = channel(None);
         let mut fencer = pin!(fencing::follow(place, &tell_fencing));
         tokio::select! {
@@ -208,13 +203,13 @@ impl Watch {
                     if !notification.rc.is_ok() {
                         continue;
                     }
-                    // It comes from the manager itself, of this node: to find out the digest of a large CIB would take longer
-                    // than all the rest.
+                    // The patch is from the local CIB manager. Verifying a large CIB's digest would take longer than
+                    // the rest of the update.
                     let mut patch = notification.patch;
                     patch.remove_attr("digest");
                     match ::cib::patch::apply(&cib, &patch, Escaping::Modern) {
                         Ok(applied) => cib = applied.cib,
-                        // It was not for this CIB: one that was read while changes were on their way has some already.
+                        // The queried CIB may already include patches that were in flight.
                         Err(_) => match query(&mut manager).await {
                             Ok(whole) => cib = whole,
                             Err(why) => return lost(&why),
@@ -236,7 +231,7 @@ fn now() -> WallTime {
     WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
 }
 
-/// A connection to the CIB manager that brings news, the CIB, and whether the manager is not ours.
+/// Subscribes to CIB changes. Returns the connection, the CIB, and whether the CIB manager is Pacemaker's.
 async fn connected(place: &Place) -> Result<(Client, Element, bool), String> {
     let text = |error: ipc::RequestError| error.to_string();
     let mut client = Client::connect("cib_rw", &place.ipc).await.map_err(|error| error.to_string())?;
@@ -253,7 +248,7 @@ async fn query(client: &mut Client) -> Result<Element, String> {
         client.request(&question.to_xml(), Some(TIMEOUT)).await.map_err(|error| error.to_string())?;
     let reply = Reply::from_xml(&answer).map_err(|error| error.to_string())?;
     if !reply.rc.is_ok() {
-        return Err(format!("the CIB manager refuses to be asked: {}", reply.rc.text()));
+        return Err(format!("the CIB manager rejected the query: {}", reply.rc.text()));
     }
-    reply.data.ok_or_else(|| "the CIB manager answers without a CIB".to_owned())
+    reply.data.ok_or_else(|| "the CIB manager's reply is empty".to_owned())
 }

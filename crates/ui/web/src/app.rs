@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What all requests share: the cluster that is looked at, who has logged in, and what takes long to find out.
-//!
-//! Decides: how much is worked on at a time, and what is remembered of it. Leaves to others: the answers (`api`).
+//! State shared by all requests: the watcher, sessions, rate limits, and a bounded worker pool with a result cache.
 
 use crate::bench::Bench;
 use crate::guard::Rates;
@@ -15,48 +13,48 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use watch::{Moments, Sight, Watch};
 
-/// So many things that take long are done at a time: the cluster has the rest of the machine.
+/// Maximum number of concurrent jobs, to leave CPU time for the cluster.
 const AT_WORK_MAX: usize = 2;
-/// So many may wait.
+/// Maximum number of queued and running jobs.
 const WAITING_MAX: usize = 64;
-/// How long they wait.
+/// Maximum time that a job waits for a worker.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// What was found out is remembered: so many answers, and no more than so many bytes of them.
+/// Limits of the result cache, in entries and bytes.
 const KNOWN_MAX: usize = 128;
 const KNOWN_BYTES_MAX: usize = 16 << 20;
-/// So many commands that were offered are remembered.
+/// Maximum number of remembered suggested commands.
 const OFFERED_MAX: usize = 2000;
 
-/// All of it.
+/// The shared server state.
 pub struct App {
     pub watch: Arc<Watch>,
     pub login: Login,
     pub sessions: Mutex<Sessions>,
     pub requests: Mutex<Rates>,
     pub logins: Mutex<Rates>,
-    /// Nothing is changed through this page, whoever asks.
+    /// Reject all changes.
     pub read_only: bool,
     /// A cluster that Pacemaker's daemons run may be changed, too.
     pub changes_pacemaker: bool,
-    /// Only this machine is served.
+    /// The server listens on loopback.
     pub only_loopback: bool,
-    /// By TLS.
+    /// The server uses TLS.
     pub is_secure: bool,
-    /// Tells cookies of several servers of a machine apart.
+    /// Distinguishes the cookies of servers on the same host.
     pub port: u16,
-    /// Power switch and cables, where there are such.
+    /// The demo's power and network controls.
     pub bench: Option<Arc<dyn Bench>>,
-    /// The whole state as it is sent to those who begin to watch, by its revision: made once for all of them.
+    /// The cached full state event and its revision.
     pub whole: Mutex<(String, Bytes)>,
     known: Mutex<VecDeque<(String, Arc<str>)>>,
-    /// What is being worked out.
+    /// A lock for each cache key that is being computed.
     going: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
     offered: Mutex<BTreeSet<String>>,
     work: Semaphore,
     waiting: Semaphore,
 }
 
-/// Whoever panicked while holding one of our locks left whole values behind.
+/// Locks a mutex, ignoring poisoning: our values stay consistent after a panic.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -84,37 +82,37 @@ impl App {
         }
     }
 
-    /// Why nothing can be changed through this page, if so.
+    /// Returns the reason why changes are rejected, if they are.
     pub fn only_shows(&self) -> Option<&'static str> {
         if self.read_only {
             return Some(
-                "this page only shows the cluster: use the command line, or start it without --read-only",
+                "this server is read-only: use the command line, or restart it without --read-only",
             );
         }
         (self.watch.sight().is_foreign && !self.changes_pacemaker).then_some(
-            "Pacemaker runs this cluster, and may do something else than what was planned here: use the command line, or start \
-             this page with --change-pacemaker",
+            "Pacemaker runs this cluster, and its actions may differ from the preview: use the \
+             command line, or restart this server with --change-pacemaker",
         )
     }
 
-    /// Does something that takes long where it holds nobody up.
+    /// Runs a job on a worker thread; 503 if the queue is full or times out.
     pub async fn think<T: Send + 'static>(
         &self,
         job: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Refusal> {
         let busy = || {
-            let why = "too much is being worked out at the moment: try again soon";
+            let why = "the server is busy: try again shortly";
             Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
         };
         let _place = self.waiting.try_acquire().map_err(|_| busy())?;
         let _turn = tokio::time::timeout(PATIENCE, self.work.acquire()).await.map_err(|_| busy())?;
         let failed = |error: tokio::task::JoinError| {
-            Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, format!("it could not be worked out: {error}"))
+            Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, format!("internal error: {error}"))
         };
         tokio::task::spawn_blocking(job).await.map_err(failed)
     }
 
-    /// The same for what always comes to the same, as long as `key` is the same.
+    /// Runs a job on a worker thread, caching its result under `key`.
     pub async fn recall(
         &self,
         key: String,
@@ -126,7 +124,7 @@ impl App {
         if let Some(text) = known(&key) {
             return Ok(text);
         }
-        // Two hundred pages ask the same after each change: one of them has it worked out, the others wait for that.
+        // Hundreds of clients send the same request after each change; compute it once.
         let turn = {
             let mut going = lock(&self.going);
             going.retain(|_, turn| Arc::strong_count(turn) > 1);
@@ -146,7 +144,7 @@ impl App {
         Ok(text)
     }
 
-    /// Notes the commands that an explanation offers: these, and no others, can be had done by their words.
+    /// Records the commands that an explanation suggests. The `command` action accepts only these.
     pub fn offer(&self, explanation: &str) {
         let Ok(report) = serde_json::from_str::<serde_json::Value>(explanation) else { return };
         let changes = report["explanation"]["changes"]["change"].as_array().into_iter().flatten();
@@ -164,7 +162,7 @@ impl App {
         lock(&self.offered).contains(command)
     }
 
-    /// The cluster as a visitor may see it: now, or at a moment that was saved.
+    /// Returns the user's view of the live cluster or of a saved scheduler input.
     pub async fn sight(&self, visitor: &Visitor, moment: Option<&str>) -> Result<Arc<Sight>, Refusal> {
         let now = self.watch.sight();
         let name = visitor.name.clone();

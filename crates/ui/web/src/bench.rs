@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What stands around a cluster that is there to be tried out: a power switch, and network cables.
+//! The demo's power and network controls.
 
-/// A machine of it.
+/// A demo machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Machine {
-    /// Its node's name.
     pub node: String,
-    /// It has power.
+    /// The machine is powered on.
     pub power: bool,
-    /// Its network cable is plugged in.
+    /// The network link is up.
     pub cable: bool,
 }
 
-/// Whoever can reach them.
+/// Control over the demo machines.
 pub trait Bench: Send + Sync {
-    /// All machines.
     fn machines(&self) -> Vec<Machine>;
-    /// Which node serves the clients just now; none if nobody does.
+    /// Returns the node that currently serves clients, if any.
     fn served_by(&self) -> Option<String>;
-    /// Gives power, or takes it without a word to the cluster.
+    /// Switches the power without notifying the cluster.
     fn set_power(&self, node: &str, on: bool) -> Result<(), String>;
     /// Plugs the cable in, or pulls it out.
     fn set_cable(&self, node: &str, plugged: bool) -> Result<(), String>;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is listened to at all: no other site's pages, and nobody too often.
-//!
-//! Decides: by a request's headers, and by the time. Leaves to others: who has logged in (`session`).
+//! Cross-site request checks and per-address rate limits.
 
 use crate::reply::Refusal;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
@@ -10,19 +8,19 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// Refuses what another site's page has a browser send.
+/// Rejects cross-site requests.
 ///
-/// A browser says of a request which page it comes from (`Sec-Fetch-Site`, `Origin`: <https://www.w3.org/TR/fetch-metadata/>,
-/// <https://fetch.spec.whatwg.org/#origin-header>). On loopback the name we are called by has to be one of loopback: another
-/// site's name may have been made to lead here (DNS rebinding).
+/// Browsers identify the requesting page (`Sec-Fetch-Site`, `Origin`: <https://www.w3.org/TR/fetch-metadata/>,
+/// <https://fetch.spec.whatwg.org/#origin-header>). On loopback, `Host` must be a loopback name, to prevent DNS
+/// rebinding.
 pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -> Result<(), Refusal> {
     let value = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let host = value(HOST.as_str()).unwrap_or_default();
     if only_loopback && !is_loopback(host) {
-        let why = "this page is for this machine alone: open it as http://127.0.0.1 or http://localhost";
+        let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost";
         return Err(Refusal::new(StatusCode::FORBIDDEN, why));
     }
-    let elsewhere = Refusal::new(StatusCode::FORBIDDEN, "another site's page asked for this");
+    let elsewhere = Refusal::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
     let site = value("sec-fetch-site");
     let opens_page = *method == Method::GET && value("sec-fetch-mode") == Some("navigate");
     if !matches!(site, None | Some("same-origin" | "none")) && !opens_page {
@@ -38,7 +36,7 @@ pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -
     }
 }
 
-/// Whether a `Host` is this machine by a name that only means itself.
+/// Returns whether `Host` is `localhost` or a loopback address.
 fn is_loopback(host: &str) -> bool {
     let name = match host.strip_prefix('[') {
         Some(rest) => rest.split(']').next().unwrap_or_default(),
@@ -48,31 +46,31 @@ fn is_loopback(host: &str) -> bool {
         || name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-/// How many requests somebody may make: so many at once, and so many a second from then on.
+/// A token bucket's burst size and refill rate per second.
 #[derive(Clone, Copy, Debug)]
 pub struct Rate {
     pub at_once: f64,
     pub a_second: f64,
 }
 
-/// For all that is asked.
+/// The limit for all requests.
 pub const REQUESTS: Rate = Rate { at_once: 600.0, a_second: 60.0 };
-/// For logins: so few that no password can be guessed.
+/// The limit for logins, low enough to prevent password guessing.
 pub const LOGINS: Rate = Rate { at_once: 8.0, a_second: 0.1 };
-/// So many addresses are remembered.
+/// Maximum number of tracked addresses.
 const KNOWN_MAX: usize = 10_000;
 
-/// How much of it everybody has left.
+/// Token buckets by client address.
 #[derive(Debug, Default)]
 pub struct Rates {
     left: BTreeMap<IpAddr, (f64, Instant)>,
 }
 
 impl Rates {
-    /// Takes one from an address' share.
+    /// Takes one token; 429 if there is none.
     pub fn take(&mut self, address: IpAddr, rate: Rate, now: Instant) -> Result<(), Refusal> {
         if self.left.len() >= KNOWN_MAX && !self.left.contains_key(&address) {
-            // Who has a full share again is as good as new.
+            // Full buckets can be dropped.
             let refill = Duration::from_secs_f64(rate.at_once / rate.a_second);
             self.left.retain(|_, (_, since)| now.saturating_duration_since(*since) < refill);
             if self.left.len() >= KNOWN_MAX {

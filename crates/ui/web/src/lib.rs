@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole web`: the cluster in a browser, an API behind it, and metrics.
+//! `systole web`: the web interface, its HTTP API and Prometheus metrics.
 //!
-//! Decides: who is served where, and what a stranger can take of us. Given: a cluster that is watched (`watch`). Leaves to
-//! others: every word about the cluster (`tools`, `advice`), every right (PAM and the daemons).
+//! Status comes from `watch`, and explanations from `reports`. This crate handles sessions and request limits; PAM
+//! checks passwords, and the daemons enforce ACLs.
 
 mod api;
 mod app;
@@ -29,8 +29,7 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 use watch::{Site, Watch};
 
-/// Serves a cluster that is there to be tried out, for as long as this process lives: on loopback, at a free port, with these
-/// machines to be switched off and on. Returns the page's address, with the key in it.
+/// Serves the demo cluster on a free loopback port until the process exits. Returns the URL, including the access key.
 pub fn demonstrate(site: Site, bench: Arc<dyn Bench>) -> std::io::Result<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let listener = runtime.block_on(TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], 0))))?;
@@ -45,7 +44,7 @@ pub fn demonstrate(site: Site, bench: Arc<dyn Bench>) -> std::io::Result<String>
     Ok(link(&address, &key))
 }
 
-/// Where the page is opened. What stands behind `#` never leaves the browser, so no log has the key.
+/// Builds the URL. The key is in the fragment, which browsers do not send, so it stays out of logs.
 fn link(address: &SocketAddr, key: &str) -> String {
     format!("http://{address}/#key={key}")
 }

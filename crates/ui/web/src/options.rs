@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The program: its options, and what it begins.
+//! Command line and startup of `systole web`.
 
 use crate::app::App;
 use crate::server::Server;
@@ -18,54 +18,54 @@ use watch::{Site, Watch};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum How {
-    /// What they do is done as whoever started the page.
+    /// Commands run as the server's user.
     Key,
-    /// What they do is done as them; only root can have that.
+    /// Commands run as the logged-in user; requires root.
     Password,
 }
 
 #[derive(Parser)]
 #[command(
     name = "systole web",
-    about = "The cluster in a browser: how it is, why, and what a change would do"
+    about = "Web interface: cluster status, explanations and change previews"
 )]
 #[command(
-    after_help = "Started by root, users of this machine log in with their passwords: those in the group haclient, and \
-root. What they change is changed with their own rights, which the CIB's ACLs may limit. Started by anybody else, it prints an \
-address with a key, and who has that acts as who started it.
-
-Without a setting only this machine is served. Others are served by TLS alone, with a certificate that is made if there is none."
+    after_help = "When the server runs as root, members of the group haclient and root log in with their local \
+     passwords. Changes run with the user's own permissions, subject to the CIB's ACLs. Otherwise \
+     the server prints a URL with an access key, and anyone with the key acts as the server's \
+     user.\n\nBy default the server listens on loopback only. Other addresses require TLS; a \
+     self-signed certificate is generated if none exists."
 )]
 struct Arguments {
-    /// Serve this address
+    /// Listen on this address
     #[arg(long, value_name = "ADDRESS:PORT", default_value = "127.0.0.1:7631")]
     listen: SocketAddr,
-    /// Serve metrics, and nothing else, at this address, to all who ask, without TLS
+    /// Serve only metrics on this address, without authentication or TLS
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
-    /// The certificate, as PEM
+    /// TLS certificate (PEM)
     #[arg(long, value_name = "FILE", default_value = "/var/lib/systole/web.crt")]
     certificate: PathBuf,
-    /// Its key, as PEM
+    /// TLS private key (PEM)
     #[arg(long, value_name = "FILE", default_value = "/var/lib/systole/web.key")]
     key: PathBuf,
-    /// How people log in: by the key that is printed, or by their passwords on this machine [default: password for root]
+    /// Login method: the printed key, or local passwords [default: password for root]
     #[arg(long, value_name = "HOW")]
     login: Option<How>,
-    /// Only show the cluster: change nothing, whoever asks
+    /// Reject all changes
     #[arg(long)]
     read_only: bool,
-    /// Make changes also where Pacemaker's daemons run the cluster; else it is only shown there
+    /// Allow changes to a cluster that runs Pacemaker's daemons (read-only by default)
     #[arg(long)]
     change_pacemaker: bool,
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     Arguments::command().name("web").override_usage("systole web [OPTION...]")
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let understood =
         command().try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches));
@@ -90,7 +90,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(text)?;
     let bind = |address: SocketAddr| {
         let bound = runtime.block_on(TcpListener::bind(address));
-        bound.map_err(|error| format!("cannot serve {address}: {error} (--listen and --metrics name others)"))
+        bound.map_err(|error| format!("cannot listen on {address}: {error} (see --listen and --metrics)"))
     };
     let listener = bind(arguments.listen)?;
     let metrics = arguments.metrics.map(bind).transpose()?;
@@ -113,7 +113,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         Some(How::Password) | None => Login::Pam,
     };
     let watch = Watch::start(Site::here().map_err(text)?).map_err(text)?;
-    // Who opens the page at once is to see something.
+    // Wait briefly for the first snapshot, so that the page does not open empty.
     let mut sights = watch.subscribe();
     let first = async { tokio::time::timeout(Duration::from_secs(1), sights.changed()).await };
     let _late = runtime.block_on(first);
@@ -145,8 +145,8 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     })
 }
 
-/// Runs one of our tools as a user, which only root can: `as-user USER TOOL [ARGUMENT]...`. From then on the kernel tells every
-/// daemon that this is that user, and nobody else.
+/// Implements `as-user USER TOOL [ARGUMENT]...`, which requires root: drops privileges and executes one of our tools.
+/// Daemons then see that user's credentials.
 pub fn as_user(arguments: Vec<OsString>) -> ExitCode {
     let (Some(name), Some(tool)) = (arguments.get(1).and_then(|name| name.to_str()), arguments.get(2)) else {
         eprintln!("Usage: as-user USER TOOL [ARGUMENT]...");
@@ -166,7 +166,7 @@ fn become_user(name: &str) -> Result<(), String> {
     let text = |error: nix::Error| error.desc().to_owned();
     let user = nix::unistd::User::from_name(name).map_err(text)?.ok_or("there is no such user")?;
     let c_name = CString::new(name).map_err(|error| error.to_string())?;
-    // In this order: who is no longer root can change nothing of it any more.
+    // Set the UID last: the other calls need root.
     nix::unistd::initgroups(&c_name, user.gid).map_err(text)?;
     nix::unistd::setgid(user.gid).map_err(text)?;
     nix::unistd::setuid(user.uid).map_err(text)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The page: one document, made of the files in `page/`, with nothing from elsewhere.
+//! Assembles the self-contained page from the files in `page/`.
 
 use crate::reply::{Content, Reply};
 use crate::session::secret;
@@ -24,8 +24,8 @@ const SCRIPTS: [&str; 10] = [
 ];
 
 /// The whole document. Browsers run and apply only what carries the nonce
-/// (<https://www.w3.org/TR/CSP3/#framework-directive-source-list>): were a name of somebody's ever taken for markup, nothing of
-/// it would run.
+/// (<https://www.w3.org/TR/CSP3/#framework-directive-source-list>): even if a name were parsed as markup, it could not
+/// run a script.
 fn document(nonce: &str) -> String {
     let html = HTML.replace("NONCE", nonce);
     let (head, rest) = html.split_once("/*STYLE*/").unwrap_or((&html, ""));
@@ -33,7 +33,7 @@ fn document(nonce: &str) -> String {
     [head, &STYLES.concat(), middle, &SCRIPTS.concat(), tail].concat()
 }
 
-/// It, with what it may do.
+/// Returns the page with its Content Security Policy.
 pub fn response() -> Response<Content> {
     let nonce = secret();
     let policy = format!(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is answered: a whole text, or one that goes on; and refusals, which say what was expected.
+//! HTTP responses: complete bodies, streams and errors.
 
 use hyper::body::{Body, Bytes, Frame, SizeHint};
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue, SET_COOKIE};
@@ -9,12 +9,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::sync::mpsc::Receiver;
 
-/// What is sent.
+/// A response body.
 #[derive(Debug)]
 pub enum Content {
-    /// At once; `None` when it has been.
+    /// A complete body; `None` once sent.
     Whole(Option<Bytes>),
-    /// Piece by piece, until nobody sends any more.
+    /// A stream that ends when its sender is dropped.
     Going(Receiver<Bytes>),
 }
 
@@ -48,7 +48,7 @@ impl Body for Content {
     }
 }
 
-/// An answer.
+/// A handler's response.
 #[derive(Debug)]
 pub struct Reply {
     pub status: StatusCode,
@@ -60,7 +60,7 @@ pub struct Reply {
 pub const JSON: &str = "application/json";
 
 impl Reply {
-    /// A text that is all there.
+    /// Creates a 200 response with content type `kind`.
     pub fn whole(kind: &'static str, text: impl Into<Bytes>) -> Reply {
         Reply { status: StatusCode::OK, kind, content: Content::Whole(Some(text.into())), cookie: None }
     }
@@ -78,7 +78,7 @@ impl Reply {
         for (name, value) in SAFE {
             headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
         }
-        // A cookie is made of a name and a token of ours: it is always a header's value.
+        // We generate the cookie's name and token, so it is always a valid header value.
         if let Some(cookie) = self.cookie.and_then(|cookie| HeaderValue::from_str(&cookie).ok()) {
             headers.insert(SET_COOKIE, cookie);
         }
@@ -86,7 +86,7 @@ impl Reply {
     }
 }
 
-/// What browsers are told to hold us to, whatever a page of ours should have in it.
+/// Security headers for every response.
 const SAFE: [(&str, &str); 4] = [
     ("x-content-type-options", "nosniff"),
     ("x-frame-options", "DENY"),
@@ -94,7 +94,7 @@ const SAFE: [(&str, &str); 4] = [
     ("cross-origin-resource-policy", "same-origin"),
 ];
 
-/// Why not.
+/// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     pub status: StatusCode,
@@ -106,7 +106,7 @@ impl Refusal {
         Refusal { status, why: why.into() }
     }
 
-    /// What was asked makes no sense.
+    /// Creates a 400 response.
     pub fn wrong(why: impl Into<String>) -> Refusal {
         Refusal::new(StatusCode::BAD_REQUEST, why)
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The API: one table from which requests find their way, and from which its description is made.
+//! The route table, used both for dispatch and for the OpenAPI description.
 
 use crate::api::{self, Ask};
 use crate::app::App;
@@ -10,36 +10,36 @@ use serde_json::{Value, json};
 use std::pin::Pin;
 use std::sync::Arc;
 
-/// What comes of a request, in time.
+/// A handler's future.
 pub type Coming = Pin<Box<dyn Future<Output = Result<Reply, Refusal>> + Send>>;
 
-/// What can be asked for.
+/// An API endpoint.
 pub struct Route {
     pub method: Method,
     pub path: &'static str,
     pub about: &'static str,
-    /// Parameters of the query: name, whether it has to be there, what it is.
+    /// Query parameters: name, required, description.
     pub takes: &'static [(&'static str, bool, &'static str)],
-    /// The shape of what is sent along.
+    /// The shape of the request body.
     pub body: Option<&'static str>,
-    /// The shape of what is answered.
+    /// The shape of the response.
     pub gives: &'static str,
-    /// Only who has logged in is answered.
+    /// A session is required.
     pub login: bool,
     pub handler: fn(Arc<App>, Ask) -> Coming,
 }
 
-const AT: (&str, bool, &str) = ("at", false, "A moment of the list of moments; without it, now");
+const AT: (&str, bool, &str) = ("at", false, "Name of a saved scheduler input from /api/v1/moments; default: the live CIB");
 const STATE: &str =
     "{revision: text, taken: number, configuration: text, trouble: text|null, state: {*: {*: any}}}";
 const DONE: &str = "{error?: text, ok?: flag}";
-/// How a report of one of our programs ends.
+/// Wraps a shape in the fields common to all reports.
 macro_rules! report {
     ($body:literal) => {
         concat!("{api-version: text, request: text, status: {code: number, message: text, errors?: {error: [text]}}, ", $body, "}")
     };
 }
-const PLACE: &str = "a place is a node with the role there";
+const PLACE: &str = "a location consists of a node and a role";
 const EXPLANATION: &str = report!(
     "overview?: {well: number, resource?: [{id: text, fortune: text, cause?: text, now?: [{node: text, role: text}], \
      next?: [{node: text, role: text}]}], held-up?: [text], node?: [{name: text, reason: text}]}, \
@@ -80,45 +80,44 @@ macro_rules! route {
     };
 }
 
-/// All of it.
 pub fn routes() -> Vec<Route> {
     vec![
-        route!(GET "/api/v1/session" "Who has logged in, and what can be done here", &[], None,
+        route!(GET "/api/v1/session" "The logged-in user and the server's capabilities", &[], None,
             "{user: text, read-only: flag, bench: flag, version: text}", true, api::account::whoami),
-        route!(POST "/api/v1/session" "Log in, with a name and password or with a key; the answer sets a cookie", &[],
+        route!(POST "/api/v1/session" "Log in, with a name and password or with a key; the response sets a cookie", &[],
             Some("{user?: text, password?: text, key?: text}"), "{user: text}", false, api::account::log_in),
         route!(DELETE "/api/v1/session" "Log out", &[], None, DONE, true, api::account::log_out),
-        route!(GET "/api/v1/state" "How the cluster is: what 'crm_mon --output-as=json' has, by section and name",
+        route!(GET "/api/v1/state" "Cluster status: the elements of 'crm_mon --output-as=json', by section and name",
             &[AT], None, STATE, true, api::state::state),
-        route!(GET "/api/v1/watch" "The state (event 'state'), and then what changes (event 'change'), as server-sent events. \
-            Whoever names the last revision they have seen is only told what has changed since",
-            &[("since", false, "The last revision that was seen; the header Last-Event-ID does the same")],
+        route!(GET "/api/v1/watch" "Server-sent events: the full state (event 'state'), then updates (event 'change'). A \
+         client that passes its last revision receives only later updates",
+            &[("since", false, "The last revision received; equivalent to the Last-Event-ID header")],
             None, "text", true, api::stream::watch),
-        route!(GET "/api/v1/explain" "Why a resource is where it is, and what would move it; without a resource: what does not \
-            run or is going to move. The report of 'systole explain'",
-            &[AT, ("resource", false, "Its id"), ("node", false, "Only about this node"),
-              ("tries", false, "How often the scheduler is run to find what would move it (0 to 200)")],
+        route!(GET "/api/v1/explain" "The report of 'systole explain': a resource's placement and the changes that would move \
+         it; without a resource, an overview of stopped and moving resources",
+            &[AT, ("resource", false, "Resource ID"), ("node", false, "Limit the report to this node"),
+              ("tries", false, "Maximum number of scheduler runs in the search for changes (0 to 200)")],
             None, EXPLANATION, true, api::state::explain),
-        route!(GET "/api/v1/lint" "What is dangerous or doubtful in the configuration. The report of 'systole lint'",
+        route!(GET "/api/v1/lint" "The report of 'systole lint': risky settings in the configuration",
             &[AT], None, LINT, true, api::state::lint),
-        route!(GET "/api/v1/configuration" "The configuration as XML, to be edited", &[AT], None,
+        route!(GET "/api/v1/configuration" "The configuration as XML", &[AT], None,
             "{configuration: text, text: text}", true, api::state::configuration),
-        route!(POST "/api/v1/plan" "What a change would do. The report of 'systole plan', with the command that makes the change, \
-            and how long it took before to stop and start what is interrupted", &[AT], Some(WISH),
+        route!(POST "/api/v1/plan" "Preview a change: the report of 'systole plan', the command, and the last stop and start \
+         durations. Requires 'action' or its alias 'deed'", &[AT], Some(WISH),
             concat!("{command: text, configuration: text, took: {*: {stop-ms: number|null, start-ms: number|null}}, report: ", plan!(), "}"),
             true, api::change::plan),
-        route!(POST "/api/v1/do" "Make a change, with the rights of who has logged in. If 'configuration' names another version \
-            than the present one, nothing is done", &[], Some(WISH),
+        route!(POST "/api/v1/do" "Apply a change as the logged-in user. Requires 'action' or its alias 'deed'. Rejected if \
+         'configuration' is given and is not the current version", &[], Some(WISH),
             "{command: text, ok: flag, code: number|null, said: text}", true, api::change::carry_out),
-        route!(GET "/api/v1/moments" "What the scheduler was asked before, newest first: each can be looked at by its name",
-            &[("before", false, "Milliseconds since the epoch"), ("count", false, "How many (1 to 200)")], None,
+        route!(GET "/api/v1/moments" "Saved scheduler inputs, newest first; pass a name as the 'at' parameter",
+            &[("before", false, "Milliseconds since the epoch"), ("count", false, "Maximum entries (1 to 200)")], None,
             "{moments: [{name: text, at: number, kind: text}]}", true, api::history::moments),
-        route!(GET "/api/v1/journal" "What the daemons have logged lately, newest first",
-            &[("count", false, "How many lines (1 to 1000)")], None,
+        route!(GET "/api/v1/journal" "Recent daemon log entries, newest first",
+            &[("count", false, "Maximum lines (1 to 1000)")], None,
             "{lines: [{at: number, node: text, program: text, level: text, text: text}]}", true, api::history::journal),
-        route!(GET "/api/v1/bench" "The machines of a demo: their power, their cables, and who serves the clients", &[], None,
+        route!(GET "/api/v1/bench" "Power and network state of the demo machines, and the node that serves clients", &[], None,
             "{served-by: text|null, machines: [{node: text, power: flag, cable: flag}]}", true, api::machines::look),
-        route!(POST "/api/v1/bench" "Take or give a machine's power, pull or plug its cable (demo only)", &[],
+        route!(POST "/api/v1/bench" "Switch a machine's power or network link (demo only)", &[],
             Some("{node: text, power?: flag, cable?: flag}"), DONE, true, api::machines::change),
         route!(GET "/metrics" "Metrics for Prometheus", &[], None, "text", true, api::metrics::metrics),
         route!(GET "/api/v1/openapi.json" "This description", &[], None, "any", false, api::describe),
@@ -142,7 +141,7 @@ pub fn description() -> Result<Value, String> {
             _ => "application/json",
         };
         let answer =
-            json!({ "description": "As asked", "content": { kind: { "schema": schema(route.gives)? } } });
+            json!({ "description": "Success", "content": { kind: { "schema": schema(route.gives)? } } });
         let refusal = json!({ "$ref": "#/components/responses/Refusal" });
         let mut operation =
             json!({ "summary": route.about, "responses": { "200": answer, "default": refusal } });
@@ -164,13 +163,13 @@ pub fn description() -> Result<Value, String> {
         "info": {
             "title": "Systole",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": format!("A high-availability cluster: how it is, why, and what a change would do. In reports, {PLACE}."),
+            "description": format!("Status, explanations and change previews for a high-availability cluster. In reports, {PLACE}."),
         },
         "paths": paths,
         "components": {
             "securitySchemes": { "session": { "type": "apiKey", "in": "cookie", "name": "systole-PORT" } },
             "responses": { "Refusal": {
-                "description": "Why not",
+                "description": "Error",
                 "content": { "application/json": { "schema": schema("{error: text}")? } },
             } },
         },
@@ -192,7 +191,7 @@ mod tests {
         assert!(description["paths"]["/api/v1/do"]["post"]["requestBody"].is_object());
     }
 
-    /// What the programs really say is what the description says: also of parts that a small cluster does not have.
+    /// Checks real reports against the described shapes.
     #[test]
     fn reports_have_the_shapes_that_are_described() {
         let cib = xml::parse(include_str!("../../../../docs/example.xml")).unwrap();

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Connections and requests.
-//!
-//! Decides: how long anything may take that strangers do, and how large it may be. Given: a socket. Leaves to others: who is
-//! listened to (`guard`), and what is answered (`routes`).
+//! The HTTP server: connections, timeouts, size limits and dispatch.
 
 use crate::api::Ask;
 use crate::api::account::cookie_name;
@@ -28,20 +25,20 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-/// So many connections there may be.
+/// Maximum number of concurrent connections.
 const CONNECTIONS_MAX: usize = 1000;
-/// A greeting, a request's head, what is sent along: each has to be there after so long.
+/// Timeout for each of the TLS handshake, the headers and the body.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Who takes nothing of what we send for so long is gone.
+/// A client that accepts no data for this long is dropped.
 const UNREAD: Duration = Duration::from_secs(60);
-/// A request's head may be so large,
+/// Maximum size of the request headers.
 const HEAD_BYTES_MAX: usize = 32 << 10;
-/// and what is sent along: a configuration is the largest thing there is.
+/// Maximum body size, enough for a whole configuration.
 const BODY_BYTES_MAX: usize = 32 << 20;
-/// Who has not logged in has no more to say than a name and a password.
+/// Maximum body size without a session, enough for credentials.
 const STRANGERS_BODY_BYTES_MAX: usize = 4 << 10;
 
-/// What all connections share.
+/// State shared by all connections.
 pub struct Server {
     app: Arc<App>,
     routes: Vec<Route>,
@@ -59,7 +56,7 @@ impl Server {
         }
     }
 
-    /// One that has metrics for all, and nothing else for anybody.
+    /// Creates a server with only `/metrics`, without authentication.
     pub fn of_metrics(app: Arc<App>) -> Server {
         let mut server = Server::new(app);
         server.routes.retain(|route| route.path == "/metrics");
@@ -67,15 +64,15 @@ impl Server {
         Server { only_metrics: true, ..server }
     }
 
-    /// Serves whoever comes, until it is dropped.
+    /// Accepts connections until the future is dropped.
     pub async fn serve(self: Arc<Self>, listener: TcpListener, tls: Option<TlsAcceptor>) {
         loop {
             let Ok((stream, peer)) = listener.accept().await else {
-                // Too many files are open, or the like: others have to end first.
+                // Probably out of file descriptors; wait for connections to close.
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
             };
-            // Who finds no place is hung up on.
+            // Close connections over the limit.
             let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else { continue };
             let (server, tls) = (Arc::clone(&self), tls.clone());
             tokio::spawn(async move {
@@ -98,7 +95,7 @@ impl Server {
             service_fn(|request| async move { Ok::<_, Infallible>(self.answer(request, peer).await) });
         let mut http = hyper::server::conn::http1::Builder::new();
         http.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(HEAD_BYTES_MAX);
-        // How a connection ends is no news: browsers hang up all the time.
+        // Browsers disconnect routinely, so errors are not logged.
         let _ended = http.serve_connection(TokioIo::new(stream), service).await;
     }
 
@@ -124,7 +121,7 @@ impl Server {
         }
         let of_path: Vec<&Route> = self.routes.iter().filter(|route| route.path == path).collect();
         if of_path.is_empty() {
-            let why = format!("there is nothing at {path}: /api/v1/openapi.json says what there is");
+            let why = format!("no route for {path}: see /api/v1/openapi.json");
             return Err(Refusal::new(StatusCode::NOT_FOUND, why));
         }
         let Some(route) = of_path.iter().find(|route| route.method == head.method) else {
@@ -150,19 +147,19 @@ impl Server {
     }
 }
 
-/// Whoever stops reading or is gone without a word is hung up on by the kernel: see `TCP_USER_TIMEOUT` in tcp(7).
+/// Makes the kernel drop stalled or vanished clients: see `TCP_USER_TIMEOUT` in tcp(7).
 fn prepare(stream: &TcpStream) {
     let timeout = u32::try_from(UNREAD.as_millis()).unwrap_or(u32::MAX);
     let _ = nix::sys::socket::setsockopt(stream, nix::sys::socket::sockopt::TcpUserTimeout, &timeout);
     let _ = stream.set_nodelay(true);
 }
 
-/// What is sent along, if it is there in time and no larger than it may be.
+/// Reads a body of at most `most` bytes, with a timeout.
 async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
     let too_large = || {
         Refusal::new(
             StatusCode::PAYLOAD_TOO_LARGE,
-            format!("more was sent than the {most} bytes that are taken"),
+            format!("the request body exceeds {most} bytes"),
         )
     };
     if body.size_hint().lower() > most as u64 {
@@ -172,7 +169,7 @@ async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
         let mut bytes = Vec::new();
         while let Some(frame) = std::future::poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await
         {
-            let broken = |error| Refusal::wrong(format!("the request breaks off: {error}"));
+            let broken = |error| Refusal::wrong(format!("incomplete request: {error}"));
             if let Ok(data) = frame.map_err(broken)?.into_data() {
                 bytes.extend_from_slice(&data);
             }
@@ -184,7 +181,7 @@ async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
     };
     let late = Refusal::new(
         StatusCode::REQUEST_TIMEOUT,
-        format!("half a request, and no more for {} s", PATIENCE.as_secs()),
+        format!("the request body timed out after {} s", PATIENCE.as_secs()),
     );
     timeout(PATIENCE, all).await.map_err(|_| late)?
 }
@@ -197,7 +194,7 @@ fn parameters(query: &str) -> Result<BTreeMap<String, String>, Refusal> {
         .map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let wrong = || {
-                Refusal::wrong(format!("'{pair}' in the address is no text: expected %XX for bytes of UTF-8"))
+                Refusal::wrong(format!("invalid query parameter '{pair}': expected percent-encoded UTF-8"))
             };
             Ok((unescaped(name).ok_or_else(wrong)?, unescaped(value).ok_or_else(wrong)?))
         })

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who has logged in.
-//!
-//! Decides: who may log in, how long that holds, how many there may be. Given: names, passwords, keys. Leaves to others: whether
-//! the password is right (PAM), and what the user may do (the daemons, by the CIB's ACLs).
+//! Login by access key or PAM, and session expiry. The daemons handle authorization, through the CIB's ACLs.
 
 use crate::reply::Refusal;
 use hyper::StatusCode;
@@ -12,32 +9,32 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use watch::As;
 
-/// Who is not heard of for so long has to log in again,
+/// The idle timeout of a session.
 const IDLE: Duration = Duration::from_secs(2 * 3600);
-/// and everybody after so long.
+/// The maximum lifetime of a session.
 const LIFE: Duration = Duration::from_secs(12 * 3600);
-/// There are no more at a time.
+/// Maximum number of concurrent sessions.
 const SESSIONS_MAX: usize = 1000;
 
-/// How people log in.
+/// The authentication method.
 #[derive(Clone, Debug)]
 pub enum Login {
-    /// With their names and passwords on this machine. What they do is done as them.
+    /// Local user name and password. Commands run as that user.
     Pam,
-    /// With the key that was printed when the page was started. What they do is done as whoever started it.
+    /// The key printed at startup. Commands run as the server's user.
     Key(String),
 }
 
-/// Somebody who has logged in.
+/// An authenticated user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Visitor {
-    /// Their name on this machine.
+    /// The local user name.
     pub name: String,
-    /// As whom their changes are made.
+    /// The identity that the user's commands run as.
     pub acts_as: As,
 }
 
-/// All who have.
+/// Open sessions by token.
 #[derive(Debug, Default)]
 pub struct Sessions {
     open: BTreeMap<String, Session>,
@@ -51,11 +48,11 @@ struct Session {
 }
 
 impl Sessions {
-    /// Begins one; what it is known by.
+    /// Opens a session and returns its token; 503 at the session limit.
     pub fn begin(&mut self, visitor: Visitor, now: Instant) -> Result<String, Refusal> {
         self.open.retain(|_, session| session.is_open(now));
         if self.open.len() >= SESSIONS_MAX {
-            let why = format!("{SESSIONS_MAX} people have logged in: that is all there may be");
+            let why = format!("the limit of {SESSIONS_MAX} sessions is reached");
             return Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why));
         }
         let token = secret();
@@ -63,14 +60,13 @@ impl Sessions {
         Ok(token)
     }
 
-    /// Whose it is.
+    /// Returns the user of an unexpired session, and resets its idle timer.
     pub fn visitor(&mut self, token: &str, now: Instant) -> Option<Visitor> {
         let session = self.open.get_mut(token).filter(|session| session.is_open(now))?;
         session.seen = now;
         Some(session.visitor.clone())
     }
 
-    /// Ends it.
     pub fn end(&mut self, token: &str) {
         self.open.remove(token);
     }
@@ -82,21 +78,21 @@ impl Session {
     }
 }
 
-/// A word that nobody can guess: 244 random bits from the system (two UUIDs of version 4).
+/// Generates a token: 244 random bits from the system (two UUIDs of version 4).
 pub fn secret() -> String {
     format!("{}{}", uuid::Uuid::new_v4().simple(), uuid::Uuid::new_v4().simple())
 }
 
-/// Whether two secrets are the same, in a time that does not say how far they are.
+/// Compares secrets of equal length in constant time.
 fn is_same(one: &str, other: &str) -> bool {
     one.len() == other.len()
         && one.bytes().zip(other.bytes()).fold(0, |differs, (a, b)| differs | (a ^ b)) == 0
 }
 
-/// Lets somebody in who has the key.
+/// Authenticates with the access key.
 pub fn by_key(expected: &str, given: &str) -> Result<Visitor, Refusal> {
     if !is_same(expected, given) {
-        let why = "this is not the key: take the whole address that was printed when the page was started";
+        let why = "invalid key: use the full URL that the server printed at startup";
         return Err(Refusal::new(StatusCode::UNAUTHORIZED, why));
     }
     let user = User::from_uid(nix::unistd::geteuid()).ok().flatten();
@@ -104,10 +100,10 @@ pub fn by_key(expected: &str, given: &str) -> Result<Visitor, Refusal> {
     Ok(Visitor { name, acts_as: As::Ourselves })
 }
 
-/// Lets a user of this machine in. It may take seconds.
+/// Authenticates a local user through PAM. May block for seconds.
 pub fn by_password(name: &str, password: &str) -> Result<Visitor, Refusal> {
     let refused = |why: String| Refusal::new(StatusCode::UNAUTHORIZED, why);
-    // Whether there is such a user is only said to who has the password.
+    // Authenticate first, to avoid revealing which users exist.
     login::authenticate(c"systole", name, password).map_err(|error| refused(error.to_string()))?;
     let (user, administers) = login::user(name).ok_or_else(|| refused("there is no such user".into()))?;
     if !user.uid.is_root() && !administers {

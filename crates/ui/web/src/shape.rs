@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What JSON looks like, in few words: `{name: text, score?: number, on: [{node: text}]}`. Of these the API's description is
-//! made, and tests hold what is sent to them.
+//! A compact notation for JSON schemas, used for the OpenAPI description and its tests: `{name: text, score?: number,
+//! on: [{node: text}]}`.
 //!
-//! `text`, `number`, `flag` and `any` are values, `|` is between alternatives, `?` stands behind members that may be missing,
-//! `*` for all other members.
+//! The types are `text`, `number`, `flag`, `null` and `any`. `|` separates alternatives, `?` marks optional members,
+//! and `*` matches all other members.
 
 use serde_json::{Map, Value, json};
 
-/// The schema (JSON Schema, as OpenAPI 3.1 has it) of a shape; if it is none, what is wrong.
+/// Converts a shape to JSON Schema (OpenAPI 3.1). Fails on a syntax error.
 pub fn schema(shape: &str) -> Result<Value, String> {
     let mut rest = shape.trim();
     let schema = alternatives(&mut rest)?;
@@ -38,7 +38,7 @@ fn one(rest: &mut &str) -> Result<Value, String> {
         "flag" => json!({ "type": "boolean" }),
         "null" => json!({ "type": "null" }),
         "any" => json!({}),
-        other => return Err(format!("'{other}' is no kind of value")),
+        other => return Err(format!("unknown type '{other}'")),
     })
 }
 
@@ -83,7 +83,7 @@ fn name<'a>(rest: &mut &'a str) -> &'a str {
     name
 }
 
-/// What of a value does not fit a schema of ours, first; with its place.
+/// Returns the first schema violation, with its path.
 #[cfg(test)]
 pub fn misfit(value: &Value, schema: &Value, place: &str) -> Option<String> {
     if let Some(any) = schema["anyOf"].as_array() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The server's certificate: the administrator's, or one that is made when there is none, as pcsd does.
+//! Loads the TLS certificate, or generates a self-signed one if there is none, as pcsd does.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
@@ -8,8 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-// Its other provider, with key exchange that withstands quantum computers, is a large library in C: too much for everybody to
-// compile for a page that administrators look at.
+// The other rustls provider has post-quantum key exchange, but is a large C library: too costly to build for an
+// administration page.
 #[expect(deprecated, reason = "see above")]
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -20,11 +20,11 @@ fn provider() -> Arc<tokio_rustls::rustls::crypto::CryptoProvider> {
     Arc::new(default_provider())
 }
 
-/// The server's side of TLS, with the certificate and key of these files. Where neither is there, both are made.
+/// Creates the TLS acceptor. Generates the certificate and key if neither file exists.
 pub fn acceptor(certificate: &Path, key: &Path, names: Vec<String>) -> Result<TlsAcceptor, String> {
     if !certificate.exists() && !key.exists() {
         make(certificate, key, names).map_err(|error| {
-            format!("cannot make a certificate in {} and {}: {error}", certificate.display(), key.display())
+            format!("cannot create a certificate in {} and {}: {error}", certificate.display(), key.display())
         })?;
     }
     let unusable = |path: &Path, error: &dyn std::fmt::Display| {
@@ -37,7 +37,7 @@ pub fn acceptor(certificate: &Path, key: &Path, names: Vec<String>) -> Result<Tl
         .with_safe_default_protocol_versions()
         .and_then(|config| config.with_no_client_auth().with_single_cert(chain, private))
         .map_err(|error| {
-            format!("{} and {} do not go together: {error}", certificate.display(), key.display())
+            format!("{} and {} do not match: {error}", certificate.display(), key.display())
         })?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
@@ -47,7 +47,7 @@ fn make(certificate: &Path, key: &Path, names: Vec<String>) -> io::Result<()> {
     for path in [certificate, key] {
         path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
     }
-    // The key first, for our eyes only from its first byte on.
+    // Write the key first, with mode 0600 from the start.
     let mut file: File = OpenOptions::new().write(true).create_new(true).mode(0o600).open(key)?;
     file.write_all(made.signing_key.serialize_pem().as_bytes())?;
     std::fs::write(certificate, made.cert.pem())

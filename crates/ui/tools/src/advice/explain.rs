@@ -14,24 +14,24 @@ use std::path::PathBuf;
 
 /// Explain why a resource is where it is, and what would move it
 ///
-/// Tells where a resource is and where it will be; for every node what its score is made of, with the constraint,
-/// attribute or failure that gave each term (the terms add up to the very score that 'crm_simulate -s' shows), and what
-/// keeps the resource off it; what is going to be done with the resource, why, and what each action waits for; and the
-/// smallest single changes that would move it. These are found by running the scheduler on the changed configuration: what
-/// is told does move it, with all that would move along, and one point less would not.
+/// Shows the current and next location of a resource. For each node, lists the terms of its score with the constraint,
+/// attribute or failure behind each (they add up to the score in 'crm_simulate -s'), and any bans. Lists the scheduled
+/// actions with their reasons and dependencies, and the smallest single changes that would move the resource. These
+/// changes are verified by running the scheduler: each moves the resource and the others listed with it, and a score
+/// one point lower would not.
 ///
-/// Without a resource: which resources do not run or are not going to stay as they are, and why.
+/// Without a resource, lists the resources that are stopped or about to change, and why.
 ///
-/// Every command that is told was tried on a copy, as it is printed: it does just what is said of it.
+/// Each suggested command has been tested, exactly as printed, on a copy of the CIB.
 ///
-/// The configuration is that of the cluster, or what CIB_file or CIB_shadow name, or a file, which may be an input of
-/// the scheduler (pe-input-*.bz2). Nothing is changed anywhere.
+/// The input is the live CIB, CIB_file, CIB_shadow, or a file such as a saved scheduler input (pe-input-*.bz2). Nothing
+/// is modified.
 ///
-/// Exit codes: 0 if it was explained, 105 if there is no such resource, node or action, 78 if the configuration cannot be used.
+/// Exit codes: 0 on success; 105 if the resource, node or action is unknown; 78 if the configuration is invalid.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
-What does not run, or is going to move, and why?
+List stopped and moving resources, with reasons:
 
 \tsystole explain
 
@@ -39,7 +39,7 @@ Why is 'web' where it is?
 
 \tsystole explain web
 
-Why is it not on node3, as of an old decision?
+Why is it not on node3, in a saved scheduler input?
 
 \tsystole explain web --on node3 -x /var/lib/pacemaker/pengine/pe-input-7.bz2
 
@@ -55,16 +55,16 @@ struct Options {
     /// Explain only actions of this kind (start, stop, promote, monitor, probe, ...)
     #[arg(long, value_name = "ACTION")]
     action: Option<String>,
-    /// Take the configuration from this file (decompressed if its name ends in .bz2; "-" for stdin)
+    /// Read the configuration from this file (decompressed if its name ends in .bz2; "-" for stdin)
     #[arg(short = 'x', long, value_name = "FILE")]
     xml_file: Option<PathBuf>,
-    /// Run the scheduler at most so often to find what would move the resource (0: do not seek)
+    /// Maximum number of scheduler runs in the search for changes that would move the resource (0: no search)
     #[arg(long, value_name = "RUNS", default_value_t = 80)]
     tries: usize,
-    /// Say only where it is, where it will be, and why
+    /// Print only the current and next location, and the reason
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// The resource, or one of its instances; without it: an overview
+    /// Resource or instance ID; omit it for an overview
     #[arg(value_name = "RESOURCE")]
     resource: Option<String>,
 }
@@ -83,12 +83,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -13,18 +13,18 @@ use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
 
-/// Find what is dangerous or doubtful in a configuration
+/// Check a configuration for risky settings
 ///
-/// Looks for settings that are valid and yet put data or service at risk: fencing that is off or cannot reach a node,
-/// clones that restart what follows them, monitors that cannot work, constraints that contradict each other or were left
-/// behind by a move, and more. Each finding has the id of its rule, the place, what may come of it, and how to mend it.
+/// Finds settings that are valid but put data or availability at risk: fencing that is disabled or cannot reach a node,
+/// clones that restart their dependents, monitors that cannot work, conflicting constraints, constraints left over from
+/// a move, and more. Each finding gives the rule ID, the location, the risk and the fix.
 ///
-/// Where an agent is installed here, operations are compared with what its meta-data advise.
+/// Operations are compared with the meta-data of locally installed agents.
 ///
-/// The configuration is a file, or what CIB_file or CIB_shadow name, or that of the cluster. Nothing is changed.
+/// The input is FILE, CIB_file, CIB_shadow or the live CIB. Nothing is modified.
 ///
-/// Exit codes: 0 if there is nothing, or notices only; 1 if the worst is a warning; 2 if something is dangerous; 64 for
-/// wrong usage, 65 if the file cannot be read, 78 if the configuration is not valid (see 'systole validate').
+/// Exit codes: 0 for no findings or only notices; 1 for warnings; 2 for dangers; 64 for a usage error; 65 if the file
+/// cannot be read; 78 if the configuration is invalid (see 'systole validate').
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -32,33 +32,33 @@ Check a file before it is loaded:
 
 \tsystole lint new.xml
 
-Check the cluster, but for two rules:
+Check the cluster, ignoring two rules:
 
 \tsystole lint --ignore SL022 --ignore ordered-not-colocated
 
-What a rule is about:
+Describe a rule:
 
 \tsystole lint --explain SL005
 
-All rules:
+List all rules:
 
 \tsystole lint --list")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Ignore a rule, by its id or name (may be given more than once, or with commas)
+    /// Ignore a rule, by ID or name (repeatable, or comma-separated)
     #[arg(short = 'i', long, value_name = "RULE", value_delimiter = ',')]
     ignore: Vec<String>,
-    /// Say what a rule is about, by its id or name, and exit
+    /// Describe a rule, by ID or name, and exit
     #[arg(short = 'e', long, value_name = "RULE")]
     explain: Option<String>,
     /// List all rules and exit
     #[arg(short = 'l', long)]
     list: bool,
-    /// Say only what was found, without consequences and remedies
+    /// Print only the findings, without risks and fixes
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// The file (decompressed if its name ends in .bz2; "-" for stdin)
+    /// CIB file (decompressed if its name ends in .bz2; "-" for stdin)
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -77,12 +77,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -107,7 +107,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
 }
 
 fn known(name: &str) -> Result<&'static Rule, Failure> {
-    let unknown = || Failure::usage(format_args!("there is no rule '{name}' (--list shows those there are)"));
+    let unknown = || Failure::usage(format_args!("unknown rule '{name}' (--list shows all rules)"));
     lint::rule(name).ok_or_else(unknown)
 }
 

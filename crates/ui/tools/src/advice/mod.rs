@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole explain`, `systole plan`, `systole lint`, `systole commands`, `systole rehearse`: what an operator wants to know of a configuration.
-//!
-//! Decides: which CIB is meant, for what moment, and how what is said looks. Leaves to others: everything that is said
-//! (`advice`).
+//! Command lines of `systole explain`, `plan`, `lint`, `commands` and `rehearse`, and their shared input handling.
 
 pub mod commands;
 pub mod explain;
@@ -20,13 +17,13 @@ use std::path::Path;
 use xml::Element;
 
 
-/// A CIB from a file (`-`: the standard input), or else the one that the environment says; as the scheduler knows it.
+/// Reads a CIB as [`document`] does, then upgrades and validates it.
 fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
     let document = document(file, stdin)?;
     usable(&document.tree, out)
 }
 
-/// A CIB from a file (`-`: the standard input), or else the one that the environment says, as it is there.
+/// Reads a CIB from a file (`-`: stdin), or else from the location that the environment selects.
 fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failure> {
     let Some(path) = file else {
         let tree =
@@ -42,7 +39,7 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
     read.map_err(|error| Failure::new(error.exit_code(), error))
 }
 
-/// A document of any kind from a file (`-`: the standard input).
+/// Reads any XML document from a file (`-`: stdin).
 fn tree(file: &Path, stdin: &mut dyn Read) -> Result<Element, Failure> {
     read_file_or_stdin(file, stdin).map_err(|error| Failure::new(error.exit_code(), error))
 }

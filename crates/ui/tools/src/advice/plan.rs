@@ -11,22 +11,21 @@ use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
 
-/// Tell what applying a change of the configuration would do
+/// Preview the effects of a configuration change
 ///
-/// Takes the CIB as it is (with its status) and as it would be, and carries out in simulation everything that the cluster
-/// would then do, until nothing is left to do. Tells for each resource whether it is untouched, reloaded, restarted, moved
-/// (or migrated live), started, stopped, promoted or demoted, which nodes would be fenced, in which order all that is done,
-/// and which difference it comes from: that is found by taking each difference back, it alone.
+/// Takes the current CIB (with its status) and the new one, and simulates transitions until the cluster settles.
+/// Reports whether each resource is untouched, reloaded, restarted, moved, live-migrated, started, stopped, promoted or
+/// demoted, which nodes would be fenced, the order of the actions, and the difference that causes each. Causes are
+/// found by reverting one difference at a time.
 ///
-/// What the cluster is going to do anyway, without the change, is told apart, and counts for nothing in the exit code.
+/// Actions that are pending even without the change are listed separately and do not affect the exit code.
 ///
-/// NEW is a CIB, or only its configuration, or a patchset (as 'crm_diff' and 'cibadmin --patch' know it). If it has no
-/// status, that of OLD is used. OLD may be "live": the CIB of the cluster, or what CIB_file or CIB_shadow name. Nothing is
-/// changed anywhere.
+/// NEW is a CIB, a configuration section, or a patchset (as for 'crm_diff' and 'cibadmin --patch'). If it has no
+/// status, the status of OLD is used. OLD may be "live" for the live CIB, CIB_file or CIB_shadow. Nothing is modified.
 ///
-/// Exit codes, of the change alone: 0 if it interrupts no service; 1 if it does (one is stopped, restarted, moved or demoted);
-/// 2 if a node would be fenced; 3 if the cluster would not come to rest; of several, the highest. 64 for wrong usage, 65 if a file cannot be
-/// read, 78 if a configuration cannot be used.
+/// Exit codes (the highest applies): 0 if the change interrupts no service; 1 if it stops, restarts, moves or demotes a
+/// resource; 2 if a node would be fenced; 3 if the cluster would not settle; 64 for a usage error; 65 if a file cannot
+/// be read; 78 if a configuration is invalid.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -34,16 +33,16 @@ What would loading new.xml do to the cluster?
 
 \tsystole plan live new.xml
 
-Is it safe at daytime?
+Load it only if no service is interrupted:
 
 \tsystole plan --quiet live new.xml && cibadmin --replace --xml-file new.xml")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Say only what becomes of resources and nodes, not each step
+    /// Print only the effects on resources and nodes, not each action
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// The CIB as it is: a file (decompressed if its name ends in .bz2), or "live"
+    /// The current CIB: a file (decompressed if its name ends in .bz2), or "live"
     #[arg(value_name = "OLD")]
     old: Option<PathBuf>,
     /// The CIB, the configuration, or the patchset to apply ("-" for stdin)
@@ -65,12 +64,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

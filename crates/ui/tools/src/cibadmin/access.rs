@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `--show-access`: a CIB printed with what a user may do with its parts.
-//!
-//! Decides: whether rights can be shown at all, and how they are written. Given: the whole CIB and a user's name. Leaves
-//! to others: which rights those are (`cib::acl`).
+//! `--show-access`: prints the CIB annotated with a user's ACL permissions.
 
 use super::Failure;
 use super::options::ShowAccess;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cibadmin`: reads and changes the CIB.
-//!
-//! Decides: options, what is asked, how the answer is printed and what it exits with. Given: the command line and the
-//! input it names. Leaves to others: which CIB (`cib_access`), and everything about changes (`cib`).
+//! `cibadmin`: queries and modifies the CIB.
 
 mod access;
 mod options;
@@ -26,13 +23,13 @@ use std::io::{self, IsTerminal, Read};
 use std::time::Duration;
 use xml::{Element, Escaping, digest_v1, digest_v2};
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     // Not locked: what `CIB_file=-` names is read elsewhere.
     command_line::main(&args, |options, out| work(options, open, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -72,7 +72,7 @@ pub(super) enum ShowAccess {
 pub(super) struct Options {
     #[command(flatten)]
     pub(super) common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip = Action::Query)]
     pub action: Action,
 
@@ -172,7 +172,7 @@ pub(super) struct Options {
         help_heading = "Additional Options"
     )]
     pub scope: Option<String>,
-    /// A valid XPath to use instead of --scope; of both, the last takes effect
+    /// A valid XPath to use instead of --scope; if both are given, the last takes effect
     #[arg(
         short = 'A',
         long,

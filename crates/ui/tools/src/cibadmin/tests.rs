@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What people type, and what they get: on a file, so without a cluster.
+//! Tests of `cibadmin` on a CIB file.
 
 use super::*;
 

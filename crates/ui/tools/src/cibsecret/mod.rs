@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cibsecret`: parameters of resources that are not in the CIB, but in files that only root can read, one on each node.
+//! `cibsecret`: keeps resource parameters in root-only files on each node ([`agents::secrets`]) instead of the CIB.
 //!
-//! Decides: what is done in which order, and what is said. Given: the command line. Leaves to others: the files
-//! ([`agents::secrets`]), other nodes (`peers`), what the CIB says of the parameter (`parameter`).
-//!
-//! A secret is on this node before it is on others, and on them before the CIB says that there is one: what fails on the
-//! way leaves at most a file that nobody looks for.
+//! A secret is written locally, then to the peers, and only then referenced in the CIB, so a failure leaves at most an
+//! unused file.
 
 mod parameter;
 mod peers;
@@ -28,17 +25,17 @@ const PROGRAM: &str = "cibsecret";
 
 /// Manage sensitive information in Pacemaker CIB
 ///
-/// Parameters of resources that not everybody who can read the CIB should know are kept in files instead, which only
-/// root can read; in the CIB stands that there is one. The files are not encrypted. Every node needs them: they are copied
-/// to all that answer a ping (by fping, or ping), with the first of pssh, pdsh and ssh that there is.
+/// Stores sensitive resource parameters in files that only root can read, and leaves a placeholder in the CIB. The
+/// files are not encrypted. Every node needs them, so they are copied to all nodes that respond to fping or ping, using
+/// the first available of pssh, pdsh and ssh.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Commands:
 
 check <resource-id> <resource-parameter>
-\tSay whether the value on this node is the one that was stored.
+\tVerify the local value against its checksum.
 
 delete <resource-id> <resource-parameter>
-\tRemove a secret, here, on the other nodes, and from the CIB.
+\tRemove a secret from all nodes and from the CIB.
 
 get <resource-id> <resource-parameter>
 \tDisplay the value on this node.
@@ -47,18 +44,18 @@ set <resource-id> <resource-parameter> <value>
 \tStore a secret.
 
 stash <resource-id> <resource-parameter>
-\tMake a secret of what is in the CIB. Not with -C.
+\tTurn a CIB parameter into a secret. Not with -C.
 
 sync
-\tCopy all secrets of this node to all others, in place of theirs.
+\tCopy all secrets of this node to all others, replacing theirs.
 
 unstash <resource-id> <resource-parameter>
-\tPut a secret back into the CIB, for all to read. Not with -C.
+\tPut a secret back into the CIB as plain text. Not with -C.
 
 Known limitations:
 
 While a secret changes, nodes may have different values: put the cluster into maintenance mode first.
-No agent is told of a new value, as the CIB does not change by it.
+Agents are not notified of a new value, because the CIB does not change.
 A node that is down needs 'cibsecret sync' (from another node) before the cluster is started on it.
 Secrets can be managed on full cluster nodes only.
 
@@ -79,7 +76,7 @@ struct Options {
     /// Don't read or write the CIB
     #[arg(short = 'C', long)]
     no_cib: bool,
-    /// A command and what it needs
+    /// A command and its arguments
     #[arg(value_name = "COMMAND")]
     words: Vec<String>,
 }
@@ -116,12 +113,12 @@ const COMMANDS: [(&str, Command, usize, &str); 7] = [
     ("unstash", Command::Unstash, 2, "unstash <resource-id> <resource-parameter>"),
 ];
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -149,7 +146,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     for word in [resource, parameter] {
         if !is_name(word) {
             return Err(Failure::usage(format_args!(
-                "'{word}' is no id of a resource or parameter: expected letters, digits, '.', '_' and '-'"
+                "'{word}' is not a valid resource or parameter ID: expected letters, digits, '.', '_' and '-'"
             )));
         }
     }
@@ -325,7 +322,7 @@ fn synchronize(secrets: &Secrets, out: &mut Output<'_>) -> Result<ExitCode, Fail
     let folder = secrets.folder();
     if !folder.is_dir() {
         // To have none is to want none there: but rather ask twice than take the secrets of a whole cluster away.
-        let text = format!("There are no secrets on this node to sync: {} is not there", folder.display());
+        let text = format!("There are no secrets on this node to sync: {} does not exist", folder.display());
         return Ok(told(out, ExitCode::NOSUCH, text));
     }
     out.info(format_args!("Syncing {} to {} ...", folder.display(), peers.names()))?;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the CIB says of one parameter of one resource.
-//!
-//! Decides: where a parameter is, and where it is put. Given: a CIB that can be changed. Leaves to others: what it is for.
+//! Reads and updates one resource parameter in the CIB.
 
 use cib_client::CibSession;
 use diagnostics::Failure;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The other nodes: which there are, which of them answer, and how commands and files get there.
-//!
-//! Decides: by which program, and what is said of nodes that are left out. Given: the CIB and the programs of this machine
-//! (fping, ping; pssh, pdsh, ssh). Leaves to others: which files.
+//! Finds reachable peers (fping or ping), and runs commands and copies files there (pssh, pdsh or ssh).
 
 use super::PROGRAM;
 use cib_client::CibSession;
@@ -198,7 +195,7 @@ fn nodes(cib: &Element) -> Vec<String> {
 fn answering(all: &[String], out: &mut Output<'_>) -> Vec<String> {
     let (hosts, odd): (Vec<&String>, Vec<&String>) = all.iter().partition(|name| is_host(name));
     for name in odd {
-        out.error(format_args!("'{name}' is no name of a host"));
+        out.error(format_args!("'{name}' is not a valid host name"));
     }
     if nix::unistd::geteuid().is_root() && is_installed("fping") {
         let mut command = Command::new("fping");
@@ -245,7 +242,7 @@ fn done(command: &mut Command, out: &mut Output<'_>) -> bool {
             let code = output.status.code();
             out.error(match code {
                 Some(code) => format!("Child process exited with code {code}"),
-                None => format!("Child process was ended: {}", output.status),
+                None => format!("Child process was terminated: {}", output.status),
             });
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
             let said =

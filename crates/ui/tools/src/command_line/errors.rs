@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is wrong with a command line, in the words of Pacemaker's tools (which are GLib's).
+//! Usage errors, worded as in Pacemaker's tools (and GLib).
 
 use super::integer::IntegerError;
 use super::{Tool, help};
@@ -11,7 +11,7 @@ use std::ffi::OsString;
 
 /// Why a tool's own reader of a value refuses it, where there is no more to say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not understood")]
+#[error("invalid value")]
 pub(crate) struct NotUnderstood;
 
 /// The words, without the program's name in front.
@@ -76,7 +76,7 @@ pub(super) fn expected<T: Tool>(error: &Error, command: &Command) -> Option<Stri
             let option = option_named(named, command)?;
             let about = option.get_help().map(ToString::to_string).unwrap_or_default();
             let what = match error.source().is_some_and(|source| source.is::<IntegerError>()) {
-                true => "a whole number for ",
+                true => "an integer for ",
                 false => "",
             };
             Some(format!("expected {what}{}: {about}", help::names(option)))

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Help, as Pacemaker's tools give it: `--help` shows the groups there are, `--help-GROUP` one of them, `--help-all`
-//! everything.
+//! Help in Pacemaker's layout: `--help` lists the option groups, `--help-GROUP` shows one, and `--help-all` shows all.
 
 use super::{Tool, groups};
 use output::fold::{hanging, reflowed, wrapped};

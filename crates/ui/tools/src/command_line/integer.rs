@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whole numbers on command lines, read as C's `strtol` reads them for Pacemaker's tools: signed, 32 bits, and with `0x`
-//! or a leading `0` not decimal.
+//! Parses integer arguments like `strtol` in Pacemaker's tools: signed, 32 bits, hexadecimal with `0x`, octal with a
+//! leading `0`.
 
 use std::num::IntErrorKind;
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What all tools' command lines have in common: one definition per tool gives the parser, the help, the man page and
-//! the completion; wrong ones are answered as Pacemaker's tools answer; and what is the same around the work of every
-//! tool stands here once.
-//!
-//! Decides: the shared options, exit codes of wrong usage, where output goes. Leaves to others: each tool's own options
-//! and work; how things are printed (`output`).
+//! The command-line framework: shared options, usage errors and output selection. One definition per tool yields its
+//! parser, help, man page and completion.
 //!
 //! A tool is a `clap` parser that flattens [`CommonOptions`] and implements [`Tool`]; [`run`] does the rest.
 
@@ -56,17 +52,17 @@ impl CommonOptions {
         self.file().is_some()
     }
 
-    /// The form that was asked for, whether there is such a one or not.
+    /// Returns the unvalidated value of `--output-as`.
     pub fn format(&self) -> Option<&str> {
         self.output_as.as_deref()
     }
 
-    /// The file the output goes to, if it goes to one.
+    /// Returns the output file; `None` for standard output.
     pub fn file(&self) -> Option<&Path> {
         self.output_to.as_deref().filter(|path| path.as_os_str() != "-")
     }
 
-    /// It was asked which Pacemaker we are.
+    /// Returns whether `--version` was given.
     pub const fn asks_version(&self) -> bool {
         self.version
     }
@@ -78,43 +74,43 @@ pub struct Group {
     pub option: &'static str,
     /// The heading, which is also the options' `help_heading`.
     pub heading: &'static str,
-    /// What `--help-NAME` says of itself.
+    /// The description of `--help-NAME`.
     pub about: &'static str,
 }
 
-/// The group that is every tool's.
+/// The group that every tool has.
 const OUTPUT: Group = Group { option: "help-output", heading: "Output Options", about: "Show output help" };
 
-/// A tool's command line. Its summary is the `about`, what more there is to say the `long_about`, its examples the
-/// `after_help` of its `clap` definition.
+/// A tool's command line. In its `clap` definition, `about` is the summary, `long_about` the description, and
+/// `after_help` the examples.
 pub trait Tool: clap::Parser {
     /// The program's name.
     const NAME: &'static str;
-    /// How it is called.
+    /// The command in the usage line.
     const CALL: &'static str = Self::NAME;
-    /// What follows the name in its usage.
+    /// The arguments in the usage line.
     const USAGE: &'static str = "[OPTION...]";
-    /// The letter that shows help. Where it is `h`, `?` does, too.
+    /// The short help option. With `h`, `?` is an alias.
     const HELP_LETTER: char = 'h';
-    /// True if words that belong to no option are refused; otherwise they are ignored, and that is told.
+    /// Rejects non-option arguments instead of ignoring them with a warning.
     const REFUSES_STRAY_WORDS: bool = false;
-    /// True if it can write a page of HTML.
+    /// Supports `--output-as=html`.
     const HAS_PAGES: bool = false;
-    /// Its groups of options, in the order of the help. Options of none come last.
+    /// Option groups in help order. Ungrouped options come last.
     const GROUPS: &'static [Group] = &[];
 
-    /// Its own words for options that it shares with other tools: the option's id in the definition, its help.
+    /// Help overrides for shared options, as (argument ID, text).
     const WORDS: &'static [(&'static str, &'static str)] = &[];
 
     /// The shared options.
     fn common(&self) -> &CommonOptions;
 
-    /// True if only the essential is wanted.
+    /// Returns whether quiet output was requested.
     fn is_quiet(&self) -> bool {
         false
     }
 
-    /// Told which options were given in what order, for tools where the last one counts.
+    /// Receives the order of the options, for tools in which the last one wins.
     fn see(&mut self, _order: &Order<'_>) {}
 }
 
@@ -122,17 +118,17 @@ pub trait Tool: clap::Parser {
 pub struct Order<'a>(&'a ArgMatches);
 
 impl Order<'_> {
-    /// Which of these (by the ids of their definition) was given last.
+    /// Returns the argument ID among `ids` that was given last.
     pub fn last<'n>(&self, ids: &[&'n str]) -> Option<&'n str> {
         ids.iter().copied().filter_map(|id| Some((self.place(id)?, id))).max().map(|(_, id)| id)
     }
 
-    /// Where an option was given last, if it was.
+    /// Returns the position of an option's last occurrence.
     pub fn place(&self, id: &str) -> Option<usize> {
         self.places(id).last()
     }
 
-    /// Everywhere an option was given that may be given more than once.
+    /// Returns all positions of a repeatable option.
     pub fn places(&self, id: &str) -> impl Iterator<Item = usize> {
         let given = self.0.value_source(id) == Some(ValueSource::CommandLine);
         given.then(|| self.0.indices_of(id)).flatten().into_iter().flatten()
@@ -161,13 +157,13 @@ pub(crate) fn definition<T: Tool>() -> clap::Command {
         command = command.arg(help_option(group.option, group.about));
     }
     if command.get_positionals().next().is_none() {
-        // What no tool of Pacemaker's looks at, none refuses.
+        // Pacemaker's tools ignore extra arguments.
         command = command.arg(Arg::new(REST).num_args(0..).hide(true));
     }
     command
 }
 
-/// The same for man pages and completion, which say what values there are.
+/// Returns the definition for man pages and completion, including the possible output formats.
 pub fn documentation<T: Tool>() -> clap::Command {
     let forms = ["text", "xml", "json", "none"].into_iter().chain(T::HAS_PAGES.then_some("html"));
     let forms = PossibleValuesParser::new(forms);
@@ -193,7 +189,7 @@ fn groups<T: Tool>() -> impl Iterator<Item = &'static Group> {
     std::iter::once(&OUTPUT).chain(T::GROUPS)
 }
 
-/// The program around a tool's work, on the process's own streams.
+/// Calls [`run`] with the process's standard streams.
 pub fn main<T: Tool>(
     args: &[OsString],
     work: impl FnOnce(&T, &mut Output<'_>) -> Result<ExitCode, Failure>,
@@ -201,9 +197,8 @@ pub fn main<T: Tool>(
     terminal::printing(|out| run(args, out, &mut io::stderr(), work))
 }
 
-/// The program around a tool's work: `args` begin with the name it was called by.
-///
-/// The work's `Ok` is the exit code for when there is nothing more to say; its `Err` is told.
+/// Parses `args` (program name first), sets up the output and calls `work`. Reports any failure and returns the exit
+/// code.
 pub fn run<T: Tool>(
     args: &[OsString],
     out: &mut dyn Write,
@@ -225,9 +220,9 @@ pub fn run<T: Tool>(
         let help = help_text::<T>();
         Err(Failure::usage(format_args!("non-option ARGV-elements: {stray}\n\n{help}")))
     } else {
-        // Programs that ask for a report may take both streams for one.
+        // Callers that parse a report may merge both streams.
         if !stray.is_empty() && output.is_text() {
-            output.warn(format_args!("{}: ignored, as no option: {stray}", T::NAME));
+            output.warn(format_args!("{}: ignoring non-option arguments: {stray}", T::NAME));
         }
         match options.common().version {
             true => output.say(&Version).map(|()| ExitCode::OK),
@@ -237,7 +232,7 @@ pub fn run<T: Tool>(
     output.finish(ended)
 }
 
-/// The command line taken apart; or the exit code of one that was answered with help, or refused.
+/// Parses the arguments. After printing help or a usage error, returns the exit code as `Err`.
 pub(crate) fn understood<T: Tool>(
     args: &[OsString],
     out: &mut dyn Write,
@@ -267,20 +262,20 @@ fn parse<T: Tool>(command: &clap::Command, args: &[OsString]) -> Result<(T, ArgM
     Ok((options, matches))
 }
 
-/// A command line taken apart, for tests of options.
+/// Parses arguments, for tests.
 #[cfg(test)]
 pub(crate) fn parsed<T: Tool>(args: &[OsString]) -> Result<T, clap::Error> {
     parse::<T>(&definition::<T>(), args).map(|(options, _)| options)
 }
 
-/// What is wrong before there is any output to put it into goes to the standard error in every form.
+/// Prints an error that precedes output setup to standard error, in every format.
 fn refused<T: Tool>(err: &mut dyn Write, code: ExitCode, text: &str) -> ExitCode {
-    // If nobody can be told, the exit code has to do.
+    // If this write fails, the exit code still reports the error.
     let _ = writeln!(err, "{}: {text}", T::NAME);
     code
 }
 
-/// The form of the output and the file it goes to, if it goes to one; or why there is none.
+/// Selects the output format and creates the output file, if any.
 fn destination(common: &CommonOptions, has_pages: bool) -> Result<(Format, Option<BufWriter<File>>), String> {
     let wanted = common.output_as.as_deref().unwrap_or("text");
     let unknown = || {
@@ -299,7 +294,7 @@ fn destination(common: &CommonOptions, has_pages: bool) -> Result<(Format, Optio
     Ok((format, Some(BufWriter::new(file))))
 }
 
-/// The words that belong to no option, of a tool that has no use for such.
+/// Returns the unexpected non-option arguments.
 fn stray_words(matches: &ArgMatches) -> String {
     let words = matches.try_get_many::<String>(REST).ok().flatten();
     let words: Vec<&str> = words.into_iter().flatten().map(String::as_str).collect();
@@ -316,12 +311,12 @@ fn format_named(name: &str) -> Option<Format> {
     }
 }
 
-/// A tool's help, as a part of what is said of a call that asks for nothing.
+/// Returns the help text for errors about a missing command.
 pub(crate) fn help_text<T: Tool>() -> String {
     help::main_options::<T>(&definition::<T>())
 }
 
-/// Which Pacemaker we are.
+/// The output of `--version`.
 pub(crate) struct Version;
 
 impl Message for Version {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What every tool does with its command line, shown on one that does nothing but tell what it was given.
+//! Tests of the framework, using a tool that echoes its options.
 
 use super::*;
 use clap::Parser;

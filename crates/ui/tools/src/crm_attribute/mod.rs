@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_attribute`: cluster options, defaults, and attributes of nodes for as long as they are configured or up.
-//!
-//! Decides: which of these is meant and where it is in the CIB, what is printed. Leaves to others: changes of the CIB
-//! (its manager) and of what lives as long as a node is up (the attribute manager). `crm_standby`, `crm_master` and
-//! `crm_failcount` ask here, too.
+//! `crm_attribute`: cluster options, defaults, and permanent or transient node attributes. Also the back end of
+//! `crm_standby`, `crm_master` and `crm_failcount`.
 
 mod node;
 mod options;
@@ -25,14 +22,14 @@ use model::ExitCode;
 use options::Options;
 use std::ffi::OsString;
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| {
         with_surroundings(Options::NAME, |around| work(options, around, out))
     })
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which node is meant, and what the CIB calls it.
+//! Resolves the target node and its CIB ID.
 
 use super::Surroundings;
 use super::request::Request;
@@ -51,7 +51,7 @@ fn asked(program: &str) -> Result<String, Failure> {
     controller.send("node-info", "crmd", None, None)?;
     let reply = controller.reply(REPLY_TIMEOUT)?.and_then(|reply| reply.payload);
     let name = reply.and_then(|node| node.attr("uname").map(str::to_owned));
-    name.ok_or_else(|| Failure::new(ExitCode::TIMEOUT, "The controller does not say which node this is"))
+    name.ok_or_else(|| Failure::new(ExitCode::TIMEOUT, "The controller did not report the local node name"))
 }
 
 /// The node of a name, in whatever case: one of the configured nodes, the connection to a remote node, a guest of a resource, or

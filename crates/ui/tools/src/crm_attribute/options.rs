@@ -85,9 +85,9 @@ pub(super) struct Options {
     /// op_defaults, tickets
     #[arg(short = 't', long = "type", value_name = "SECTION", help_heading = "Additional options")]
     type_: Option<String>,
-    /// Treat new attribute values as atomic score updates where possible: "value++" adds 1 to a value that is there,
+    /// Treat new attribute values as atomic score updates where possible: "value++" adds 1 to the existing value,
     /// "value+=X" adds X, both as scores (with --update/-v, when running against a CIB file or updating an attribute
-    /// outside the status section). This is what happens without it, too.
+    /// outside the status section). This is also the default.
     #[arg(long, help_heading = "Additional options")]
     score: bool,
     /// Wait for some event to occur before returning: "no" (wait only for the attribute manager to acknowledge the
@@ -103,14 +103,14 @@ pub(super) struct Options {
 const EXAMPLES: &str = "\
 Examples:
 
-Give the node 'myhost' an attribute 'location', then another value, ask for it, and remove it:
+Create, update, query and delete the attribute 'location' of node 'myhost':
 
 	crm_attribute --node myhost --name location --update office
 	crm_attribute --node myhost --name location --update backoffice
 	crm_attribute --node myhost --name location --query
 	crm_attribute --node myhost --name location --delete
 
-Ask for the cluster option 'cluster-delay', and for nothing but its value:
+Query the cluster option 'cluster-delay', then print only its value:
 
 	crm_attribute --type crm_config --name cluster-delay --query
 	crm_attribute --type crm_config --name cluster-delay --query --quiet

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where in the CIB options and attributes are, or would be.
+//! Locates options and attributes in the CIB.
 
 use super::node::Node;
 use super::request::Request;

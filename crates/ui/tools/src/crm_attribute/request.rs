@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is asked for, whichever of the tools for attributes was asked.
+//! The request type shared by the attribute tools.
 
 use messages::attrd::SyncPoint;
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The program that is run when an operation ended or a node was fenced (`--external-agent`).
-//!
-//! Decides: for which operations, and what it is told in its environment (`CRM_notify_*`). Given: patches of the CIB,
-//! news of fencing. Leaves to others: where they come from.
+//! `--external-agent`: runs a program with `CRM_notify_*` variables for each completed operation or fencing event.
 
 use messages::fencer::FenceNotice;
 use model::{ExecStatus, OcfCode, OpKey, TransitionKey};

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happens while the status is shown: the CIB changes, a node is fenced, a key is hit, somebody ends us. Each is
-//! waited for in a thread of its own, which ends with the process.
-//!
-//! Decides: when a lost connection is tried again. Leaves to others: what an event leads to (`updates`).
+//! Event sources of the continuous display: CIB changes, fencing, keys and signals. Each has a thread that runs until
+//! the process exits; lost connections are retried.
 
 use messages::cib::{self, Notification};
 use messages::fencer::{self, Request, Topic};

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_mon`: how is the cluster?
-//!
-//! Decides: whether it is shown once or as things change, and where. Given: the command line. Leaves to others: what
-//! options come to (`options`), who is asked (`source`), how an answer is shown (`show`), keys (`screen`), changes
-//! (`events`), what a cluster's status looks like (`status`).
+//! `crm_mon`: shows the cluster status, once or continuously. The `status` crate renders it.
 
 mod agent;
 mod events;
@@ -28,13 +24,13 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::time::SystemTime;
 
-/// The definition of its command line, for man pages and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     let forms = ["console", "html", "text", "xml", "json", "none"];
     command_line::documentation::<Options>().mut_arg("output_as", |arg| arg.value_parser(forms))
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     terminal::showing(|out| run(&args, wall_time(), out, &mut io::stderr()))
 }
@@ -44,7 +40,7 @@ fn wall_time() -> WallTime {
     WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX))
 }
 
-/// The program with everything it touches but the cluster: arguments (its name first), the time, and the two streams.
+/// Runs the tool with the given arguments (program name first), time and streams.
 pub fn run(args: &[OsString], now: WallTime, out: &mut dyn Write, err: &mut dyn Write) -> ExitCode {
     let options = match command_line::understood::<Options>(args, out, err) {
         Ok((options, _)) => options,

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The command line.
-//!
-//! Decides: what is shown in which form, and how often, of what was asked for in which order. Given: the arguments, and
-//! whether the CIB is a file. Leaves to others: showing it.
+//! The command line, and the display settings that result from the options in their order.
 
 use super::settings::{FenceLevel, Form, Mode, Settings};
 use crate::command_line::{CommonOptions, Group, Order, Tool};
@@ -109,7 +106,7 @@ pub(super) struct Options {
     /// Display pending state, which is always done
     #[arg(short = 'j', long, hide = true)]
     pending: bool,
-    /// As --output-as=xml, in the form of before 2.0
+    /// Like --output-as=xml, in the pre-2.0 format
     #[arg(short = 'X', long, hide = true)]
     as_xml: bool,
 
@@ -135,7 +132,7 @@ pub(super) struct Options {
     /// Read the CIB from a file
     #[arg(short = 'x', long, value_name = "FILE", hide = true)]
     pub xml_file: Option<PathBuf>,
-    /// Without effect
+    /// Ignored; accepted for compatibility
     #[arg(short = 'p', long, hide = true)]
     pid_file: bool,
 
@@ -154,12 +151,12 @@ A TIMESPEC is a number of seconds, a number with a unit (us/usec/ms/msec/s/sec/m
 Output Control:
 
 Each output format shows a set of sections by default: XML and JSON all of them, the others fewer. --include and
---exclude change that set. Both may be given several times, each with several sections separated by commas, and count
-in the order in which they are given. --include=list and --exclude=list tell which sections there are.
+--exclude change that set. Both may be given several times, each with several sections separated by commas, and apply
+in the order in which they are given. --include=list and --exclude=list list the sections.
 
 Interactive Use:
 
-On a terminal, keys show and hide sections; '?' tells which. Any other key draws the screen anew, 'q' ends.
+On a terminal, keys show and hide sections; '?' lists them. Any other key redraws the screen, and 'q' quits.
 
 Examples:
 
@@ -286,7 +283,7 @@ impl Options {
         let interval = match &self.interval {
             Some(text) => text.parse::<Interval>().map_err(|_| {
                 Failure::usage(format_args!(
-                    "Invalid value for -i: {text}\n(expected seconds, or as in 500ms, 5min)"
+                    "Invalid value for -i: {text}\n(expected seconds, or a duration such as 500ms or 5min)"
                 ))
             })?,
             None => Interval::from_secs(5),

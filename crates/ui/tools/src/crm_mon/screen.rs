@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The terminal: keys one at a time, what they change, and the page that explains them.
-//!
-//! Decides: which key does what (Pacemaker's keys). Given: settings. Leaves to others: drawing.
+//! Interactive keys (the same as Pacemaker's) and their help screen.
 
 use super::settings::{FenceLevel, Settings};
 use status::{Sections};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is shown in which form, how often; as options ask for it, and as keys change it.
+//! Display settings, set by options and toggled by keys.
 
 use status::{Sections, Show};
 use model::Interval;

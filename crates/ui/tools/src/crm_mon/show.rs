@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One look at the cluster, in the form that was asked for.
-//!
-//! Decides: which form shows what, and what is said where there is nothing to show. Given: what was answered, and how it
-//! is to be shown. Leaves to others: the status itself (`status`), the forms of reports (`output`).
+//! Prints one status snapshot, or the error, in the selected format.
 
 use super::settings::{FenceLevel, Form, Settings};
 use super::source::{Answer, Snapshot, Wants};

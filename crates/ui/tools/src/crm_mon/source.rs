@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where the status comes from: the CIB that the environment means, and on a running cluster what its daemons say.
-//!
-//! Decides: who is asked what in which order, and what is said if they do not answer, in Pacemaker's words. Leaves to
-//! others: which CIB is meant (`cib_access`), what it means (`scheduler`).
+//! Queries the CIB and, on a live cluster, the other daemons. Errors use Pacemaker's wording.
 
 use super::settings::FenceLevel;
 use cib_client::upgrade::acceptable;
@@ -90,7 +87,7 @@ pub(super) fn ask(
         Err(AccessError::Connect(error)) if daemons.pacemakerd_state.is_none() => {
             let failure =
                 Failure::new(ExitCode::DISCONNECT, "Connection to cluster failed: Connection refused");
-            return Err(failure.with_detail(format_args!("No cluster answers on this node ({error})")));
+            return Err(failure.with_detail(format_args!("The cluster is not reachable on this node ({error})")));
         }
         Err(error) => return Ok(Answer::NoCib(error.failure("Could not connect to the CIB"))),
     };

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The status shown as things change: on a terminal, or in a file.
-//!
-//! Decides: when it is drawn anew. Given: events. Leaves to others: what is drawn (`show`), what keys do (`screen`).
+//! The redraw loop of console and daemon mode.
 
 use super::agent::Agent;
 use super::events::{self, Event};

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_node`: this node, its partition and its quorum, as the controller knows them; and forgetting nodes.
-//!
-//! Decides: options, what is asked of the controller, how its answer is printed.
+//! `crm_node`: queries the controller for node identity, membership and quorum, and removes nodes.
 
 mod remove;
 
@@ -21,7 +19,7 @@ use xml::Element;
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     command: Option<Command>,
 
@@ -52,7 +50,7 @@ struct Options {
     #[arg(short = 'R', long, value_name = "NAME", help_heading = "Commands")]
     remove: Option<String>,
 
-    /// Do what is dangerous
+    /// Confirm a dangerous command
     #[arg(short = 'f', long, help_heading = "Additional Options")]
     force: bool,
 }
@@ -100,7 +98,7 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     // An agent is told by the cluster which node it runs on.
     let node = std::env::var("OCF_RESKEY_CRM_meta_on_node").ok();
@@ -108,7 +106,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, node, &ask, &purge, out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -122,7 +120,7 @@ fn ask(task: &str, payload: Option<Element>) -> Result<Element, Failure> {
     let reply = controller.reply(REPLY_TIMEOUT)?;
     let reply =
         reply.ok_or_else(|| Failure::new(ExitCode::TIMEOUT, "No reply received from the controller"))?;
-    let empty = || Failure::new(ExitCode::PROTOCOL, "The controller's reply holds nothing");
+    let empty = || Failure::new(ExitCode::PROTOCOL, "The controller's reply is empty");
     reply.payload.ok_or_else(empty)
 }
 

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Forgetting a node that is no part of the cluster any more.
-//!
-//! Decides: who has to forget it, in which order. Leaves to others: forgetting it (the daemons, the CIB).
+//! Purges a removed node from the daemons' caches and the CIB.
 
 use crate::attributes;
 use cib_client::CibSession;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which agents there are on this machine, and what they say of themselves.
-//!
-//! Leaves to others: where agents are, and running them (`agents`).
+//! Lists installed agents and shows their meta-data.
 
 use super::options::{Command, OptionList as Kind, Options};
 use super::{NOTHING, Said, plain_list, refused};

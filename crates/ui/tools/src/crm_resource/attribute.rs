@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One parameter of a resource, shown.
+//! `--get-parameter`: shows one resource parameter.
 
 use super::options::AttributeKind;
 use super::site::Site;

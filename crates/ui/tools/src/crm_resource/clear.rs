@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Taking back what moving and banning made.
+//! `--clear`: removes move and ban constraints.
 
 use super::refused;
 use super::site::Site;

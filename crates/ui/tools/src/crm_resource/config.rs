@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a resource is configured.
+//! Shows a resource's XML configuration.
 
 use super::site::Site;
 use diagnostics::Failure;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which nodes a resource should (not) be on, and with which other resources; and, if that is wanted, where those should
-//! be, and with whom, and so on.
+//! Lists a resource's location and colocation constraints, optionally recursively.
 
 use super::site::Site;
 use diagnostics::Failure;

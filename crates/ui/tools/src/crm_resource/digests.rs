@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The digests by which the cluster sees that a resource's definition has changed.
-//!
-//! Decides: which operation of the history they are shown for. Leaves to others: the digests (`scheduler`).
+//! `--digests`: shows the parameter digests that detect definition changes.
 
 use super::Said;
 use super::site::Site;

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Having a resource's agent do something here and now, past the cluster.
-//!
-//! Decides: what the agent is told, what is refused, what is shown of its end. Leaves to others: running it (`agents`).
+//! `--validate` and `--force-*`: run an agent locally, bypassing the cluster.
 
 use super::agent;
 use super::locate;

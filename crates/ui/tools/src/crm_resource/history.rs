@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Making the cluster forget what it knows of resources, or believe that one has failed.
-//!
-//! Decides: which failures and histories of which nodes are meant. Given: what the command line names. Leaves to others: who
-//! remembers them (`memory`).
+//! `--cleanup`, `--refresh` and `--fail`: select the affected resources and nodes.
 
 use status::find::{base_name, find, find_by_history};
 use super::memory::{

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which resources there are.
+//! Lists resources.
 
 use super::site::Site;
 use super::{Said, plain_list};

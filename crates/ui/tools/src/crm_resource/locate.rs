@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a resource runs.
+//! `--locate`: shows the nodes on which a resource is active.
 
 use super::Said;
 use status::find::base_name;
@@ -79,7 +79,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
     for node in being_probed(&site.cluster, id) {
         // Who only sees where it runs would take it for not running here.
         out.error(format_args!(
-            "resource {requested} may be running on {node}: a probe has not ended there, and nothing else is known"
+            "resource {requested} may be running on {node}: its probe is pending, and there is no other history"
         ));
     }
     if out.is_text() && places.is_empty() {

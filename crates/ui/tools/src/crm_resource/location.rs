@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Moving resources: constraints that make them prefer a node or keep off one, for good or for some time.
+//! `--move` and `--ban`: create location constraints, optionally with a lifetime.
 
 use super::clear::{Which, all_nodes, clear_for};
 use super::refused;

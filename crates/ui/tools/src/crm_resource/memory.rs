@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who remembers what was run, and makes them forget it: fail counts are with the attribute manager, histories with the
-//! controller of the node they are about; in a CIB file both are in its status section.
-//!
-//! Decides: who is asked, and how. Given: resources and nodes. Leaves to others: which ones are meant (`history`), and what
-//! goes out of a file (`record`).
+//! Clears fail counts through the attribute manager and operation history through the node's controller, or both in the
+//! status section of a CIB file.
 
 use super::PROGRAM;
 use super::record::Record;

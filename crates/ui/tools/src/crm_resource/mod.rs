@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_resource`: resources as they are, and what administrators do with them.
-//!
-//! Decides: what each command needs, which resource and node are meant, what is printed. Given: the CIB (the cluster's or
-//! a file's). Leaves to others: the state of resources (`scheduler`), changes of the CIB (its manager), failures and
-//! history (the attribute manager and the controllers), running agents (`agents`).
+//! `crm_resource`: queries and administers resources, on a live cluster or in a CIB file.
 
 mod agent;
 mod attribute;
@@ -47,12 +43,12 @@ const PROGRAM: &str = Options::NAME;
 /// There is no such thing (`ENXIO`).
 const NOTHING: StandardRc = StandardRc::new(6);
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     printing(|out| run(&args, now(), || CibSession::open(PROGRAM), out, &mut io::stderr()))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has been done with resources, as nodes' histories have it.
+//! Lists operations from the resource history.
 
 use super::Said;
 use status::find::find_by_history;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The command line: what is asked for, of what, and what each command needs to be done.
+//! The command line, and the prerequisites of each command.
 #![allow(rustdoc::bare_urls)] // these are the words of --help, which knows no links
 
 use status::find::Naming;
@@ -13,7 +13,7 @@ use model::lenient::timeout_ms;
 pub(super) struct Options {
     #[command(flatten)]
     pub common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     pub command: Command,
     /// Which of a resource's parameters were meant last.
@@ -48,7 +48,7 @@ pub(super) struct Options {
     /// List IDs of all instantiated resources (individual members rather than groups etc.)
     #[arg(short = 'l', long, help_heading = "Queries")]
     list_raw: bool,
-    /// List what regression tests want to know
+    /// List resources in the format for regression tests
     #[arg(short = 'c', long, hide = true)]
     list_cts: bool,
     /// List active resource operations, optionally filtered by --resource and/or --node
@@ -289,7 +289,7 @@ pub(super) struct Options {
     #[arg(short = 'f', long, help_heading = "Additional Options")]
     pub force: bool,
 
-    /// `NAME=VALUE`, for commands that can be told such.
+    /// `NAME=VALUE` overrides, for commands that accept them.
     #[arg(hide = true)]
     pub remainder: Vec<String>,
 }
@@ -297,7 +297,7 @@ pub(super) struct Options {
 const EXAMPLES: &str = "\
 Examples:
 
-List the available resources, and those that are configured with where they run:
+List the available agents and the configured resources, and locate a resource:
 
 	crm_resource --list-agents ocf:heartbeat
 	crm_resource --list
@@ -312,11 +312,11 @@ Stop 'myResource' (and anything that depends on it):
 
 	crm_resource --resource myResource --set-parameter target-role --meta --parameter-value Stopped
 
-Tell the cluster not to start or stop 'myResource' whatever happens, for as long as somebody works on it:
+Make 'myResource' unmanaged, so that the cluster neither starts nor stops it:
 
 	crm_resource --resource myResource --set-parameter is-managed --meta --parameter-value false
 
-Make the cluster forget that 'myResource' has failed on 'aNode', so that it is tried there again:
+Clear the failures of 'myResource' on 'aNode', so that it can run there again:
 
 	crm_resource --resource myResource --cleanup --node aNode
 ";

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a CIB file remembers of resources: its status section, from which failures and histories are taken out.
+//! Removes failures and history from the status section of a CIB file.
 //!
-//! Decides: how much of a history goes with its failures. A cluster forgets all of it and finds out by probes what runs; in
-//! a file nobody can. So what ended well after the last failure stays, and only where nothing did the resource's state is
-//! unknown afterwards. Given: which failures. Leaves to others: who is meant (`history`), and writing (`cib_access`).
+//! A live cluster erases the whole history and probes again. A file cannot be probed, so successful operations after
+//! the last failure are kept; without any, the resource's state becomes unknown.
 
 use super::refused;
 use super::site::Site;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Restarting a resource with all that depends on it: it is told to stop (or banned from a node), and when all is down that
-//! goes down with it, that is taken back.
-//!
-//! Decides: how it is stopped, what is waited for, how long. Leaves to others: everything the cluster does.
+//! `--restart`: disables a resource (or bans it from a node), waits until it and its dependents have stopped, then
+//! reverts the change.
 
 use super::clear::{Which, clear_for};
 use status::find::{base_name, find, find_by_history, in_order};

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Setting and deleting parameters of resources, and deleting whole resources.
-//!
-//! Decides: of which resources (a clone's parameter may be its instances', a group's its members'), in which set, under
-//! which id. Leaves to others: the change itself (the CIB's manager).
+//! Sets and deletes resource parameters, and deletes resources. Selects the resource (possibly a clone's child or a
+//! group's members), the attribute set and the ID.
 
 use status::find::base_name;
 use super::options::{AttributeKind, Options};

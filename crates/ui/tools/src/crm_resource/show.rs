@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Questions about resources.
+//! Resource queries.
 
 use super::Task;
 use super::parameter::{AttributeKind, value_of};

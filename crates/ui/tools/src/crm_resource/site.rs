@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a command is carried out: the CIB as it is, what it means, and which node and resource were named.
-//!
-//! Decides: what is told when one of these cannot be had. Leaves to others: the CIB (`cib_access`), its meaning
-//! (`scheduler`), how names are matched (`find`).
+//! A command's context: the CIB, the unpacked cluster, and the named node and resource.
 
 use super::options::Options;
 use super::{PROGRAM, usage};

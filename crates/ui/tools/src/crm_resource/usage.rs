@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What makes no sense on a command line, found before anything is asked of anybody.
+//! Usage checks that run before any connection is made.
 
 use super::agent;
 use super::options::{Command, Options, name_and_value};

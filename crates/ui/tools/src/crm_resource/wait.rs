@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Waiting until the cluster has nothing left to do.
-//!
-//! Decides: what counts as left to do. Leaves to others: what there is to do (`scheduler`).
+//! `--wait`: waits until no actions are pending.
 
 use super::options::Options;
 use super::{now, site};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a resource does not run: what in its configuration, or in the state of nodes, keeps it from that.
+//! `--why`: reports the settings and node states that keep a resource stopped.
 
 use super::Said;
 use super::site::Site;

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_shadow`: copies of the CIB to try changes on.
-//!
-//! Decides: what is done with which copy, and what must not be done without `--force`. Given: the command line and the
-//! environment. Leaves to others: where copies are and how the cluster's own CIB is reached (`cib_access`), what changed
-//! (`cib::patch`), how a shell or an editor takes over (`session`).
+//! `crm_shadow`: manages shadow copies of the CIB.
 
 mod options;
 mod session;
@@ -32,12 +28,12 @@ const PROGRAM: &str = "crm_shadow";
 /// How long the CIB manager may take.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -252,7 +248,7 @@ impl Task<'_> {
             false => {
                 let configuration = shadow.child("configuration").cloned();
                 let none =
-                    || failed(ExitCode::USAGE, "Invalid argument").with_detail("It has no <configuration>");
+                    || failed(ExitCode::USAGE, "Invalid argument").with_detail("The shadow copy has no <configuration>");
                 replace.section("configuration").data(configuration.ok_or_else(none)?)
             }
         };

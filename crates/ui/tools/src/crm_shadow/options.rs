@@ -22,12 +22,12 @@ pub(super) enum Command {
 
 /// Perform Pacemaker configuration changes in a sandbox
 ///
-/// On a shadow copy the configuration tools (cibadmin, crm_resource and the others) work as they would on the running
-/// cluster, of which nothing changes until the copy is committed. What a change would do can so be seen before it is done.
+/// The configuration tools (cibadmin, crm_resource and others) work on a shadow copy as they do on the live CIB. The
+/// cluster is unaffected until the copy is committed, so changes can be reviewed first.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
-Make a copy without any configuration in it:
+Create an empty copy:
 
 \t# crm_shadow --create-empty myShadow
 
@@ -35,15 +35,15 @@ Make a copy of the running cluster's configuration:
 
 \t# crm_shadow --create myShadow
 
-Show the copy that is in use:
+Show the active copy:
 
 \t# crm_shadow --display
 
-Throw the copy (named myShadow) away:
+Delete the copy named myShadow:
 
 \t# crm_shadow --delete myShadow --force
 
-Put the copy (named myShadow) into use on the running cluster:
+Commit the copy named myShadow to the cluster:
 
 \t# crm_shadow --commit myShadow --force")]
 pub(super) struct Options {

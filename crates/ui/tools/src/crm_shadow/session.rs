@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Working on a copy: a shell in which all tools use it, or an editor.
-//!
-//! Decides: whether a shell is started or people are told how to go on. Given: the environment. Leaves to others: the copy.
+//! Starts a shell or an editor on a shadow copy, or prints how to activate it.
 
 use diagnostics::{Failure, system_words};
 use output::{Entry, Message, Output};

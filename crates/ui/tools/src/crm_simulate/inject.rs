@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Events the user asks for: nodes that come, go or fail, operations that fail, tickets, quorum.
-//!
-//! Decides: what each changes in the CIB. Given: the options. Leaves to others: what follows from it.
+//! Injects synthetic node, operation, ticket and quorum events into the CIB.
 
 use dry_run::execute::{Recording, fail_count};
 use dry_run::histories::Histories;
@@ -176,7 +174,7 @@ fn inject_operation(
     };
     let Ok(key) = key.parse::<OpKey>() else {
         telling
-            .error(format_args!("Invalid operation spec: {spec}.  '{key}' is no RESOURCE_TASK_MILLISECONDS"));
+            .error(format_args!("Invalid operation spec: {spec}.  '{key}' does not match RESOURCE_TASK_MILLISECONDS"));
         return Ok(());
     };
     let Some(id) = cluster.resource_known_as(&key.resource) else {

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_simulate`: what would the cluster do, and how would it then be?
-//!
-//! Decides: what is told and in which order, what a simulated execution leaves behind. Given: a CIB from a file, a pipe or
-//! the CIB manager. Leaves to others: the plan (`scheduler`), the order of its execution (`graph::walk`).
+//! `crm_simulate`: shows the transition for a CIB, and the status after its simulated execution.
 
 mod inject;
 mod options;
@@ -27,7 +24,7 @@ use std::time::SystemTime;
 use dry_run::reporter::Telling;
 use xml::Element;
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
@@ -35,13 +32,13 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out, true))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
 
-/// The program with everything it touches but files: arguments (its name first), the time, and the three streams. Can
-/// be run many times in one process, also at once.
+/// Runs the tool with the given arguments (program name first), time and streams. Can be called repeatedly and
+/// concurrently in one process.
 pub fn run(
     args: &[OsString],
     now: WallTime,

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where the CIB comes from, and where CIBs, graphs and drawings are written to.
-//!
-//! Decides: what of the world is read and written, and the words and exit codes if that fails. Given: the options. Leaves
-//! to others: what is in it.
+//! Reads the input CIB, and saves CIBs, transition graphs and DOT files.
 
 use super::options::{Options, Source};
 use dry_run::reporter::Telling;

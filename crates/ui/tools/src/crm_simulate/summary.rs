@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The transition summary, told.
-//!
-//! Decides: how it looks to programs. Given: a schedule. Leaves to others: what happens, and its words for people
-//! (`scheduler::Summary`).
+//! Outputs the transition summary (`scheduler::Summary`).
 
 use dry_run::reporter::Telling;
 use output::Entry;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Granting, revoking and forgetting tickets, and setting their attributes.
+//! Grants, revokes and cleans up tickets, and sets their attributes.
 
 use super::options::{Changes, Options};
 use super::tickets::{Ticket, states};
@@ -143,7 +143,7 @@ fn checked<'t>(changes: &Changes, delete: &[String], ticket: Option<&'t str>) ->
         }
         if name.is_empty() || name.contains(':') || xml::sanitized_id(name) != *name {
             let text = format!(
-                "'{name}' is no name of an attribute: only letters, digits, '_', '-' and '.' can be in it"
+                "'{name}' is not a valid attribute name: use only letters, digits, '_', '-' and '.'"
             );
             return Err(Failure::usage(text));
         }

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_ticket`: what a cluster site may run only while it has a ticket for it, and whether it has.
-//!
-//! Decides: what is asked for, what needs `--force`, what is printed. Leaves to others: what tickets do (the scheduler),
-//! changing the CIB (its manager), which site gets which ticket (booth).
+//! `crm_ticket`: queries and modifies this site's tickets. Arbitration between sites is booth's job.
 
 mod change;
 mod options;
@@ -26,14 +23,14 @@ const NOTHING: StandardRc = StandardRc::new(6);
 /// What may not be done.
 const NOT_ALLOWED: StandardRc = StandardRc::new(13);
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
     command_line::main(&args, |options, out| work(options, now, &|| CibSession::open(Options::NAME), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

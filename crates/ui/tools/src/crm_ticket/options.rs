@@ -53,7 +53,7 @@ pub(super) struct Changes {
 pub(super) struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Which command was given last.
+    /// The command given last.
     #[arg(skip)]
     pub command: Command,
     /// What all the options that set attributes come to.
@@ -114,17 +114,17 @@ pub(super) struct Options {
     /// Ticket ID
     #[arg(short = 't', long, value_name = "ID", help_heading = "Additional Options")]
     pub ticket: Option<String>,
-    /// Look at the CIB in this file to know which tickets there are
+    /// Read the tickets from this CIB file
     #[arg(short = 'x', long, value_name = "FILE", hide = true)]
     pub xml_file: Option<PathBuf>,
 
-    /// Without effect (was the ID of the instance_attributes object to change)
+    /// Ignored (was the ID of the instance_attributes object to change)
     #[arg(short = 'n', long, value_name = "ID", help_heading = "Deprecated Options")]
     set_name: Option<String>,
-    /// Without effect (was the ID of the nvpair object to change/delete)
+    /// Ignored (was the ID of the nvpair object to change/delete)
     #[arg(short = 'i', long, value_name = "ID", help_heading = "Deprecated Options")]
     nvpair: Option<String>,
-    /// Without effect (was to print only the value on stdout)
+    /// Ignored (was to print only the value on stdout)
     #[arg(short = 'Q', long, help_heading = "Deprecated Options")]
     quiet: bool,
 }
@@ -132,7 +132,7 @@ pub(super) struct Options {
 const EXAMPLES: &str = "\
 Examples:
 
-Show the tickets, in short and in full, and what the CIB holds of 'ticketA' and demands of those who depend on it:
+List the tickets, briefly and in detail, then show the XML and constraints of 'ticketA':
 
 	crm_ticket --info
 	crm_ticket --details
@@ -156,7 +156,7 @@ Read, set, and delete an attribute of 'ticketA':
 	crm_ticket --ticket ticketA --set-attr standby --attr-value true
 	crm_ticket --ticket ticketA --delete-attr granted
 
-Make the cluster site forget 'ticketA':
+Delete the state of 'ticketA' at this site:
 
 	crm_ticket --ticket ticketA --cleanup
 ";

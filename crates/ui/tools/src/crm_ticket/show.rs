@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How tickets are printed.
+//! Ticket output.
 
 use super::options::Detail;
 use super::tickets::{Ticket, seconds};

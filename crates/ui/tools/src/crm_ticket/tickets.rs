@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The tickets of a cluster, as its CIB knows them.
-//!
-//! Decides: which there are (those with a state, and those that constraints name), and what their states mean. Given: a
-//! CIB.
+//! Collects tickets from the status section and from constraints.
 
 use model::parse_bool;
 use std::collections::BTreeMap;

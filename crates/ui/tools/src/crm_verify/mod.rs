@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `crm_verify`: whether a configuration can be used.
-//!
-//! Decides: what is checked in which order, what is said of it how loudly, and the exit code. Given: a CIB. Leaves to
-//! others: what is valid and how older versions become newer ones (`cib`), what the scheduler cannot make sense of
-//! (`scheduler`).
+//! `crm_verify`: validates and upgrades a configuration, and reports the scheduler's errors and warnings.
 
 mod options;
 
@@ -30,7 +26,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use xml::{Element, ParseError};
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));
@@ -38,7 +34,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, now, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

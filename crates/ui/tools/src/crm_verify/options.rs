@@ -7,8 +7,8 @@ use std::path::PathBuf;
 
 /// Check a Pacemaker configuration for errors
 ///
-/// A complete configuration is read as XML, held against the schema that it claims, and looked through for common
-/// mistakes. The cluster cannot work with what is reported as an error; warnings are for you to decide on.
+/// Parses a complete configuration, validates it against its schema, and checks for common mistakes. Errors must be
+/// fixed before the cluster can use it; warnings should be reviewed.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
@@ -16,11 +16,11 @@ Check the configuration of the running cluster:
 
 \tcrm_verify --live-check
 
-Check a file, and say nothing but by the exit code:
+Check a file, reporting only through the exit code:
 
 \tcrm_verify --xml-file file.xml --quiet
 
-Check a file, and say everything that is wrong with it:
+Check a file, and print every problem:
 
 \tcrm_verify --xml-file file.xml --verbose")]
 pub(super) struct Options {

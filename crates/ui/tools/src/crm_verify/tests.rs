@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What people check, and what they are told.
+//! Tests of `crm_verify`'s messages and exit codes.
 
 use super::*;
 

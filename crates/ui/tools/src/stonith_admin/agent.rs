@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What `stonith_admin` asks fence agents without the fencer: what they are, and whether they like their parameters.
-//!
-//! Decides: what they are asked, and what their end means. Leaves to others: running them (`agents`).
+//! Runs fence agents directly, for `--metadata` and `--validate`.
 
 use super::session::failed;
 use diagnostics::Failure;

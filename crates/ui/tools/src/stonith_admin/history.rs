@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How what was fenced is told.
-//!
-//! Decides: what of it is shown. Given: what the fencer remembers. Leaves to others: order and words (`status::fencing`).
+//! The output of `--history`.
 
 use super::report::{count, list_entry};
 use output::{Entry, Message};

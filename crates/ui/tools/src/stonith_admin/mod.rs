@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `stonith_admin`: fence a node, see what can, and what was.
-//!
-//! Decides: options, what the fencer of this node is asked, how its answer is printed. Leaves to others: who may do what
-//! and how a node is fenced (the fencers).
+//! `stonith_admin`: fences nodes, manages fence devices and shows the fencing history, through the local fencer.
 
 mod agent;
 mod history;
@@ -23,12 +20,12 @@ use session::{CONNECT_TRIES, GRACE, Session, failed};
 use std::ffi::OsString;
 use std::time::{Duration, Instant};
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

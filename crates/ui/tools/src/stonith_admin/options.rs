@@ -129,7 +129,7 @@ enum ValueError {
     Parameter(String),
     #[error("Invalid option: -e {0}")]
     Environment(String),
-    #[error("Invalid option: --tolerance {0}: expected a number of seconds, or a span such as 5min")]
+    #[error("Invalid option: --tolerance {0}: expected a number of seconds, or a duration such as 5min")]
     Span(String),
 }
 

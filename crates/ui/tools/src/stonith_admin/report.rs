@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What `stonith_admin` has found, for people and for programs.
+//! Query results of `stonith_admin`.
 
 use output::date;
 use output::{Entry, Message};

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `stonith_admin`'s talk with the fencer of this node.
-//!
-//! Decides: how long it waits, and what is said of refusals. Leaves to others: what is asked.
+//! Client of the local fencer, with its timeouts and error messages.
 
 use super::options::Options;
 use diagnostics::Failure;
@@ -86,7 +84,7 @@ impl Session {
     /// Asks and waits for success.
     pub fn expect(&mut self, request: Request, flags: u32, what: &str) -> Result<Reply, Failure> {
         let answer = self.request(request, flags, what)?;
-        let text = || format!("{what}: the fencer's answer makes no sense");
+        let text = || format!("{what}: invalid reply from the fencer");
         Reply::from_xml(&answer).ok_or_else(|| Failure::new(ExitCode::PROTOCOL, text()))
     }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// Who has logged in, and what there is for them.
+/// Returns the logged-in user and the server's capabilities.
 pub async fn whoami(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let answer = json!({
         "user": ask.visitor()?.name,
@@ -24,7 +24,7 @@ pub async fn whoami(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
 pub async fn log_in(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let given = ask.object()?;
     let word = |name: &str| given[name].as_str().unwrap_or_default().to_owned();
-    // Before anything is looked at: also the right password comes too late for who has guessed too often.
+    // Rate-limit first, so that even a correct guess is rejected over the limit.
     lock(&app.logins).take(ask.address, LOGINS, Instant::now())?;
     let visitor = match &app.login {
         Login::Key(key) => by_key(key, &word("key"))?,

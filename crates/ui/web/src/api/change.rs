@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes: what they would do, and doing them.
-//!
-//! Decides: that what is done is what was planned, on the configuration it was planned for. Leaves to others: whether it may be
-//! done. The command runs as who has logged in, and the daemons ask the kernel who that is.
+//! Previews and applies changes. A change is rejected if the configuration differs from the previewed version. Commands
+//! run as the logged-in user, so the daemons enforce permissions.
 
 use super::Ask;
 use super::state::cib;
@@ -13,7 +11,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use watch::Deed;
 
-/// What somebody wishes.
+/// Parses the action in a request body.
 fn wish(app: &App, given: &Value) -> Result<Deed, Refusal> {
     let word = |name: &str| given[name].as_str();
     match word("deed").unwrap_or_default() {
@@ -25,7 +23,7 @@ fn wish(app: &App, given: &Value) -> Result<Deed, Refusal> {
         "command" => {
             let line = word("command").ok_or_else(|| Refusal::wrong("'command' needs a 'command'"))?;
             if !app.has_offered(line) {
-                let why = "only commands can be done that an explanation has offered: ask for it again";
+                let why = "only commands offered by an explanation can be run: request the explanation again";
                 return Err(Refusal::wrong(why));
             }
             Deed::of_command(line).map_err(Refusal::wrong)
@@ -50,7 +48,7 @@ pub async fn plan(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
         .into_iter()
         .map(|(id, took)| (id, json!({ "stop-ms": took.stop_ms, "start-ms": took.start_ms })))
         .collect();
-    // The report stays as the program has written it.
+    // Embed the report verbatim.
     let text = format!(
         "{{\"command\":{},\"configuration\":{},\"took\":{},\"report\":{}}}",
         Value::from(command),
@@ -72,17 +70,17 @@ pub async fn carry_out(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     cib(&sight)?;
     let planned_for = given["configuration"].as_str().unwrap_or_default();
     if !planned_for.is_empty() && planned_for != sight.version() {
-        let why = "the configuration has changed since this was planned: look at the plan again";
+        let why = "the configuration has changed since this was planned: preview the change again";
         return Err(Refusal::new(StatusCode::CONFLICT, why));
     }
     let command = deed.line();
     let watch = Arc::clone(&app.watch);
     let done = tokio::task::spawn_blocking(move || {
-        let place = watch.place().ok_or_else(|| std::io::Error::other("no node answers"))?;
+        let place = watch.place().ok_or_else(|| std::io::Error::other("no node is reachable"))?;
         watch::perform(watch.site(), place, &deed, &visitor.acts_as)
     });
     let failed =
-        |why: String| Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, format!("it cannot be done: {why}"));
+        |why: String| Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, format!("could not run the command: {why}"));
     let outcome =
         done.await.map_err(|error| failed(error.to_string()))?.map_err(|error| failed(error.to_string()))?;
     let ok = outcome.code == Some(0);

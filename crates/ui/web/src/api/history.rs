@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happened: moments that were saved, and what was logged.
+//! Saved scheduler inputs and log entries.
 
 use super::Ask;
 use crate::app::App;
@@ -24,10 +24,10 @@ pub async fn moments(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
 
 pub async fn journal(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let visitor = ask.visitor()?;
-    // What is logged is not told apart by who may know it.
+    // The log cannot be filtered by ACLs.
     let whole = app.watch.sight();
     if watch::is_restricted(&visitor.name) && whole.for_user(&visitor.name).cib != whole.cib {
-        let why = "the log is for those who may see the whole CIB";
+        let why = "reading the log requires read access to the whole CIB";
         return Err(Refusal::new(StatusCode::FORBIDDEN, why));
     }
     let count = usize::try_from(ask.number("count", 200, (1, 1000))?).unwrap_or(200);

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 
 fn bench(app: &App) -> Result<Arc<dyn Bench>, Refusal> {
-    let none = || Refusal::new(StatusCode::NOT_FOUND, "this is no demo: its machines have no switch here");
+    let none = || Refusal::new(StatusCode::NOT_FOUND, "power and network controls are available only in the demo");
     app.bench.clone().ok_or_else(none)
 }
 
@@ -34,7 +34,7 @@ pub async fn change(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let changed = app.think(move || {
         let known: Vec<String> = bench.machines().into_iter().map(|machine| machine.node).collect();
         if !known.contains(&node) {
-            return Err(format!("no machine is called '{node}'; expected one of: {}", known.join(", ")));
+            return Err(format!("unknown machine '{node}'; expected one of: {}", known.join(", ")));
         }
         power.map_or(Ok(()), |on| bench.set_power(&node, on))?;
         cable.map_or(Ok(()), |plugged| bench.set_cable(&node, plugged))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Metrics, found out once for all who ask at the same time.
+//! The metrics endpoint. Concurrent scrapes share one collection.
 
 use super::Ask;
 use super::stream::LISTENERS;
@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What Prometheus calls its text format (<https://prometheus.io/docs/instrumenting/exposition_formats/>).
+/// Content type of the Prometheus text format (<https://prometheus.io/docs/instrumenting/exposition_formats/>).
 const KIND: &str = "text/plain; version=0.0.4; charset=utf-8";
-/// So long what was measured is new.
+/// Cache lifetime of the metrics, in seconds.
 const FRESH_S: u64 = 5;
 
 pub async fn metrics(app: Arc<App>, _: Ask) -> Result<Reply, Refusal> {

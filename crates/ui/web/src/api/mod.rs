@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is answered to whom: one function a route.
+//! Request handlers, one function per route.
 
 pub mod account;
 pub mod change;
@@ -18,25 +18,23 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-/// A request, as far as it matters.
+/// A parsed request.
 #[derive(Clone, Debug)]
 pub struct Ask {
-    /// From where.
+    /// The client's address.
     pub address: IpAddr,
-    /// Who; none if nobody has logged in.
+    /// `None` without a valid session.
     pub visitor: Option<Visitor>,
-    /// By which session.
+    /// The session token.
     pub token: Option<String>,
-    /// The parameters.
     pub query: BTreeMap<String, String>,
-    /// The last event that was seen.
+    /// The `Last-Event-ID` header.
     pub last_event: Option<String>,
-    /// What was sent along.
     pub body: Vec<u8>,
 }
 
 impl Ask {
-    /// Who asks.
+    /// Returns the logged-in user, or 401.
     pub fn visitor(&self) -> Result<&Visitor, Refusal> {
         self.visitor.as_ref().ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "log in first"))
     }
@@ -46,7 +44,7 @@ impl Ask {
         self.query.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// A number within bounds.
+    /// Parses a numeric parameter with the default `usual`; 400 if it is invalid or out of range.
     pub fn number(&self, name: &str, usual: u64, (least, most): (u64, u64)) -> Result<u64, Refusal> {
         let Some(text) = self.parameter(name) else { return Ok(usual) };
         let number = text.parse::<u64>().ok().filter(|number| (least..=most).contains(number));
@@ -55,9 +53,9 @@ impl Ask {
         })
     }
 
-    /// What was sent, as an object of JSON.
+    /// Parses the body as a JSON object; 400 otherwise.
     pub fn object(&self) -> Result<Value, Refusal> {
-        let wrong = |why: String| Refusal::wrong(format!("what was sent is no object of JSON: {why}"));
+        let wrong = |why: String| Refusal::wrong(format!("the request body is not a JSON object: {why}"));
         let value: Value = serde_json::from_slice(&self.body).map_err(|error| wrong(error.to_string()))?;
         if value.is_object() { Ok(value) } else { Err(wrong("expected {\"name\": value, ...}".into())) }
     }

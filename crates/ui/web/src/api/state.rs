@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How the cluster is, why, and what is wrong with its configuration: now or at a moment before.
+//! Status, explanations, lint findings and configuration, of the live CIB or a saved scheduler input.
 
 use super::Ask;
 use crate::app::App;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use watch::Sight;
 use xml::Element;
 
-/// What `systole explain` tries if nothing else is said.
+/// The default of `systole explain --tries`.
 const TRIES: u64 = 80;
 
 pub async fn state(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
@@ -43,21 +43,21 @@ pub async fn configuration(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     Ok(Reply::json(answer.to_string()))
 }
 
-/// The CIB that a look has seen.
+/// Returns the snapshot's CIB, or 503 if there is none.
 pub fn cib(sight: &Sight) -> Result<&Element, Refusal> {
     sight.cib.as_ref().ok_or_else(|| {
-        let why = sight.trouble.clone().unwrap_or_else(|| "No cluster answers".to_owned());
+        let why = sight.trouble.clone().unwrap_or_else(|| "The cluster is not reachable".to_owned());
         Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
     })
 }
 
-/// The CIB that is asked about, and what tells it from all others.
+/// Returns the requested CIB and its cache key.
 async fn seen(app: &App, ask: &Ask) -> Result<(Element, String), Refusal> {
     let (visitor, at) = (ask.visitor()?, ask.parameter("at"));
     let sight = app.sight(visitor, at).await?;
     let cib = cib(&sight)?.clone();
     let updates = cib.attr("num_updates").unwrap_or("0");
-    // Those whom the CIB's ACLs concern see it in their own way.
+    // Users who are subject to ACLs each have their own view.
     let user = if watch::is_restricted(&visitor.name) { &visitor.name } else { "" };
     let key = format!("{:?} {}.{updates} {user:?}", at.unwrap_or_default(), sight.version());
     Ok((cib, key))

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The watch: how the cluster is, and then what changes, for as long as somebody listens.
-//!
-//! Its form is that of server-sent events (<https://html.spec.whatwg.org/multipage/server-sent-events.html>): browsers ask
-//! again by themselves when the connection breaks, and name the last event they have seen.
+//! Streams the state and its changes as server-sent events
+//! (<https://html.spec.whatwg.org/multipage/server-sent-events.html>). Browsers reconnect automatically and send their
+//! last event ID.
 
 use super::Ask;
 use crate::app::{App, lock};
@@ -16,17 +15,17 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{Sender, channel};
 use watch::{Sight, difference};
 
-/// So many may listen at a time.
+/// Maximum number of concurrent streams.
 const LISTENERS_MAX: usize = 500;
-/// A sign of life for whoever waits, and for all between us.
+/// Keep-alive interval, for clients and proxies.
 const BEAT: Duration = Duration::from_secs(15);
-/// Who does not take what is sent for so long is gone.
+/// A client that reads nothing for this long is dropped.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// How many listen.
+/// The number of open streams.
 pub static LISTENERS: AtomicUsize = AtomicUsize::new(0);
 
-/// One of those who listen, as long as this is there.
+/// A guard that counts one open stream.
 struct Listener;
 
 impl Listener {
@@ -45,21 +44,21 @@ impl Drop for Listener {
 pub async fn watch(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     let visitor = ask.visitor()?.clone();
     let listener = Listener::new().ok_or_else(|| {
-        let why = format!("{LISTENERS_MAX} are watching already: try again later");
+        let why = format!("the limit of {LISTENERS_MAX} event streams is reached: try again later");
         Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
     })?;
     let since = ask.last_event.clone().or_else(|| ask.parameter("since").map(str::to_owned));
     let (sender, pieces) = channel(4);
     let token = ask.token.unwrap_or_default();
     tokio::spawn(async move {
-        // Whether they hung up or logged out: there is nothing more to be said.
+        // The stream ends on disconnect or logout.
         let _listener = listener;
         let _gone = tell(&app, &visitor, &token, since, &sender).await;
     });
     Ok(Reply { content: Content::Going(pieces), ..Reply::whole("text/event-stream", "") })
 }
 
-/// Tells everything, or what has changed since; then whatever changes.
+/// Sends the full state, or the changes after `since`, and then each further change.
 async fn tell(
     app: &App,
     visitor: &Visitor,
@@ -69,7 +68,7 @@ async fn tell(
 ) -> Option<()> {
     let mut sights = app.watch.subscribe();
     let restricted = watch::is_restricted(&visitor.name);
-    // Who sees all is told the same as everybody else; for others it is found out what has changed for them.
+    // Unrestricted users share the change log; others need a diff of their own view.
     let mut seen = None;
     let mut last = since.filter(|_| !restricted);
     loop {
@@ -100,7 +99,7 @@ async fn tell(
     }
 }
 
-/// The whole state as an event. It may be large, so all who begin to watch share one.
+/// Returns the full state event. It can be large, so new streams share one copy.
 fn whole(app: &App, revision: &str, sight: &Sight) -> Bytes {
     let mut last = lock(&app.whole);
     if last.0 != revision {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is counted of the CIB and of fencing.
+//! Metrics from the CIB and the fencing history.
 
 use super::Family;
 use model::Score;
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use watch::Sight;
 use xml::Element;
 
-/// The states of a node: what the status calls them, and what the exporter does.
+/// Node states: the status field and the exporter's label.
 const NODE: [(&str, &str); 9] = [
     ("online", "online"),
     ("standby", "standby"),
@@ -27,7 +27,7 @@ fn flag(value: bool) -> f64 {
     f64::from(u8::from(value))
 }
 
-/// A score as a number: what is infinite is that.
+/// Converts a score, mapping INFINITY to floating-point infinity.
 fn score(text: &str) -> f64 {
     let Ok(score) = text.parse::<Score>() else { return 0.0 };
     if score.value().abs() < 1_000_000 {
@@ -38,7 +38,7 @@ fn score(text: &str) -> f64 {
 }
 
 pub fn families(sight: &Sight) -> Vec<Family> {
-    let up = Family::gauge("systole_cluster_up", "Whether the cluster answers")
+    let up = Family::gauge("systole_cluster_up", "Whether the cluster is reachable")
         .with(&[], flag(sight.cib.is_some()));
     let Some(cib) = &sight.cib else { return vec![up] };
     let pieces = |section: &'static str| {
@@ -76,16 +76,16 @@ pub fn families(sight: &Sight) -> Vec<Family> {
         constraints(cib),
     ];
     if let Some(at) = cib.attr("cib-last-written").and_then(written) {
-        let help = "When the configuration was changed last, in seconds since the epoch";
+        let help = "Time of the last configuration change, in seconds since the epoch";
         all.push(Family::gauge("ha_cluster_pacemaker_config_last_change", help).with(&[], at));
     }
     all.extend(ours(sight, cib));
     all
 }
 
-/// A primitive's lines, or those of all that is in a group, clone or bundle.
+/// Adds the series of a primitive, or of all members of a group, clone or bundle.
 fn add_resources(family: &mut Family, piece: &Value) {
-    // What a resource is in has them as `resource`, a clone of groups has `group`, a bundle `replica`.
+    // Children are under `resource`, `group` (cloned groups) or `replica` (bundles).
     for inner in ["resource", "group", "replica"] {
         piece[inner].as_array().into_iter().flatten().for_each(|piece| add_resources(family, piece));
     }
@@ -127,25 +127,25 @@ fn constraints(cib: &Element) -> Family {
     family
 }
 
-/// `Sun Dec 20 21:00:00 2026`, as CIB managers write it in UTC.
+/// Parses `cib-last-written`.
 fn written(text: &str) -> Option<f64> {
     watch::written(text).map(|secs| secs as f64)
 }
 
-/// What the exporter does not have, and its fail counts: both need the scheduler's view.
+/// Returns fail counts and Systole's own metrics, which need the unpacked cluster.
 fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
     let begun = Instant::now();
     let Ok(status) = status::json::status(cib, sight.taken, None, None) else { return Vec::new() };
     let unpacked = begun.elapsed();
     let planned = watch::planning_time(&status.cluster);
-    // `_count` belongs to histograms, says promtool of all that have a type: the name is older than that rule.
+    // promtool reserves `_count` for histograms unless the metric is untyped; the name predates that rule.
     let mut fail_counts = Family {
         kind: "untyped",
-        ..Family::gauge("ha_cluster_pacemaker_fail_count", "How often a resource has failed on a node")
+        ..Family::gauge("ha_cluster_pacemaker_fail_count", "Fail count of a resource on a node")
     };
     let mut thresholds = Family::gauge(
         "ha_cluster_pacemaker_migration_threshold",
-        "After how many failures a resource is kept off a node",
+        "Number of failures after which a resource is banned from a node",
     );
     let histories = status::json::histories(&status.cluster);
     let histories = histories.unwrap_or_default();
@@ -164,16 +164,16 @@ fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
     let mut all = vec![fail_counts, thresholds];
     let seconds = |span: Duration| span.as_secs_f64();
     all.push(
-        Family::gauge("systole_planning_seconds", "How long it takes here to plan for the present cluster")
+        Family::gauge("systole_planning_seconds", "Duration of a local scheduler run on the current CIB")
             .with(&[], seconds(unpacked + planned)),
     );
     all.push(
-        Family::gauge("systole_cib_bytes", "How large the CIB is as text")
+        Family::gauge("systole_cib_bytes", "Size of the serialized CIB")
             .with(&[], xml::write_compact(cib).len() as f64),
     );
     let quorate = model::parse_bool(cib.attr("have-quorum").unwrap_or("0")) == Some(true);
     all.push(
-        Family::gauge("systole_quorate", "Whether the partition that was asked has quorum")
+        Family::gauge("systole_quorate", "Whether the queried partition has quorum")
             .with(&[], flag(quorate)),
     );
     all.extend(fencing(sight));
@@ -196,11 +196,11 @@ fn fencing(sight: &Sight) -> Vec<Family> {
     }
     let mut fenced = Family::gauge(
         "systole_fencing_history",
-        "How often the fencer remembers to have fenced a node, by outcome",
+        "Number of operations in the fencing history, by target and outcome",
     );
     let mut last = Family::gauge(
         "systole_fencing_last_seconds",
-        "When a node was fenced last, in seconds since the epoch",
+        "Time of a node's last fencing, in seconds since the epoch",
     );
     for ((node, outcome), (times, at)) in count {
         fenced.add(&[("node", node), ("outcome", outcome)], times);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Corosync in numbers, from what `corosync-quorumtool -p` and `corosync-cfgtool -s` print.
+//! Corosync metrics, parsed from `corosync-quorumtool -p` and `corosync-cfgtool -s`.
 
 use super::Family;
 
@@ -41,7 +41,7 @@ pub fn families(quorum: &str, links: &str) -> Vec<Family> {
 
 /// The votes of each member: lines like `1  1  A,V,NMW node1 (local)`.
 fn members(quorum: &str) -> Family {
-    let mut family = Family::gauge("ha_cluster_corosync_member_votes", "How many votes each member has");
+    let mut family = Family::gauge("ha_cluster_corosync_member_votes", "Votes of each member");
     let lines = quorum.lines().skip_while(|line| !line.trim_start().starts_with("Nodeid")).skip(1);
     for line in lines {
         let mut words: Vec<&str> = line.split_whitespace().collect();
@@ -57,9 +57,9 @@ fn members(quorum: &str) -> Family {
     family
 }
 
-/// A ring, or link as it is called since Corosync 3, is well if no line about it says otherwise.
+/// Parses the rings (links, since Corosync 3). A ring is healthy unless a line reports a fault.
 fn rings(links: &str, ring_id: &str, node_id: &str) -> [Family; 2] {
-    let mut rings = Family::gauge("ha_cluster_corosync_rings", "Each link: 1 if it works, 0 if it does not");
+    let mut rings = Family::gauge("ha_cluster_corosync_rings", "Link status: 1 if healthy, 0 if faulty");
     let mut errors = 0;
     let mut lines = links.lines().peekable();
     while let Some(line) = lines.next() {
@@ -68,7 +68,7 @@ fn rings(links: &str, ring_id: &str, node_id: &str) -> [Family; 2] {
             words.next().is_some_and(|word| ["RING", "LINK"].contains(&word.to_uppercase().as_str()));
         let Some(number) = words.nth(1).filter(|_| is_ring) else { continue };
         let (mut address, mut works) = ("", true);
-        // What is said of it is indented.
+        // A ring's details are indented.
         while let Some(line) = lines.next_if(|line| line.starts_with(char::is_whitespace)) {
             match line.split_once('=') {
                 Some((name, value)) if ["addr", "id"].contains(&name.trim()) => address = value.trim(),
@@ -79,7 +79,7 @@ fn rings(links: &str, ring_id: &str, node_id: &str) -> [Family; 2] {
         let labels = [("ring_id", ring_id), ("node_id", node_id), ("number", number), ("address", address)];
         rings.add(&labels, f64::from(u8::from(works)));
     }
-    let failed = Family::gauge("ha_cluster_corosync_ring_errors", "Links that do not work");
+    let failed = Family::gauge("ha_cluster_corosync_ring_errors", "Number of faulty links");
     [rings, failed.with(&[], f64::from(errors))]
 }
 

@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! DRBD in numbers, from what `drbdsetup status --json` prints: many clusters have their data on it.
+//! DRBD metrics, parsed from `drbdsetup status --json`.
 
 use super::Family;
 use serde_json::Value;
 
-/// What is counted of each volume: the exporter's name, DRBD's, and what it is.
+/// Per-volume metrics: exporter name, DRBD field, help text.
 const VOLUME: [(&str, &str, &str); 7] = [
     ("ha_cluster_drbd_written", "written", "KiB written"),
     ("ha_cluster_drbd_read", "read", "KiB read"),
     ("ha_cluster_drbd_al_writes", "al-writes", "Updates of the activity log"),
     ("ha_cluster_drbd_bm_writes", "bm-writes", "Updates of the bitmap"),
-    ("ha_cluster_drbd_upper_pending", "upper-pending", "Requests that DRBD has not answered"),
-    ("ha_cluster_drbd_lower_pending", "lower-pending", "Requests that the disk has not answered"),
+    ("ha_cluster_drbd_upper_pending", "upper-pending", "Requests pending in DRBD"),
+    ("ha_cluster_drbd_lower_pending", "lower-pending", "Requests pending on the backing disk"),
     ("ha_cluster_drbd_quorum", "quorum", "Whether the volume has DRBD's quorum"),
 ];
-/// And of each volume of a peer.
+/// Metrics per peer volume.
 const PEER: [(&str, &str, &str); 5] = [
-    ("ha_cluster_drbd_connections_sync", "percent-in-sync", "How much is in sync, in percent"),
+    ("ha_cluster_drbd_connections_sync", "percent-in-sync", "Percentage of the volume that is in sync"),
     ("ha_cluster_drbd_connections_received", "received", "KiB received"),
     ("ha_cluster_drbd_connections_sent", "sent", "KiB sent"),
-    ("ha_cluster_drbd_connections_pending", "pending", "Requests that the peer has not received"),
-    ("ha_cluster_drbd_connections_unacked", "unacked", "Requests that the peer waits for an answer to"),
+    ("ha_cluster_drbd_connections_pending", "pending", "Requests pending on the peer"),
+    ("ha_cluster_drbd_connections_unacked", "unacked", "Requests from the peer that are not yet acknowledged"),
 ];
-/// How notes of split brains are called: `drbd-split-brain-detected-RESOURCE-VOLUME`.
+/// Prefix of split-brain marker files: `drbd-split-brain-detected-RESOURCE-VOLUME`.
 const NOTE: &str = "drbd-split-brain-detected-";
 
 pub fn families(status: &str, split_brains: &[String]) -> Vec<Family> {
-    let mut resources = Family::gauge("ha_cluster_drbd_resources", "The volumes of DRBD: one line for each");
+    let mut resources = Family::gauge("ha_cluster_drbd_resources", "DRBD volumes, one series each");
     let mut connections =
-        Family::gauge("ha_cluster_drbd_connections", "The volumes of DRBD's peers: one line for each");
+        Family::gauge("ha_cluster_drbd_connections", "DRBD peer volumes, one series each");
     let family = |(name, _, help): (&'static str, &str, &'static str)| Family::gauge(name, help);
     let (mut of_volumes, mut of_peers) = (VOLUME.map(family), PEER.map(family));
     let status: Value = serde_json::from_str(status).unwrap_or_default();
@@ -54,7 +54,7 @@ pub fn families(status: &str, split_brains: &[String]) -> Vec<Family> {
         }
     }
     let mut split =
-        Family::gauge("ha_cluster_drbd_split_brain", "Volumes that nodes have written without each other");
+        Family::gauge("ha_cluster_drbd_split_brain", "Volumes with a detected split brain");
     for note in split_brains.iter().filter_map(|name| name.strip_prefix(NOTE)) {
         if let Some((resource, volume)) = note.rsplit_once('-') {
             split.add(&[("resource", resource), ("volume", volume)], 1.0);

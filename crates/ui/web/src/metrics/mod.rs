@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cluster in numbers, in Prometheus' text format.
-//!
-//! Decides: which numbers there are. Those of ClusterLabs' `ha_cluster_exporter` have its names and labels, as its documentation
-//! has them; ours begin with `systole_`. Given: a look at the cluster, and what Corosync, SBD and DRBD say (`outside`).
+//! Metrics in the Prometheus text format. Those of ClusterLabs' `ha_cluster_exporter` use the names and labels in its
+//! documentation; ours begin with `systole_`.
 
 mod cluster;
 mod corosync;
@@ -29,7 +27,7 @@ impl Family {
         Family { name, help, kind: "gauge", values: Vec::new() }
     }
 
-    /// With one value more.
+    /// Adds a sample.
     pub fn with(mut self, labels: &[(&'static str, &str)], value: f64) -> Family {
         self.add(labels, value);
         self
@@ -41,12 +39,12 @@ impl Family {
     }
 }
 
-/// All of it.
+/// Renders all metrics.
 pub fn text(sight: &Sight, outside: &Outside, listeners: usize) -> String {
     let mut families = cluster::families(sight);
     families.extend(outside.families());
     families.push(
-        Family::gauge("systole_watchers", "Pages and programs that watch through this server")
+        Family::gauge("systole_watchers", "Number of open event streams")
             .with(&[], listeners as f64),
     );
     write(&families)
@@ -62,7 +60,7 @@ fn write(families: &[Family]) -> String {
             let labels: Vec<String> =
                 labels.iter().map(|(name, value)| format!("{name}=\"{}\"", escaped(value))).collect();
             let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
-            // Prometheus takes nothing at all of an answer that has the same line twice.
+            // Prometheus rejects a whole scrape that has a duplicate series.
             if told.insert(labels.clone()) {
                 let _ = writeln!(text, "{}{labels} {}", family.name, number(*value));
             }

@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What Corosync, SBD and DRBD say of themselves, by their own programs, where these are installed.
+//! Collects the status of Corosync, SBD and DRBD by running their tools, if installed.
 
 use super::{Family, corosync, drbd};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// How long one of them may take.
+/// A command is killed after this time.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// Where ClusterLabs' hook of DRBD notes that nodes have written without each other.
+/// The directory in which ClusterLabs' DRBD hook records split brains.
 const SPLIT_BRAINS: &str = "/run/drbd/splitbrain";
 
-/// All they said.
+/// The raw output of the tools.
 #[derive(Clone, Debug, Default)]
 pub struct Outside {
     pub quorum: String,
     pub links: String,
-    /// SBD's devices, and what is on each, if it can be read.
+    /// SBD devices with their header dumps; `None` if unreadable.
     pub devices: Vec<(String, Option<String>)>,
     pub drbd: String,
-    /// Names of files.
+    /// Names of split-brain marker files.
     pub split_brains: Vec<String>,
 }
 
 impl Outside {
-    /// Asks all that are there.
+    /// Runs the installed tools.
     pub fn ask() -> Outside {
         let on_it = |device: String| {
             let dump = run("sbd", &["-d", &device, "dump"]).filter(|(works, _)| *works);
             (device, dump.map(|(_, text)| text))
         };
-        // Corosync's tools fail when something is wrong with the cluster, which is when their words matter.
+        // Corosync's tools exit nonzero on a degraded cluster, which is when their output matters.
         let words = |program, arguments| run(program, arguments).map(|(_, text)| text).unwrap_or_default();
         let notes = std::fs::read_dir(SPLIT_BRAINS).into_iter().flatten().flatten();
         Outside {
@@ -49,8 +49,8 @@ impl Outside {
     }
 
     fn sbd(&self) -> [Family; 2] {
-        let mut devices = Family::gauge("ha_cluster_sbd_devices", "The devices of SBD: one line for each");
-        let mut timeouts = Family::gauge("ha_cluster_sbd_timeouts", "Timeouts on SBD's devices, in seconds");
+        let mut devices = Family::gauge("ha_cluster_sbd_devices", "SBD devices, one series each");
+        let mut timeouts = Family::gauge("ha_cluster_sbd_timeouts", "SBD device timeouts, in seconds");
         for (device, dump) in &self.devices {
             let status = if dump.is_some() { "healthy" } else { "unhealthy" };
             devices.add(&[("device", device), ("status", status)], 1.0);
@@ -67,12 +67,12 @@ impl Outside {
     }
 }
 
-/// What a program prints, if it is there and takes no longer than it may; and whether it succeeds.
+/// Returns whether a program succeeded, and its output; `None` if it is missing or times out.
 fn run(program: &str, arguments: &[&str]) -> Option<(bool, String)> {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.spawn().ok()?;
-    // Read beside it: what they print may be more than a pipe holds.
+    // Read concurrently: the output may exceed the pipe buffer.
     let mut output = child.stdout.take()?;
     let reader = std::thread::spawn(move || {
         let mut text = Vec::new();

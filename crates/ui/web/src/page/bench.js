@@ -26,9 +26,9 @@ function drawBench() {
     return [
       h("div.row", {}, h("h3", {}, "Try it out"), h("span.served", { "data-served": serves || "" }, serves ? word("good", `clients are served by ${serves}`) : word("bad", "clients are not served"))),
       h("div.machines", {}, seen.bench.machines.map(({ node, power, cable }) => h("div.machine", {}, h("b", {}, node),
-        h("button", { "data-key": `power ${node}`, "aria-pressed": String(power), title: power ? `Take the power of ${node}` : `Give ${node} power`, onclick: () => pull(node, "power", !power) }, power ? "Cut the power" : "No power"),
+        h("button", { "data-key": `power ${node}`, "aria-pressed": String(power), title: power ? `Power off ${node}` : `Power on ${node}`, onclick: () => pull(node, "power", !power) }, power ? "Cut the power" : "No power"),
         h("button", { "data-key": `cable ${node}`, "aria-pressed": String(cable), title: cable ? `Pull the network cable of ${node}` : `Plug the cable of ${node} in`, onclick: () => pull(node, "cable", !cable) }, cable ? "Pull the cable" : "Unplugged")))),
-      h("p.soft.small", {}, "These are machines of a demo. The cluster is not told what you do to them: it has to notice."),
+      h("p.soft.small", {}, "These are demo machines. The cluster is not notified of these faults and must detect them."),
     ];
   });
 }

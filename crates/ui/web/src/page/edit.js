@@ -14,14 +14,14 @@ const edited = () => loadEdit();
 
 function drawEdit() {
   part("edit", [edit.configuration, edit.error, seen.at], () => {
-    if (edit.text === null) return [h("p.soft", {}, edit.error || "Reading …")];
+    if (edit.text === null) return [h("p.soft", {}, edit.error || "Loading …")];
     const text = h("textarea", { "data-key": "text", spellcheck: "false", autocapitalize: "off", "aria-label": "The configuration as XML", value: edit.text, readonly: Boolean(seen.at) });
     return [
       h("div.head", {}, h("h2", {}, "Configuration"), h("span.soft.small", {}, `version ${edit.configuration}`)),
       text,
       seen.at ? null : h("div.row", {},
-        h("button.main", { "data-key": "plan", onclick: () => (text.value === edit.text ? say("Nothing is changed.") : plan({ deed: "edit", text: text.value })) }, "See what it does"),
-        h("button", { "data-key": "again", onclick: loadEdit }, "Read it again")),
+        h("button.main", { "data-key": "plan", onclick: () => (text.value === edit.text ? say("No changes.") : plan({ deed: "edit", text: text.value })) }, "Preview"),
+        h("button", { "data-key": "again", onclick: loadEdit }, "Reload")),
     ];
   });
 }

@@ -6,7 +6,7 @@ const SHOWN = { nodes: 60, things: 60 };
 const wanted = { text: "", nodes: SHOWN.nodes, things: SHOWN.things };
 
 function drawNow() {
-  part("verdict", [verdict(), troubles()[0], lastFenced(), seen.loaded], () => seen.loaded ? drawVerdict(verdict()) : [h("p.soft", {}, "Looking at the cluster …")]);
+  part("verdict", [verdict(), troubles()[0], lastFenced(), seen.loaded], () => seen.loaded ? drawVerdict(verdict()) : [h("p.soft", {}, "Connecting to the cluster …")]);
   part("problems", [troubles(), seen.overview, seen.fixes, seen.state.failure, seen.at], drawProblems);
   part("nodes", [seen.stamps.node, stamp(), wanted.nodes, seen.at], drawNodes);
   part("resources", [stamp(), wanted, seen.loaded], drawThings);
@@ -22,7 +22,7 @@ function drawVerdict({ tone, title, facts }) {
   return [sign(tone), h("div", {}, h("h2", {}, title),
     first && h("p", {}, first.text),
     h("p.soft", {}, facts),
-    fenced && h("p.soft.small", {}, `${fenced.target} was fenced at ${clock(fenced.at, false)}. `, h("button.link", { "data-key": "what", onclick: () => show("past") }, "What happened?")))];
+    fenced && h("p.soft.small", {}, `${fenced.target} was fenced at ${clock(fenced.at, false)}. `, h("button.link", { "data-key": "what", onclick: () => show("past") }, "Show history")))];
 }
 
 // Who comes back when all is over wants to know that there was something.
@@ -58,8 +58,8 @@ function drawCause(cause, items) {
     h("h3", {}, title),
     items[0].cause && h("p", {}, `Because ${items[0].cause}.`),
     fixes.map((fix) => h("div.fix", {},
-      h("div", {}, h("p", {}, `What would help: ${fix.text}`), fix.also && h("p.soft.small", {}, `Also ${list(fix.also, 4)}`)),
-      seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ deed: "command", command: fix.command }, capital(fix.text)) }, "See what it does"))),
+      h("div", {}, h("p", {}, `Possible fix: ${fix.text}`), fix.also && h("p.soft.small", {}, `Also ${list(fix.also, 4)}`)),
+      seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ deed: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
     h("div.row", {}, items.slice(0, 6).map((item) => h("button.link", { "data-key": `why ${item.id}`, onclick: () => why(item.id) }, `Why ${items.length > 1 ? item.id : ""}?`.replace(" ?", "?")))));
 }
 
@@ -69,11 +69,11 @@ const nameOf = (failure) => ((failure.op_key || failure.id || "").match(/^(.*)_[
 function drawFailures(failures) {
   const about = [...new Set(failures.map(nameOf))];
   return h("div.card.problem.warn", {},
-    h("h3", {}, `${count(failures.length, "failure")} before now`),
+    h("h3", {}, `${count(failures.length, "failed action")}`),
     h("ul", {}, failures.slice(0, 5).map((failure) => {
       const task = (failure.op_key || "").match(/_([^_]+)_\d+$/);
       const reason = failure.exitreason && failure.exitreason !== "none" ? `: ${failure.exitreason}` : "";
-      return h("li", {}, `${task ? capital(task[1]) : "Something"} of ${nameOf(failure)} failed on ${failure.node} (${failure.exitstatus || "no status"})${reason}`);
+      return h("li", {}, `${task ? capital(task[1]) : "An operation"} of ${nameOf(failure)} failed on ${failure.node} (${failure.exitstatus || "no status"})${reason}`);
     })),
     failures.length > 5 && h("p.soft", {}, `and ${failures.length - 5} more`),
     seen.at ? null : h("div.row", {}, about.slice(0, 3).map((name) => deedButton(`Clean up ${name}`, { deed: "cleanup", resource: name }))));
@@ -116,18 +116,18 @@ function drawNode(node, running, most) {
   running.sort((a, b) => (tone(b) === "bad") - (tone(a) === "bad"));
   const items = running.slice(0, most).map(({ thing, parts }) => {
     const promoted = parts.some(isPromoted);
-    const inside = thing.kind === "group" ? parts.map((one) => one.id).join(", ") : promoted ? "promoted" : isDevice(thing.piece) ? "fence device" : thing.kind === "clone" ? "on several nodes" : null;
+    const inside = thing.kind === "group" ? parts.map((one) => one.id).join(", ") : promoted ? "promoted" : isDevice(thing.piece) ? "fence device" : thing.kind === "clone" ? "clone" : null;
     return h("li", {}, h("button.item", { "data-key": `${node.name} ${thing.piece.id}`, title: `Why is ${thing.piece.id} here?`, onclick: () => why(thing.piece.id) },
       dot(worst(parts.map((one) => one.tone))), h("span.text", {}, h("b", {}, thing.piece.id), inside && h("small", {}, inside))));
   });
   const rest = running.length - items.length;
-  const idle = node.online ? "Nothing runs here." : node.unclean ? "Nobody knows what runs there." : "It is not a member of the cluster.";
+  const idle = node.online ? "No active resources." : node.unclean ? "Resource state is unknown." : "Not a cluster member.";
   const standby = node.standby || node.standby_onfail;
   const tools = seen.at || !node.online ? null : h("div.tools", {},
     deedButton(standby ? "End standby" : "Standby", { deed: standby ? "online" : "standby", node: node.name }, "plain"),
     deedButton(node.maintenance ? "End maintenance" : "Maintenance", { deed: node.maintenance ? "ready" : "maintenance", node: node.name }, "plain"));
   return h(`article.card.node${node.online ? "" : ".away"}`, { "data-node": node.name },
-    h("h3", {}, dot(node.tone), h("span", {}, node.name), word(node.tone, node.words), node.is_dc && word("", "coordinator", "The DC: it decides for the cluster")),
+    h("h3", {}, dot(node.tone), h("span", {}, node.name), word(node.tone, node.words), node.is_dc && word("", "DC", "Designated Controller")),
     items.length ? h("ul.runs", {}, items, rest > 0 && h("li.more.soft", {}, `and ${rest} more`)) : h("p.idle.soft", {}, idle),
     tools);
 }
@@ -142,10 +142,10 @@ function drawThings() {
   const found = all.filter((thing) => !text || names(thing).includes(text));
   found.sort((a, b) => (b.piece.tone === "bad") - (a.piece.tone === "bad") || isDevice(a.piece) - isDevice(b.piece));
   return [
-    h("div.head", {}, h("h2", {}, "Services"),
-      all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search services", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.text = event.target.value; wanted.things = SHOWN.things; draw(); } })),
-    found.length ? h("ul.card.list", {}, found.slice(0, wanted.things).map(drawThing)) : h("p.soft", {}, `Nothing is called “${wanted.text}”.`),
-    more("things", found.length, "services"),
+    h("div.head", {}, h("h2", {}, "Resources"),
+      all.length > 8 && h("input", { type: "search", "data-key": "search", "aria-label": "Search resources", placeholder: "Search  ( / )", value: wanted.text, oninput: (event) => { wanted.text = event.target.value; wanted.things = SHOWN.things; draw(); } })),
+    found.length ? h("ul.card.list", {}, found.slice(0, wanted.things).map(drawThing)) : h("p.soft", {}, `No resource matches “${wanted.text}”.`),
+    more("things", found.length, "resources"),
   ];
 }
 
@@ -171,13 +171,13 @@ function drawAdvice() {
   if (!findings.length) return [];
   const rules = [...new Map(findings.map((finding) => [finding.rule, finding])).values()];
   return [
-    h("div.head", {}, h("h2", {}, "Worth mending in the configuration")),
+    h("div.head", {}, h("h2", {}, "Configuration warnings")),
     rules.slice(0, 6).map((rule) => {
       const of_rule = findings.filter((finding) => finding.rule === rule.rule);
       return h(`div.card.problem.${rule.severity === "danger" ? "bad" : "warn"}`, {},
         h("h3", {}, capital(rule.consequence)),
-        h("p", {}, `To mend it: ${rule.remedy}.`),
-        h("details", {}, h("summary", {}, `Where (${rule.rule})`), h("ul", {}, of_rule.slice(0, 8).map((finding) => h("li.small", {}, finding.text)))));
+        h("p", {}, `Fix: ${rule.remedy}.`),
+        h("details", {}, h("summary", {}, `Findings (${rule.rule})`), h("ul", {}, of_rule.slice(0, 8).map((finding) => h("li.small", {}, finding.text)))));
     }),
   ];
 }

@@ -26,7 +26,7 @@ async function loadPast(older) {
   for (const moment of past.moments) {
     if (view !== "past" || past.stories.has(moment.name)) continue;
     const told = await ask(`/api/v1/explain?tries=0&at=${encodeURIComponent(moment.name)}`).catch((error) => ({ error: error.message }));
-    past.stories.set(moment.name, told.overview || { error: told.error || "It cannot be read." });
+    past.stories.set(moment.name, told.overview || { error: told.error || "The scheduler input cannot be read." });
     draw();
   }
 }
@@ -74,12 +74,12 @@ function drawPast() {
         h("time", { datetime: new Date(entry.at).toISOString() }, clock(entry.at)),
         entry.lines.slice(0, 12).map(([, text, why_], index) => h(index ? "div.then" : "span", {}, text, why_ && h("p.soft.small", {}, capital(why_)))),
         entry.lines.length > 12 && h("p.soft", {}, `and ${entry.lines.length - 12} more`),
-        entry.moment && h("div", {}, h("button.link.small", { "data-key": entry.moment.name, onclick: () => openMoment(entry.moment) }, "See the cluster at this moment")))];
+        entry.moment && h("div", {}, h("button.link.small", { "data-key": entry.moment.name, onclick: () => openMoment(entry.moment) }, "Show the status at this time")))];
     });
     return [
-      h("div.head", {}, h("h2", {}, "What happened"), h("label.check", {}, h("input", { type: "checkbox", "data-key": "log", checked: past.log, onchange: (event) => { past.log = event.target.checked; draw(); } }), "with the log")),
+      h("div.head", {}, h("h2", {}, "History"), h("label.check", {}, h("input", { type: "checkbox", "data-key": "log", checked: past.log, onchange: (event) => { past.log = event.target.checked; draw(); } }), "Include log")),
       past.error && h("p.sum.bad", {}, past.error),
-      rows.length ? h("ol.times", {}, rows) : h("p.soft", {}, past.loading ? "Looking …" : "Nothing is known. Decisions are saved on the node that was the coordinator then: open the page there."),
+      rows.length ? h("ol.times", {}, rows) : h("p.soft", {}, past.loading ? "Loading …" : "No history on this node. Scheduler inputs are saved on the node that was DC at the time; open the page there."),
       !past.end && past.moments.length ? h("div", {}, h("button", { "data-key": "older", onclick: () => loadPast(true) }, "Earlier")) : null,
     ];
   });
@@ -109,5 +109,5 @@ function backToNow() {
 
 function drawThen() {
   $("then").hidden = !seen.at;
-  part("then", [seen.at], () => seen.at ? [h("span", {}, `As it was on ${day(seen.at.at)} at ${clock(seen.at.at)}`), h("button.link", { "data-key": "back", onclick: () => { backToNow(); show("now"); } }, "Back to now")] : []);
+  part("then", [seen.at], () => seen.at ? [h("span", {}, `Status as of ${day(seen.at.at)} at ${clock(seen.at.at)}`), h("button.link", { "data-key": "back", onclick: () => { backToNow(); show("now"); } }, "Back to live status")] : []);
 }

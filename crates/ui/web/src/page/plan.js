@@ -3,17 +3,17 @@
 
 const TITLES = {
   move: (wish) => `Move ${wish.resource} to ${wish.node}`,
-  ban: (wish) => `Keep ${wish.resource} off ${wish.node}`,
-  clear: (wish) => `Forget moves and bans of ${wish.resource}`,
-  cleanup: (wish) => `Forget failures of ${wish.resource}`,
+  ban: (wish) => `Ban ${wish.resource} from ${wish.node}`,
+  clear: (wish) => `Clear moves and bans of ${wish.resource}`,
+  cleanup: (wish) => `Clean up failures of ${wish.resource}`,
   start: (wish) => `Start ${wish.resource}`,
   stop: (wish) => `Stop ${wish.resource}`,
   standby: (wish) => `Put ${wish.node} in standby`,
-  online: (wish) => `End the standby of ${wish.node}`,
-  maintenance: (wish) => `Maintenance on ${wish.node}`,
-  ready: (wish) => `End the maintenance of ${wish.node}`,
-  "maintenance-all": () => "Maintenance of the whole cluster",
-  "ready-all": () => "End the maintenance of the cluster",
+  online: (wish) => `Take ${wish.node} out of standby`,
+  maintenance: (wish) => `Put ${wish.node} in maintenance mode`,
+  ready: (wish) => `Take ${wish.node} out of maintenance mode`,
+  "maintenance-all": () => "Put the cluster in maintenance mode",
+  "ready-all": () => "Take the cluster out of maintenance mode",
   edit: () => "Change the configuration",
 };
 
@@ -25,30 +25,30 @@ async function plan(wish, title = TITLES[wish.deed](wish)) {
   const dialog = $("plan");
   const show = (...content) => dialog.replaceChildren(h("form", { method: "dialog", onsubmit: (event) => event.preventDefault() }, h("h2", { id: "plan-title" }, `${title}?`), ...content.flat(9).filter(Boolean)));
   const close = (label) => h("button", { type: "button", onclick: () => dialog.close() }, label);
-  show(h("p.soft", {}, "Working out what this would do …"), h("footer", {}, close("Not now")));
+  show(h("p.soft", {}, "Simulating the change …"), h("footer", {}, close("Cancel")));
   if (!dialog.open) dialog.showModal();
   let planned;
   try {
     planned = await ask("/api/v1/plan", wish);
-    if (!planned.report.plan) throw new Error(((planned.report.status.errors || {}).error || ["No plan could be made."]).join(" "));
+    if (!planned.report.plan) throw new Error(((planned.report.status.errors || {}).error || ["The simulation failed."]).join(" "));
   } catch (error) {
-    return show(h("div.sum.bad", {}, h("b", {}, "This cannot be done"), error.message), h("footer", {}, close("Close")));
+    return show(h("div.sum.bad", {}, h("b", {}, "The change is not possible"), error.message), h("footer", {}, close("Close")));
   }
-  const go = h("button.main", { type: "button", "data-deed": "do" }, "Do it");
+  const go = h("button.main", { type: "button", "data-deed": "do" }, "Apply");
   go.onclick = async () => {
     go.disabled = true;
-    go.textContent = "Doing it …";
+    go.textContent = "Applying …";
     try {
       const done = await ask("/api/v1/do", { ...wish, configuration: planned.configuration });
-      if (!done.ok) throw new Error(done.said.trim() || `The command ended with ${done.code}.`);
+      if (!done.ok) throw new Error(done.said.trim() || `The command exited with code ${done.code}.`);
       dialog.close();
       say(`Done: ${title}`);
       if (wish.deed === "edit") edited();
     } catch (error) {
-      show(h("div.sum.bad", {}, h("b", {}, "It was not done"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title) }, "Plan again")));
+      show(h("div.sum.bad", {}, h("b", {}, "The change failed"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title) }, "Preview again")));
     }
   };
-  show(drawPlan(planned), h("footer", {}, close("Not now"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page only shows the cluster.") : go));
+  show(drawPlan(planned), h("footer", {}, close("Cancel"), seen.me && seen.me["read-only"] ? h("p.soft", {}, "This page is read-only.") : go));
   (seen.me && seen.me["read-only"] ? dialog.querySelector("button") : go).focus();
 }
 
@@ -65,14 +65,14 @@ function drawPlan({ report, took, command }) {
   const time = hurt.reduce((sum, outcome) => sum + (known(outcome)["stop-ms"] || 0) + (outcome.fate === "stopped" ? 0 : known(outcome)["start-ms"] || 0), 0);
   const back = hurt.filter((outcome) => outcome.fate !== "stopped");
   const sum = !found.complete
-    ? ["bad", "The cluster would not come to rest", "It would go on changing things. Think again before you do this."]
+    ? ["bad", "The cluster would not settle", "It would keep scheduling actions. Review the change before applying it."]
     : fenced.length
-      ? ["bad", `${list(fenced.map((node) => node.node))} would lose power`, fenced.map((node) => node.reason).join("; ")]
+      ? ["bad", `${list(fenced.map((node) => node.node))} would be fenced`, fenced.map((node) => node.reason).join("; ")]
       : hurt.length && !back.length
-        ? ["warn", `${list(hurt.map((outcome) => outcome.id))} ${hurt.length > 1 ? "stop" : "stops"}`, "and will not be there for anybody until started again."]
+        ? ["warn", `${list(hurt.map((outcome) => outcome.id))} ${hurt.length > 1 ? "stop" : "stops"}`, "and will be unavailable until started again."]
         : hurt.length
-          ? ["warn", "Service is interrupted", time ? `For about ${duration(time)}: so long it took before to stop and start ${hurt.length > 1 ? "these" : "it"}.` : "How long it takes is not known: it was not done before."]
-          : ["good", "No service is interrupted", mine.length ? "" : "Nothing has to be done for it."];
+          ? ["warn", "Service is interrupted", time ? `For about ${duration(time)}, based on the last stop and start times.` : "The duration is unknown: no stop or start time is recorded."]
+          : ["good", "No service is interrupted", mine.length ? "" : "No actions are needed."];
   const row = (outcome) => {
     const from = (outcome.from || []).map((place) => place.node).join(", ");
     const to = (outcome.to || []).map((place) => place.node).join(", ");
@@ -82,10 +82,10 @@ function drawPlan({ report, took, command }) {
   return [
     h(`div.sum.${sum[0]}`, {}, h("b", {}, sum[1]), sum[2]),
     mine.length ? h("ul.fates", {}, mine.slice(0, 40).map(row), mine.length > 40 && h("li", {}, `and ${mine.length - 40} more`)) : null,
-    untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other stays as it is", "others stay as they are")}.`) : null,
-    anyway.length ? h("div", {}, h("h3", {}, "Going to happen anyway"), h("ul.fates", {}, anyway.slice(0, 20).map(row))) : null,
+    untouched && mine.length ? h("p.soft", {}, `${count(untouched, "other resource is unaffected", "other resources are unaffected")}.`) : null,
+    anyway.length ? h("div", {}, h("h3", {}, "Pending even without the change"), h("ul.fates", {}, anyway.slice(0, 20).map(row))) : null,
     (found["held-back"] || []).map((line) => h("p.soft", {}, capital(line))),
-    h("details", {}, h("summary", {}, "Step by step, and the command"),
+    h("details", {}, h("summary", {}, "Actions and command"),
       h("ol.steps", {}, (found.step || []).slice(0, 100).map((step) => h("li", {}, step))),
       h("pre", {}, command)),
   ];

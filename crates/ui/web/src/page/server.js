@@ -15,9 +15,9 @@ async function ask(path, body, method) {
   try {
     response = await fetch(path, { ...options, credentials: "same-origin" });
   } catch {
-    throw new Error("The server of this page does not answer.");
+    throw new Error("The web server is not reachable.");
   }
-  const answer = await response.json().catch(() => ({ error: `The server answers with ${response.status}, and without a reason.` }));
+  const answer = await response.json().catch(() => ({ error: `The server returned HTTP ${response.status}.` }));
   if (response.ok) return answer;
   if (response.status === 401 && !path.endsWith("/session")) logIn();
   const error = new Error(answer.error);

@@ -2,7 +2,7 @@
 // The page as a whole: which view is seen, keys, who has logged in, and the beginning.
 
 let view = "now";
-const VIEWS = { now: "Now", past: "What happened", edit: "Configuration" };
+const VIEWS = { now: "Status", past: "History", edit: "Configuration" };
 
 function show(name) {
   view = name;
@@ -55,7 +55,7 @@ function drawAll() {
   document.title = tone === "good" || !seen.loaded ? cluster : `${title} – ${cluster}`;
   part("views", [view, known], () => known ? Object.entries(VIEWS).map(([name, text]) => h("button", { "data-key": name, "aria-current": view === name && "page", onclick: () => show(name) }, text)) : []);
   part("account", [seen.me, seen.live], () => known ? [
-    seen.live ? h("span.row.small.soft", { title: "What you see is how it is" }, dot("good"), "live") : h("span.row.small", {}, dot("bad"), "connecting …"),
+    seen.live ? h("span.row.small.soft", { title: "Receiving live updates" }, dot("good"), "live") : h("span.row.small", {}, dot("bad"), "connecting …"),
     h("button.plain.small", { "data-key": "out", title: "Log out", onclick: logOut }, seen.me.user)] : []);
   drawThen();
   if (!known) return;
@@ -87,7 +87,7 @@ function logIn(error) {
       await enter({ user: user.value, password: password.value, key: password.value }).catch((refused) => logIn(refused.message));
     };
     return [h("form", { onsubmit: submit }, h("h2", {}, "Log in"),
-      h("p.soft", {}, "With your name and password on this machine. If the page was started by hand, open the address that was printed then."),
+      h("p.soft", {}, "Use your user name and password on this node. If the server printed a URL with a key, open that URL instead."),
       error && h("p.sum.bad", { role: "alert" }, error), h("label", {}, "Name", user), h("label", {}, "Password", password), go)];
   });
   draw();

@@ -10,7 +10,7 @@ async function why(resource, quietly, tries = instances() > 500 ? 0 : null) {
   if (!quietly) {
     panel.hidden = false;
     document.body.classList.add("asks");
-    panel.replaceChildren(whyHead(resource, "Finding out …"));
+    panel.replaceChildren(whyHead(resource, "Loading …"));
     panel.querySelector("button").focus();
   }
   let answer;
@@ -24,7 +24,7 @@ async function why(resource, quietly, tries = instances() > 500 ? 0 : null) {
   drawCalmly(() => {
     if (turn !== asked || panel.hidden) return;
     drawn.delete("why");
-    part("why", [said, errors], () => (said ? drawWhy(resource, said) : [whyHead(resource, errors || "It is not there any more.")]));
+    part("why", [said, errors], () => (said ? drawWhy(resource, said) : [whyHead(resource, errors || "The resource no longer exists.")]));
   });
 }
 
@@ -53,7 +53,7 @@ function withNodes(said) {
 function drawWhy(resource, said) {
   const now = where(said.now);
   const next = where(said.next);
-  const state = now === next ? (now === "nowhere" ? "Does not run" : `Runs on ${now}`) : `${now === "nowhere" ? "Does not run yet" : `Is on ${now}`}, and goes to ${next}`;
+  const state = now === next ? (now === "nowhere" ? "Not running" : `Running on ${now}`) : `${now === "nowhere" ? "Not running yet" : `Running on ${now}`}; next location: ${next}`;
   const detailed = withNodes(said);
   // Of a group it is said of its first member, by name.
   const choice = (detailed && detailed.choice) || said.choice;
@@ -68,18 +68,18 @@ function drawWhy(resource, said) {
       (said.note || []).map((note) => h("p.soft", {}, capital(note)))),
     seen.at ? null : h("div.row", {},
       deedButton(off ? "Start" : "Stop", { deed: off ? "start" : "stop", resource }),
-      moved && deedButton("Forget moves and bans", { deed: "clear", resource }),
+      moved && deedButton("Clear moves and bans", { deed: "clear", resource }),
       deedButton("Clean up", { deed: "cleanup", resource })),
-    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Node by node" : `Node by node, for ${detailed.resource}`), [...detailed.node].sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node))),
+    detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), [...detailed.node].sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node))),
     h("div", {}, h("h3", {}, "What would move it"),
-      changes.length ? changes.map(drawChange) : said.changes ? h("p.soft", {}, "No single change that was tried.") : h("button", { "data-key": "try", onclick: () => why(resource, false, 15) }, "Find out (this takes a while)"),
-      ((said.changes && said.changes.barred) || []).map((barred) => h("p.soft.small", {}, `Not to ${barred.node} by one change: ${(barred.reason || ["no single one is enough"]).join("; ")}`))),
-    said.part && said.part.length && h("details", {}, h("summary", {}, `Its parts (${said.part.length})`),
-      h("ul", {}, said.part.slice(0, 60).map((inner) => h("li", {}, h("b", {}, inner.resource), ` is on ${where(inner.now)}${where(inner.now) === where(inner.next) ? "" : `, goes to ${where(inner.next)}`}`, inner.choice && h("p.soft.small", {}, capital(inner.choice)))))),
+      changes.length ? changes.map(drawChange) : said.changes ? h("p.soft", {}, "None of the tested changes.") : h("button", { "data-key": "try", onclick: () => why(resource, false, 15) }, "Search (may take a while)"),
+      ((said.changes && said.changes.barred) || []).map((barred) => h("p.soft.small", {}, `No single change moves it to ${barred.node}: ${(barred.reason || ["several are needed"]).join("; ")}`))),
+    said.part && said.part.length && h("details", {}, h("summary", {}, `Members (${said.part.length})`),
+      h("ul", {}, said.part.slice(0, 60).map((inner) => h("li", {}, h("b", {}, inner.resource), ` is on ${where(inner.now)}${where(inner.now) === where(inner.next) ? "" : `, moves to ${where(inner.next)}`}`, inner.choice && h("p.soft.small", {}, capital(inner.choice)))))),
   ];
 }
 
-const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banned: ["bad", "kept off"] };
+const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banned: ["bad", "banned"] };
 
 function drawPlace(resource, node) {
   const [tone, text] = VERDICTS[node.verdict] || ["bad", node.verdict];
@@ -88,15 +88,15 @@ function drawPlace(resource, node) {
   const reasons = (node.reason || []).filter((reason) => !telling.some((term) => term.text === reason));
   return h(`div.place${node.verdict === "chosen" ? ".chosen" : ""}`, {},
     h("div.row", {}, h("span", {}, h("b", {}, node.name), " ", word(tone, text)),
-      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Keep off") : wish("move", "Move here")),
+      seen.at ? null : node.verdict === "chosen" ? wish("ban", "Ban") : wish("move", "Move here")),
     reasons.length ? h("ul.small.soft", {}, reasons.map((reason) => h("li", {}, capital(reason)))) : null,
     telling.length ? h("dl.terms.small.soft", {}, telling.map((term) => [h("dt", {}, score(term.value)), h("dd", {}, term.text)])) : null);
 }
 
-const score = (value) => (Math.abs(value) >= 1000000 ? (value < 0 ? "never" : "always") : value > 0 ? `+${value}` : String(value).replace("-", "−"));
+const score = (value) => (Math.abs(value) >= 1000000 ? (value < 0 ? "−INFINITY" : "+INFINITY") : value > 0 ? `+${value}` : String(value).replace("-", "−"));
 
 function drawChange(change) {
   return h("div.change", {},
-    h("div", {}, h("p", {}, capital(change.text)), h("p.soft.small", {}, `Then it ${change.to ? `goes to ${change.to}` : "runs nowhere"}${change.also ? `; also ${list(change.also, 3)}` : ""}`)),
-    change.command && !seen.at && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ deed: "command", command: change.command }, capital(change.text)) }, "See what it does"));
+    h("div", {}, h("p", {}, capital(change.text)), h("p.soft.small", {}, `Then it ${change.to ? `moves to ${change.to}` : "stops"}${change.also ? `; also ${list(change.also, 3)}` : ""}`)),
+    change.command && !seen.at && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ deed: "command", command: change.command }, capital(change.text)) }, "Preview"));
 }

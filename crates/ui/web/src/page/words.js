@@ -41,9 +41,9 @@ const BROKEN = ["does not run", "is blocked", "cannot be recovered", "has no pro
 const isWrong = (item) => BROKEN.includes(item.fortune);
 
 // What is wrong with the cluster as a whole.
-const troubles = () => [...(seen.trouble ? [{ tone: "bad", title: "The cluster cannot be seen", text: seen.trouble }] : []), ...sorted(seen.state.trouble)];
+const troubles = () => [...(seen.trouble ? [{ tone: "bad", title: "The cluster is not reachable", text: seen.trouble }] : []), ...sorted(seen.state.trouble)];
 
 function verdict() {
-  if (seen.trouble) return { tone: "bad", title: "The cluster cannot be seen", facts: "This page asks again all the time." };
-  return (seen.state.summary || {}).verdict || { tone: "busy", title: "Looking at the cluster …", facts: "" };
+  if (seen.trouble) return { tone: "bad", title: "The cluster is not reachable", facts: "Retrying automatically." };
+  return (seen.state.summary || {}).verdict || { tone: "busy", title: "Connecting to the cluster …", facts: "" };
 }

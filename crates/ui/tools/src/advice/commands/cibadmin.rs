@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes as calls of `cibadmin`, which can say everything.
+//! Renders changes as `cibadmin` commands, which can express any change.
 
 use super::steps::{Action, Step};
 use shell_quoting::{here_document, quote};

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes as `crm` takes them: one text that is loaded, and so becomes one change of the CIB.
-//!
-//! Decides: what `crm` can be told in its own words. It reads lines much as a shell does, and gets texts with quotes or
-//! letters beyond ASCII wrong; these go to `cibadmin`, as does what it has no words for. Given: changes. Leaves to others:
-//! `cibadmin`'s words.
+//! Renders changes as one `crm configure load`, which is a single CIB update. crm tokenizes like a shell and mishandles
+//! quotes and non-ASCII text; such values, and anything it cannot express, fall back to `cibadmin`.
 
 use super::difference::Section;
 use super::has_value;

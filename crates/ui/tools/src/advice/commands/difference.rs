@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What turns one configuration into another: section by section, which objects are made, changed and removed.
-//!
-//! Decides: that, and whether it leads to the same order of objects, which counts where the scheduler has no other reason.
-//! Given: two configurations. Leaves to others: how it is said (`cibadmin`, `crm`, `pcs`).
+//! Finds the objects created, modified and removed in each section, and whether applying these changes preserves their
+//! order, which the scheduler uses to break ties.
 
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole commands`: a configuration as the commands that make it again, or that make one of another.
-//!
-//! Decides: options, and what is said around the commands. Given: one CIB or two. Leaves to others: what is different
-//! (`difference`), and the words of each program (`cibadmin`, `crm`, `pcs`).
+//! `systole commands`: prints the `cibadmin`, `crm` or `pcs` commands that create or change a configuration.
 
 mod cibadmin;
 mod crm;
@@ -27,24 +24,23 @@ use std::path::PathBuf;
 use steps::{Action, Step, holds, steps};
 use xml::Element;
 
-/// Print the commands that make a configuration, or that change one into another
+/// Print the commands that create or change a configuration
 ///
-/// With one CIB (that of the cluster, if none is named), these are commands that make its configuration on a cluster that
-/// has none yet. With two, they turn the configuration of OLD into that of NEW. Nothing is changed by printing them.
+/// With one CIB (by default the live one), the commands create its configuration on an empty cluster. With two, they
+/// turn the configuration of OLD into that of NEW. The commands are printed, not run.
 ///
-/// The commands are those of cibadmin, crm or pcs. What crm or pcs have no words for is said as cibadmin. These two give
-/// ids of their own to what is inside of an object, and crm has an order of its own for resources; with cibadmin, all is
-/// the same.
+/// The output is for cibadmin, crm or pcs. Changes that crm or pcs cannot express fall back to cibadmin. Both generate
+/// their own IDs for nested elements, and crm reorders resources; only cibadmin reproduces the XML exactly.
 ///
-/// OLD and NEW are files ("-" for the standard input), or "live": the CIB of the cluster, or what CIB_file or CIB_shadow
-/// name. NEW may also be a configuration alone, or a patchset.
+/// OLD and NEW are files ("-" for stdin), or "live" for the live CIB, CIB_file or CIB_shadow. NEW may also be a
+/// configuration section or a patchset.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Notes:
 
-Each command works at once. To make all changes in one step, run them on a copy: with CIB_file (cibadmin, crm), 'pcs -f' \
-                  (pcs), or a shadow CIB (see crm_shadow). 'systole plan' tells what the cluster would do.
+Each command takes effect immediately. To make all changes in one step, run them on a copy: with CIB_file (cibadmin, crm), 'pcs -f' \
+                  (pcs), or a shadow CIB (see crm_shadow). 'systole plan' shows what the cluster would do.
 
-pcs asks agents for what they know, so its commands are for nodes on which these are installed.
+pcs reads agent meta-data, so run its commands on a node that has the agents installed.
 
 Examples:
 
@@ -52,19 +48,19 @@ Move the configuration to a new cluster:
 
 \tsystole commands > setup.sh
 
-What did somebody change since yesterday, as pcs would say it?
+Show the changes since yesterday as pcs commands:
 
 \tsystole commands --for pcs yesterday.xml live")]
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Whose commands: cibadmin (default), crm, or pcs
+    /// Target program: cibadmin (default), crm, or pcs
     #[arg(long = "for", value_name = "PROGRAM", default_value = "cibadmin", hide_default_value = true)]
     program: Program,
-    /// The CIB to make, or the one to change
+    /// The CIB to create, or to change if NEW is given
     #[arg(value_name = "OLD")]
     old: Option<PathBuf>,
-    /// What it is to become
+    /// The desired CIB
     #[arg(value_name = "NEW")]
     new: Option<PathBuf>,
 }
@@ -97,12 +93,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| work(options, &mut io::stdin(), out))
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }

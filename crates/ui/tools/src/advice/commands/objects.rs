@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Objects of a configuration in the terms that `crm` and `pcs` have for them.
-//!
-//! Decides: what has such terms. Whatever an element holds beyond them (rules, scores of sets, references, descriptions) makes
-//! it one that has none, and nothing of it is left out. Given: elements. Leaves to others: how the terms are spelled.
+//! Configuration objects as `crm` and `pcs` model them. An element with anything more (rules, set scores, references,
+//! descriptions) is not converted, so nothing is lost.
 
 use xml::Element;
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes as calls of `pcs`.
-//!
-//! Decides: what `pcs` can be told in its own words, and what it has to be kept from adding (a monitor, where there is none).
-//! Given: changes. Leaves to others: `cibadmin`'s words for all the rest.
+//! Renders changes as `pcs` commands, undoing the monitor that pcs adds by default. Anything else falls back to
+//! `cibadmin`.
 
 use super::has_value;
 use super::objects::{Pairs, Primitive, Resource, Rest, pairs};
@@ -16,7 +14,7 @@ const LINE_MAX: usize = 100;
 /// What keeps `pcs` from working on a configuration without harm: it writes all of it anew.
 pub(super) fn trap(configuration: &Element) -> Option<&'static str> {
     has_value(configuration, |value| value.contains('\n'))
-        .then_some("it makes blanks of line feeds in values")
+        .then_some("it replaces newlines in values with spaces")
 }
 
 /// The calls that make a change, if `pcs` has words for it.

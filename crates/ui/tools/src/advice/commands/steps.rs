@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The order in which changes are made, one after the other, so that every step leaves a configuration that is accepted.
-//!
-//! Decides: that order, and whether it holds: whatever is referred to has to be there, and no id twice. Given: what is
-//! different. Leaves to others: how a step is said.
+//! Orders changes so that every step leaves a valid configuration, without dangling references or duplicate IDs.
 
 use super::difference::Section;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The commands of `cibadmin`, run by `cibadmin`: a configuration comes out as it went in.
+//! Round-trip tests that run the generated commands through `cibadmin`.
 
 use super::*;
 use cib_client::upgrade::acceptable;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole rehearse`: whether nodes could be fenced, before one has to be.
-//!
-//! Decides: options, exit codes, who is asked. Given: the running cluster. Leaves to others: what has to be tried and what that
-//! means (`advice::rehearse`), talking with fencers (`stage`), the look (`report`).
+//! `systole rehearse`: tests whether nodes can be fenced. `advice::rehearse` selects the tests and evaluates their
+//! results.
 
 mod real;
 mod report;
@@ -32,24 +30,26 @@ const DANGERS: ExitCode = ExitCode::new(2);
 /// Rules about fencing that hold for the whole configuration; what others find is seen here by trying.
 const RULES: [&str; 6] = ["SL001", "SL002", "SL005", "SL007", "SL008", "SL009"];
 
-/// Find out whether nodes could be fenced, before one has to be
+/// Test whether nodes can be fenced
 ///
-/// Each device of each level is asked for the status of its node, by every node that might have to use it. So wrong addresses,
-/// passwords and plugs are found, devices that only their own victim can reach, and times that are too short. Nobody is fenced.
+/// Every node that may need a fence device queries it for the target's status, at each topology level. This finds wrong
+/// addresses, passwords and plugs, devices that only their own target can reach, and timeouts that are too short. No
+/// node is fenced.
 ///
-/// With --for-real, one node is: it has to be in standby, with nothing running. The others check that it was off, and it is
-/// switched on again. When that was done is kept with the node in the CIB, and 'systole lint' says when it is too long ago.
+/// With --for-real, one node is fenced. It must be in standby with no active resources. The other nodes verify that it
+/// is off, and it is then powered on again. The date is recorded in the node's CIB entry, and 'systole lint' reports
+/// when the last test is too old.
 ///
-/// Exit codes: 0 if all is well; 1 if fencing would work, but something should be mended; 2 if a node could not be fenced; 64
-/// for wrong usage, 102 if the cluster does not run here.
+/// Exit codes: 0 if there are no problems; 1 if fencing would work, with warnings; 2 if a node could not be fenced; 64
+/// for a usage error; 102 if the cluster is not running on this node.
 #[derive(Clone, Debug, Parser)]
 #[command(after_help = "Examples:
 
-Could all nodes be fenced?
+Test the fence devices of all nodes:
 
 \tsystole rehearse
 
-Is it true of node3?
+Fence node3 as a test:
 
 \tcrm_standby --node node3 --update on
 \tsystole rehearse --for-real node3
@@ -57,16 +57,16 @@ Is it true of node3?
 struct Options {
     #[command(flatten)]
     common: CommonOptions,
-    /// Fence the node, which has to be in standby, and see that it was off
+    /// Fence the node, which must be in standby, and verify that it is off
     #[arg(long)]
     for_real: bool,
-    /// How long each trial may take, in seconds
+    /// Timeout for each device test, in seconds
     #[arg(short = 't', long, value_name = "S", default_value_t = 20)]
     timeout: u32,
-    /// Say only what is wrong
+    /// Print only problems
     #[arg(short = 'q', long)]
     quiet: bool,
-    /// Only this node
+    /// Test only this node
     #[arg(value_name = "NODE")]
     node: Option<String>,
 }
@@ -85,12 +85,12 @@ impl Tool for Options {
     }
 }
 
-/// The program.
+/// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, work)
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the command-line definition, for the man page and completion.
 pub fn command() -> clap::Command {
     command_line::documentation::<Options>()
 }
@@ -100,12 +100,12 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let now = now();
     let parts = rehearse::parts(&cib, now, options.node.as_deref());
     if let (Some(node), true) = (&options.node, parts.is_empty()) {
-        return Err(Failure::new(ExitCode::NOSUCH, format_args!("there is no node {node}")));
+        return Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")));
     }
     let mut stage = Stage::open(options.timeout)?;
     if options.for_real {
         let node = options.node.as_deref();
-        let node = node.ok_or_else(|| Failure::usage("--for-real: which node? Expected NODE"))?;
+        let node = node.ok_or_else(|| Failure::usage("--for-real requires NODE"))?;
         return real::fence(&mut stage, &cib, now, node, &parts, out);
     }
     let trials = try_all(&mut stage, &parts, &rehearse::hosts(&cib, now))?;

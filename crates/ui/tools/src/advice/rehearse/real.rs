@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fences a node that runs nothing, and has the others see that it was off.
-//!
-//! Decides: what counts as off: a device that is asked again by another node says so, or, where none can tell, the cluster
-//! layer has lost the node; and never one without the other not contradicting. Leaves to others: the fencing.
+//! `--for-real`: fences an idle node and verifies that it is off. A device queried from another node must confirm this
+//! or, if none can, the cluster layer must lose the node. Neither may contradict the other.
 
 use super::report::count;
 use super::stage::Stage;
@@ -37,11 +35,11 @@ pub(super) fn fence(
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
     if let Some(why) = rehearse::why_not_for_real(cib, now, node) {
-        return Err(Failure::new(ExitCode::UNSAFE, format_args!("{node} is not fenced: {why}")));
+        return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
     }
     let local = live::ask_neighbours(now).node_name;
     if local.is_some_and(|local| local.eq_ignore_ascii_case(node)) {
-        return Err(Failure::new(ExitCode::UNSAFE, format_args!("this is {node}: run it on another node")));
+        return Err(Failure::new(ExitCode::UNSAFE, format_args!("{node} is the local node; run this command on another node")));
     }
     let begin = Instant::now();
     let result = stage.fence(node, "off")?;
@@ -67,7 +65,7 @@ fn witness(
     parts: &[Part],
 ) -> Result<String, Failure> {
     let lied = |who: &str| {
-        let text = format!("the fence device says that {node} is off, but {who}: it must not be relied on");
+        let text = format!("the fence device reports that {node} is off, but {who}: do not rely on this device");
         Err(Failure::new(ExitCode::ERROR, text))
     };
     let mut others = rehearse::hosts(cib, now);
@@ -78,10 +76,10 @@ fn witness(
     for (host, device) in others.iter().flat_map(|host| devices.iter().map(move |device| (host, device))) {
         match stage.is_off(host, device, node)? {
             Some(true) => {
-                witness = Some(format!("{} (asked by {host}) and the cluster layer", device.id));
+                witness = Some(format!("{} (queried from {host}) and the cluster layer", device.id));
                 break;
             }
-            Some(false) => return lied(&format!("{} tells {host} that it is on", device.id)),
+            Some(false) => return lied(&format!("{} reports to {host} that it is on", device.id)),
             None => {}
         }
     }
@@ -127,10 +125,10 @@ fn keep(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
 impl Message for Proof {
     fn text(&self, _quiet: bool) -> String {
         let (node, took) = (&self.node, seconds(self.took_ms));
-        let mut text = format!("{node} was off after {took}, as {} saw\n", self.witness);
+        let mut text = format!("{node} was off after {took}, confirmed by {}\n", self.witness);
         text += &match &self.stays_off {
-            None => format!("It is switched on again. When it is back: crm_standby --node {node} --delete\n"),
-            Some(why) => format!("It has to be switched on by hand: {why}\n"),
+            None => format!("Powered on again. After it rejoins, run: crm_standby --node {node} --delete\n"),
+            Some(why) => format!("Power it on manually: {why}\n"),
         };
         text
     }

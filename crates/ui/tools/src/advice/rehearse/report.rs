@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a rehearsal is told.
+//! The report of `systole rehearse`.
 
 use output::Style;
 use output::{Entry, Message};
@@ -40,7 +40,7 @@ impl Report {
                 Outcome::Absent => None,
             })
             .collect();
-        if words.is_empty() { self.style.bad("nobody can use it") } else { words.join(", ") }
+        if words.is_empty() { self.style.bad("no node can use it") } else { words.join(", ") }
     }
 
     /// Nodes that nothing would fence.
@@ -84,7 +84,7 @@ impl Message for Report {
             let (severity, target) = (self.severity(remark.severity), self.style.heading(&remark.target));
             let _ = writeln!(text, "{severity} {target}: {}", remark.text);
             if !quiet {
-                let _ = writeln!(text, "    to mend it: {}", remark.remedy);
+                let _ = writeln!(text, "    fix: {}", remark.remedy);
             }
         }
         for finding in &self.findings {
@@ -92,7 +92,7 @@ impl Message for Report {
             let name = self.style.heading(&format!("{} {}", rule.id, rule.name));
             let _ = writeln!(text, "{} {name}: {}", self.severity(rule.severity), finding.text);
             if !quiet {
-                let _ = writeln!(text, "    to mend it: {}", rule.remedy);
+                let _ = writeln!(text, "    fix: {}", rule.remedy);
             }
         }
         self.style.fit(text + &self.verdict())

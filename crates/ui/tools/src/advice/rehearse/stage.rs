@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Talks with this node's fencer, and through it with those of other nodes.
-//!
-//! Decides: what a device is asked, and what its answer means. Leaves to others: which devices, and where.
+//! Queries fence devices on any node through the local fencer.
 
 use diagnostics::Failure;
 use ::advice::rehearse::{Outcome, Prop, WATCHDOG};
