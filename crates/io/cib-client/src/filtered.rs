@@ -24,7 +24,7 @@ pub fn is_filtered(access: &mut CibAccess, view: &Element) -> bool {
         {
             return false;
         }
-        CibAccess::Live { .. } | CibAccess::Far { .. } => {}
+        CibAccess::Live { .. } | CibAccess::Remote { .. } => {}
     }
     let ping = Command::new(Operation::Ping.as_str(), 0, option::SCOPE_LOCAL);
     let pong = access.call(ping, PING_TIMEOUT).ok().and_then(|answer| answer.data);

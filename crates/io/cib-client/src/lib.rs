@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Client access to a CIB: through the local CIB manager, a remote one, or in a file or shadow copy.
 //!
-//! The environment selects the location ([`CibPlace`]) and the ACL user (`CIB_user`). On files, the CIB manager's
+//! The environment selects the location ([`CibLocation`]) and the ACL user (`CIB_user`). On files, the CIB manager's
 //! operations run in-process. [`CibAccess`] sends raw commands; [`CibSession`] wraps the common ones.
 
 mod document;
@@ -18,8 +18,8 @@ pub use document::{
     DocumentError, read_bytes_or_stdin, read_file, read_file_or_stdin, read_pipe, with_status,
 };
 pub use node_level::node_level;
-pub use remote_cib::{FarError, FarManager};
-pub use location::{CibPlace, ShadowNameError, make_shadow_folder, shadow_file};
+pub use remote_cib::{RemoteError, RemoteCib};
+pub use location::{CibLocation, ShadowNameError, make_shadow_folder, shadow_file};
 pub use session::{CibSession, Refused};
 pub use write::{WriteError, bytes_for, bytes_of, replace_file};
 
@@ -51,7 +51,7 @@ pub enum AccessError {
     Message(#[from] CibMessageError),
     /// The remote connection failed.
     #[error(transparent)]
-    Far(#[from] FarError),
+    Remote(#[from] RemoteError),
     #[error(transparent)]
     ShadowName(#[from] ShadowNameError),
     #[error("{}", .0.place_and_problem())]
@@ -76,7 +76,7 @@ impl AccessError {
             AccessError::Request(ipc::RequestError::Timeout { .. }) => ExitCode::TIMEOUT,
             AccessError::Request(_) => ExitCode::DISCONNECT,
             AccessError::Message(_) => ExitCode::PROTOCOL,
-            AccessError::Far(error) => error.exit_code(),
+            AccessError::Remote(error) => error.exit_code(),
             AccessError::ShadowName(_) => ExitCode::USAGE,
             AccessError::File(error) if error.is_absent() => ExitCode::NOSUCH,
             AccessError::File(_) | AccessError::Invalid { .. } => ExitCode::CONFIG,
@@ -88,7 +88,7 @@ impl AccessError {
     pub fn reason(&self) -> String {
         match self {
             AccessError::Connect(_) => "Transport endpoint is not connected".to_owned(),
-            AccessError::Far(error) => error.reason().to_owned(),
+            AccessError::Remote(error) => error.reason().to_owned(),
             AccessError::ShadowName(_) => "Invalid argument".to_owned(),
             // The user set the path, so it need not be repeated.
             AccessError::File(error) if error.is_absent() => "No such device or address".to_owned(),
@@ -151,8 +151,8 @@ pub enum CibAccess {
         last_call: i32,
     },
     /// A remote CIB manager.
-    Far {
-        manager: Box<FarManager>,
+    Remote {
+        manager: Box<RemoteCib>,
         /// The last call ID used.
         last_call: i32,
     },
@@ -172,18 +172,18 @@ pub enum CibAccess {
 impl CibAccess {
     /// Opens the CIB that the environment selects. `program` is the client name sent to the CIB manager.
     pub fn open(program: &str) -> Result<CibAccess, AccessError> {
-        CibAccess::open_place(CibPlace::from_environment()?, program)
+        CibAccess::open_at(CibLocation::from_environment()?, program)
     }
 
     /// Opens the CIB at `place`.
-    pub fn open_place(place: CibPlace, program: &str) -> Result<CibAccess, AccessError> {
+    pub fn open_at(place: CibLocation, program: &str) -> Result<CibAccess, AccessError> {
         match place {
-            CibPlace::Live => CibAccess::open_live(program),
-            CibPlace::Remote => {
-                Ok(CibAccess::Far { manager: Box::new(FarManager::connect()?), last_call: 1 })
+            CibLocation::Live => CibAccess::open_live(program),
+            CibLocation::Remote => {
+                Ok(CibAccess::Remote { manager: Box::new(RemoteCib::connect()?), last_call: 1 })
             }
-            CibPlace::File(path) | CibPlace::Shadow { path, .. } => CibAccess::open_file(path),
-            CibPlace::Stdin => CibAccess::of(None, read_pipe(&mut std::io::stdin().lock())?),
+            CibLocation::File(path) | CibLocation::Shadow { path, .. } => CibAccess::open_file(path),
+            CibLocation::Stdin => CibAccess::of(None, read_pipe(&mut std::io::stdin().lock())?),
         }
     }
 
@@ -220,7 +220,7 @@ impl CibAccess {
                 let command = Command { call_id: *last_call, options, ..command };
                 Ok(Answer::of(Reply::from_xml(&client.request(&command.to_xml(), Some(timeout))?)?))
             }
-            CibAccess::Far { manager, last_call } => {
+            CibAccess::Remote { manager, last_call } => {
                 *last_call += 1;
                 let options = command.options | option::SYNC;
                 // The server uses the authenticated user.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One-shot queries of the CIB manager, the controller and pacemakerd.
 
-use crate::{AccessError, CibAccess, CibPlace};
+use crate::{AccessError, CibAccess, CibLocation};
 use diagnostics::Failure;
 use crate::filtered;
 use ::cib::Operation;
@@ -76,7 +76,7 @@ fn query(cib: &mut CibAccess) -> Result<Element, LiveError> {
 
 /// Status information that is not in the CIB. A field is `None` if its daemon did not reply.
 #[derive(Clone, Debug, Default)]
-pub struct Neighbours {
+pub struct DaemonInfo {
     /// The state of pacemakerd.
     pub pacemakerd_state: Option<String>,
     /// This node's name.
@@ -84,15 +84,15 @@ pub struct Neighbours {
 }
 
 /// Queries pacemakerd's state and the local node name. Both are `None` unless the CIB is the local live one.
-pub fn ask_neighbours(now: WallTime) -> Neighbours {
-    if !matches!(CibPlace::from_environment(), Ok(CibPlace::Live)) {
-        return Neighbours::default();
+pub fn query_daemons(now: WallTime) -> DaemonInfo {
+    if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
+        return DaemonInfo::default();
     }
     let ask = |server, task| ask_once(server, task, "crm_mon", now, None).ok().flatten();
     let ping = ask("pacemakerd", "ping");
     let node = ask("crmd", "node-info");
     let attr = |element: Option<Element>, name: &str| element?.attr(name).map(str::to_owned);
-    Neighbours { pacemakerd_state: attr(ping, "pacemakerd_state"), node_name: attr(node, "uname") }
+    DaemonInfo { pacemakerd_state: attr(ping, "pacemakerd_state"), node_name: attr(node, "uname") }
 }
 
 /// Sends one request without a hello message. Returns the reply's payload, or `None` on timeout.

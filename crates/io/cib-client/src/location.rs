@@ -13,7 +13,7 @@ pub type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
 /// The location of a CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CibPlace {
+pub enum CibLocation {
     /// The local CIB manager.
     Live,
     /// A remote CIB manager.
@@ -32,35 +32,35 @@ pub enum CibPlace {
 #[error("Invalid shadow name '{0}': it must not be empty or contain slashes or control characters")]
 pub struct ShadowNameError(pub String);
 
-impl CibPlace {
+impl CibLocation {
     /// Reads the process environment.
-    pub fn from_environment() -> Result<CibPlace, ShadowNameError> {
-        CibPlace::of(&process_variable)
+    pub fn from_environment() -> Result<CibLocation, ShadowNameError> {
+        CibLocation::of(&process_variable)
     }
 
     /// Reads the process environment, ignoring `CIB_shadow`.
-    pub fn beneath_shadow() -> CibPlace {
-        CibPlace::unshadowed(&process_variable)
+    pub fn beneath_shadow() -> CibLocation {
+        CibLocation::unshadowed(&process_variable)
     }
 
     /// Reads the given environment.
-    pub fn of(environment: Environment<'_>) -> Result<CibPlace, ShadowNameError> {
+    pub fn of(environment: Environment<'_>) -> Result<CibLocation, ShadowNameError> {
         match set(environment, "CIB_shadow") {
             Some(name) => {
                 let name = name.to_string_lossy().into_owned();
                 let path = shadow_file_of(environment, &name)?;
-                Ok(CibPlace::Shadow { name, path })
+                Ok(CibLocation::Shadow { name, path })
             }
-            None => Ok(CibPlace::unshadowed(environment)),
+            None => Ok(CibLocation::unshadowed(environment)),
         }
     }
 
-    fn unshadowed(environment: Environment<'_>) -> CibPlace {
+    fn unshadowed(environment: Environment<'_>) -> CibLocation {
         match set(environment, "CIB_file") {
-            Some(file) if file == "-" => CibPlace::Stdin,
-            Some(file) => CibPlace::File(PathBuf::from(file)),
-            None if set(environment, "CIB_port").is_some() => CibPlace::Remote,
-            None => CibPlace::Live,
+            Some(file) if file == "-" => CibLocation::Stdin,
+            Some(file) => CibLocation::File(PathBuf::from(file)),
+            None if set(environment, "CIB_port").is_some() => CibLocation::Remote,
+            None => CibLocation::Live,
         }
     }
 }
@@ -135,22 +135,22 @@ pub(super) fn process_variable(name: &str) -> Option<OsString> {
 mod tests {
     use super::*;
 
-    fn place(variables: &[(&str, &str)]) -> Result<CibPlace, ShadowNameError> {
+    fn place(variables: &[(&str, &str)]) -> Result<CibLocation, ShadowNameError> {
         let variable = |name: &str| {
             variables.iter().find(|(known, _)| *known == name).map(|(_, value)| OsString::from(value))
         };
-        CibPlace::of(&variable)
+        CibLocation::of(&variable)
     }
 
     #[test]
     fn a_shadow_copy_comes_before_a_file_before_the_network_before_this_node() {
         let all = [("CIB_shadow", "x"), ("CIB_shadow_dir", "/d"), ("CIB_file", "/f"), ("CIB_port", "1")];
-        let shadow = CibPlace::Shadow { name: "x".into(), path: "/d/shadow.x".into() };
+        let shadow = CibLocation::Shadow { name: "x".into(), path: "/d/shadow.x".into() };
         assert_eq!(place(&all), Ok(shadow));
-        assert_eq!(place(&all[2..]), Ok(CibPlace::File("/f".into())));
-        assert_eq!(place(&all[3..]), Ok(CibPlace::Remote));
-        assert_eq!(place(&[("CIB_shadow", ""), ("CIB_file", "")]), Ok(CibPlace::Live));
-        assert_eq!(place(&[("CIB_file", "-")]), Ok(CibPlace::Stdin));
+        assert_eq!(place(&all[2..]), Ok(CibLocation::File("/f".into())));
+        assert_eq!(place(&all[3..]), Ok(CibLocation::Remote));
+        assert_eq!(place(&[("CIB_shadow", ""), ("CIB_file", "")]), Ok(CibLocation::Live));
+        assert_eq!(place(&[("CIB_file", "-")]), Ok(CibLocation::Stdin));
     }
 
     #[test]
@@ -159,6 +159,6 @@ mod tests {
             assert_eq!(place(&[("CIB_shadow", name)]), Err(ShadowNameError(name.into())));
         }
         let odd = place(&[("CIB_shadow", ".."), ("CIB_shadow_dir", "/d")]);
-        assert_eq!(odd, Ok(CibPlace::Shadow { name: "..".into(), path: "/d/shadow...".into() }));
+        assert_eq!(odd, Ok(CibLocation::Shadow { name: "..".into(), path: "/d/shadow...".into() }));
     }
 }

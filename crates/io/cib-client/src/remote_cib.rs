@@ -17,13 +17,13 @@ use tokio::time::timeout;
 use xml::Element;
 
 /// Timeout for the TCP connection, and again for the TLS handshake.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Login timeout; PAM can be slow.
-const LOGIN: Duration = Duration::from_secs(60);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An error on a remote CIB connection.
 #[derive(Debug, thiserror::Error)]
-pub enum FarError {
+pub enum RemoteError {
     #[error("CIB_port is '{0}', expected a port from 1 to 65535: the 'remote-tls-port' of the cluster's CIB")]
     Port(String),
     #[error("Could not read the password ({0}): set CIB_passwd")]
@@ -41,7 +41,7 @@ pub enum FarError {
         "{0}: {1} (set CIB_encrypted=false only for 'remote-clear-port'; both sides need the same \
          type of TLS credentials)"
     )]
-    Introduction(String, LinkError),
+    Handshake(String, LinkError),
     /// The credentials are wrong, or the user is not a cluster administrator.
     #[error(
         "{0} rejected the login of {1}: check the password, and that the user is in group \
@@ -51,30 +51,30 @@ pub enum FarError {
     #[error("lost the connection to {0}: {1}")]
     Lost(String, LinkError),
     #[error("{0} did not reply within {1:?}")]
-    Late(String, Duration),
+    Timeout(String, Duration),
     /// The reply is malformed.
     #[error(transparent)]
     Message(#[from] CibMessageError),
 }
 
-impl FarError {
+impl RemoteError {
     pub fn exit_code(&self) -> ExitCode {
         match self {
-            FarError::Port(_) => ExitCode::USAGE,
-            FarError::Settings(_) => ExitCode::CONFIG,
-            FarError::Refused(..) | FarError::Message(_) => ExitCode::PROTOCOL,
-            FarError::Late(..) => ExitCode::TIMEOUT,
-            FarError::Password(_) | FarError::System(_) => ExitCode::OSERR,
-            FarError::Connect(..) | FarError::Introduction(..) | FarError::Lost(..) => ExitCode::DISCONNECT,
+            RemoteError::Port(_) => ExitCode::USAGE,
+            RemoteError::Settings(_) => ExitCode::CONFIG,
+            RemoteError::Refused(..) | RemoteError::Message(_) => ExitCode::PROTOCOL,
+            RemoteError::Timeout(..) => ExitCode::TIMEOUT,
+            RemoteError::Password(_) | RemoteError::System(_) => ExitCode::OSERR,
+            RemoteError::Connect(..) | RemoteError::Handshake(..) | RemoteError::Lost(..) => ExitCode::DISCONNECT,
         }
     }
 
     /// Returns Pacemaker's text for this error.
     pub fn reason(&self) -> &'static str {
         match self {
-            FarError::Port(_) | FarError::Settings(_) => "Invalid argument",
-            FarError::Refused(..) | FarError::Message(_) => "Protocol error",
-            FarError::Late(..) => "Timer expired",
+            RemoteError::Port(_) | RemoteError::Settings(_) => "Invalid argument",
+            RemoteError::Refused(..) | RemoteError::Message(_) => "Protocol error",
+            RemoteError::Timeout(..) => "Timer expired",
             _ => "Transport endpoint is not connected",
         }
     }
@@ -82,7 +82,7 @@ impl FarError {
 
 /// Server address and login settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Callee {
+struct Endpoint {
     server: String,
     port: u16,
     user: String,
@@ -90,13 +90,13 @@ struct Callee {
     key: Option<PathBuf>,
 }
 
-impl Callee {
-    fn of(environment: Environment<'_>) -> Result<Callee, FarError> {
+impl Endpoint {
+    fn of(environment: Environment<'_>) -> Result<Endpoint, RemoteError> {
         let text = |name| set(environment, name).map(|value| value.to_string_lossy().into_owned());
         let port = text("CIB_port").unwrap_or_default();
-        Ok(Callee {
+        Ok(Endpoint {
             server: text("CIB_server").unwrap_or_else(|| "localhost".to_owned()),
-            port: port.trim().parse().ok().filter(|&port| port != 0).ok_or(FarError::Port(port))?,
+            port: port.trim().parse().ok().filter(|&port| port != 0).ok_or(RemoteError::Port(port))?,
             user: text("CIB_user").unwrap_or_else(|| "hacluster".to_owned()),
             // Never send a password in clear text unless requested.
             encrypted: text("CIB_encrypted").and_then(|value| parse_bool(&value)).unwrap_or(true),
@@ -108,65 +108,65 @@ impl Callee {
         format!("{}:{}", self.server, self.port)
     }
 
-    async fn connect(&self, password: &str) -> Result<Connection, FarError> {
-        let refused = |why: String| FarError::Connect(self.name(), why);
-        let stream = timeout(PATIENCE, TcpStream::connect((self.server.as_str(), self.port))).await;
-        let stream = stream.map_err(|_| refused(format!("timed out after {} s", PATIENCE.as_secs())))?;
+    async fn connect(&self, password: &str) -> Result<Connection, RemoteError> {
+        let refused = |why: String| RemoteError::Connect(self.name(), why);
+        let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect((self.server.as_str(), self.port))).await;
+        let stream = stream.map_err(|_| refused(format!("timed out after {} s", CONNECT_TIMEOUT.as_secs())))?;
         let stream = stream.map_err(|error| refused(error.to_string()))?;
-        let mut connection = self.introduce(stream).await?;
+        let mut connection = self.handshake(stream).await?;
         let login = Element::new("cib_command")
             .with_attr("op", "authenticate")
             .with_attr("user", &self.user)
             .with_attr("password", password)
             .with_attr("hidden", "password");
-        connection.send(&login).map_err(|error| FarError::Lost(self.name(), error))?;
-        let answer = timeout(LOGIN, connection.next_message()).await;
-        let answer = answer.map_err(|_| FarError::Late(self.name(), LOGIN))?;
+        connection.send(&login).map_err(|error| RemoteError::Lost(self.name(), error))?;
+        let answer = timeout(LOGIN_TIMEOUT, connection.next_message()).await;
+        let answer = answer.map_err(|_| RemoteError::Timeout(self.name(), LOGIN_TIMEOUT))?;
         match answer {
             Ok(answer) if answer.attr("cib_op") == Some("register") => Ok(connection),
-            Err(error @ LinkError::Tls(_)) => Err(FarError::Introduction(self.name(), error)),
+            Err(error @ LinkError::Tls(_)) => Err(RemoteError::Handshake(self.name(), error)),
             // The server rejects a login by disconnecting.
-            _ => Err(FarError::Refused(self.name(), self.user.clone())),
+            _ => Err(RemoteError::Refused(self.name(), self.user.clone())),
         }
     }
 
-    async fn introduce(&self, stream: TcpStream) -> Result<Connection, FarError> {
+    async fn handshake(&self, stream: TcpStream) -> Result<Connection, RemoteError> {
         let agreed = if self.encrypted {
             let settings = Settings::of_cib_client();
             let credentials = settings.cib_client(&self.user, self.key.as_deref())?;
-            Connection::agree(stream, TlsSide::Client, &credentials, &settings, PATIENCE).await
+            Connection::agree(stream, TlsSide::Client, &credentials, &settings, CONNECT_TIMEOUT).await
         } else {
             Connection::in_clear_text(stream)
         };
-        agreed.map_err(|error| FarError::Introduction(self.name(), error))
+        agreed.map_err(|error| RemoteError::Handshake(self.name(), error))
     }
 }
 
 /// A connection to the CIB manager of another machine.
-pub struct FarManager {
+pub struct RemoteCib {
     runtime: Runtime,
     connection: Connection,
     name: String,
 }
 
-impl FarManager {
+impl RemoteCib {
     /// Connects and logs in to the server named in the environment.
-    pub fn connect() -> Result<FarManager, FarError> {
-        let callee = Callee::of(&process_variable)?;
-        FarManager::log_in(&callee, &password()?)
+    pub fn connect() -> Result<RemoteCib, RemoteError> {
+        let endpoint = Endpoint::of(&process_variable)?;
+        RemoteCib::log_in(&endpoint, &password()?)
     }
 
-    fn log_in(callee: &Callee, password: &str) -> Result<FarManager, FarError> {
+    fn log_in(endpoint: &Endpoint, password: &str) -> Result<RemoteCib, RemoteError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let runtime = runtime.map_err(FarError::System)?;
-        let connection = runtime.block_on(callee.connect(password))?;
-        Ok(FarManager { runtime, connection, name: callee.name() })
+        let runtime = runtime.map_err(RemoteError::System)?;
+        let connection = runtime.block_on(endpoint.connect(password))?;
+        Ok(RemoteCib { runtime, connection, name: endpoint.name() })
     }
 
     /// Sends a command and waits for its reply.
-    pub fn call(&mut self, command: &Command, patience: Duration) -> Result<Reply, FarError> {
+    pub fn call(&mut self, command: &Command, limit: Duration) -> Result<Reply, RemoteError> {
         let (connection, name) = (&mut self.connection, &self.name);
-        let lost = |error| FarError::Lost(name.clone(), error);
+        let lost = |error| RemoteError::Lost(name.clone(), error);
         connection.send(&command.to_xml()).map_err(lost)?;
         let number = command.call_id.to_string();
         let answer = async {
@@ -178,14 +178,14 @@ impl FarManager {
                 }
             }
         };
-        let answer = self.runtime.block_on(async { timeout(patience, answer).await });
-        let answer = answer.map_err(|_| FarError::Late(name.clone(), patience))?;
+        let answer = self.runtime.block_on(async { timeout(limit, answer).await });
+        let answer = answer.map_err(|_| RemoteError::Timeout(name.clone(), limit))?;
         Ok(Reply::from_xml(&answer.map_err(lost)?)?)
     }
 }
 
 /// Returns `CIB_passwd`, or prompts once per process.
-fn password() -> Result<String, FarError> {
+fn password() -> Result<String, RemoteError> {
     static TYPED: OnceLock<String> = OnceLock::new();
     if let Some(password) = process_variable("CIB_passwd") {
         return Ok(password.to_string_lossy().into_owned());
@@ -193,7 +193,7 @@ fn password() -> Result<String, FarError> {
     if let Some(password) = TYPED.get() {
         return Ok(password.clone());
     }
-    let password = ask_for_password().map_err(FarError::Password)?;
+    let password = ask_for_password().map_err(RemoteError::Password)?;
     Ok(TYPED.get_or_init(|| password).clone())
 }
 
@@ -226,9 +226,9 @@ mod tests {
     use super::*;
     use std::ffi::OsString;
 
-    fn callee(pairs: &[(&str, &str)]) -> Result<Callee, FarError> {
+    fn endpoint(pairs: &[(&str, &str)]) -> Result<Endpoint, RemoteError> {
         let find = |name: &str| pairs.iter().find(|(known, _)| *known == name);
-        Callee::of(&|name| find(name).map(|(_, value)| OsString::from(value)))
+        Endpoint::of(&|name| find(name).map(|(_, value)| OsString::from(value)))
     }
 
     /// Starts a server that accepts one login and answers one request, after a stale reply.
@@ -265,23 +265,23 @@ mod tests {
 
     #[test]
     fn who_is_let_in_gets_answers() {
-        let callee = |port: u16| {
-            callee(&[("CIB_port", &port.to_string()), ("CIB_server", "127.0.0.1"), ("CIB_encrypted", "no")])
+        let endpoint = |port: u16| {
+            endpoint(&[("CIB_port", &port.to_string()), ("CIB_server", "127.0.0.1"), ("CIB_encrypted", "no")])
                 .unwrap()
         };
-        let mut far = FarManager::log_in(&callee(manager("right")), "right").unwrap();
-        let answer = far.call(&Command::new("cib_query", 7, 0), PATIENCE).unwrap();
+        let mut client = RemoteCib::log_in(&endpoint(manager("right")), "right").unwrap();
+        let answer = client.call(&Command::new("cib_query", 7, 0), CONNECT_TIMEOUT).unwrap();
         assert_eq!(answer.data.unwrap().attr("epoch"), Some("7"));
-        let refusal = FarManager::log_in(&callee(manager("right")), "wrong").err().unwrap();
-        assert!(matches!(refusal, FarError::Refused(..)), "{refusal}");
+        let refusal = RemoteCib::log_in(&endpoint(manager("right")), "wrong").err().unwrap();
+        assert!(matches!(refusal, RemoteError::Refused(..)), "{refusal}");
     }
 
     #[test]
     fn the_environment_says_who_is_called() {
-        let found = callee(&[("CIB_port", "1234")]).unwrap();
+        let found = endpoint(&[("CIB_port", "1234")]).unwrap();
         assert_eq!((found.name().as_str(), found.user.as_str()), ("localhost:1234", "hacluster"));
         assert!(found.encrypted, "unless somebody says otherwise");
-        let found = callee(&[
+        let found = endpoint(&[
             ("CIB_port", "1"),
             ("CIB_encrypted", "false"),
             ("CIB_server", "n1"),
@@ -290,7 +290,7 @@ mod tests {
         let found = found.unwrap();
         assert_eq!((found.name().as_str(), found.user.as_str(), found.encrypted), ("n1:1", "ann", false));
         for wrong in ["0", "-1", "65536", "tls"] {
-            assert!(matches!(callee(&[("CIB_port", wrong)]), Err(FarError::Port(_))), "{wrong}");
+            assert!(matches!(endpoint(&[("CIB_port", wrong)]), Err(RemoteError::Port(_))), "{wrong}");
         }
     }
 }

@@ -9,12 +9,12 @@ use xml::Element;
 
 /// Returns the CIB upgraded to the newest schema series. Passes upgrade notes to `tell` line by line, as well as the
 /// validation errors of a CIB that cannot be upgraded.
-pub fn acceptable(cib: &Element, mut tell: impl FnMut(String)) -> Result<Element, Unacceptable> {
+pub fn acceptable(cib: &Element, mut report: impl FnMut(String)) -> Result<Element, Unacceptable> {
     match upgrade::acceptable(cib, CompatLevel::NEWEST) {
         Ok(accepted) => {
-            tell_events(&accepted.events, Some(Severity::Debug), &mut tell);
+            report_events(&accepted.events, Some(Severity::Debug), &mut report);
             if accepted.unchecked {
-                tell(
+                report(
                     "Schema validation of configuration is disabled (support for validate-with set to \"none\" is \
                      deprecated and will be removed in a future release)"
                         .to_owned(),
@@ -23,25 +23,25 @@ pub fn acceptable(cib: &Element, mut tell: impl FnMut(String)) -> Result<Element
             Ok(accepted.cib)
         }
         Err(refusal) => {
-            tell_events(&refusal.events, Some(Severity::Debug), &mut tell);
-            schema::validate(cib).into_iter().for_each(|issue| tell(issue.to_string()));
+            report_events(&refusal.events, Some(Severity::Debug), &mut report);
+            schema::validate(cib).into_iter().for_each(|issue| report(issue.to_string()));
             Err(refusal)
         }
     }
 }
 
 /// Reports upgrade notes down to severity `down_to` (`None`: no notes), and other events if they are traced.
-pub fn tell_events(events: &[Event], down_to: Option<Severity>, mut tell: impl FnMut(String)) {
+pub fn report_events(events: &[Event], down_to: Option<Severity>, mut report: impl FnMut(String)) {
     let log = Log::of_environment();
     for event in events {
         match (event, event.function()) {
             (Event::Note(note), _) if Some(note.severity()) <= down_to => {
-                note.lines().iter().for_each(|line| tell(format!("{}{line}", note.label())));
+                note.lines().iter().for_each(|line| report(format!("{}{line}", note.label())));
             }
             (event, Some(function)) if log.is_traced(function) => {
                 log.line(event.level().into(), Source { file: "schemas", function }, event)
                     .into_iter()
-                    .for_each(&mut tell);
+                    .for_each(&mut report);
             }
             _ => {}
         }

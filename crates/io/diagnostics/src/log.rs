@@ -44,7 +44,7 @@ impl From<Severity> for Level {
 
 impl Level {
     /// Returns the verbosity that enables this level. Verbosity 3 is Pacemaker's notice level.
-    const fn loudness(self) -> u8 {
+    const fn verbosity(self) -> u8 {
         match self {
             Level::Critical | Level::Error => 1,
             Level::Warning => 2,
@@ -127,7 +127,7 @@ impl Log {
     /// Formats a line, or returns `None` if it is filtered out.
     pub fn line(&self, level: Level, source: Source, text: impl Display) -> Option<String> {
         let Source { file, function } = source;
-        let wanted = self.levels >= level.loudness() || self.is_traced(function);
+        let wanted = self.levels >= level.verbosity() || self.is_traced(function);
         // There is no meaningful line number.
         let place = if self.with_files { format!("@{file}.c:0") } else { String::new() };
         wanted.then(|| format!("({function}{place}) \t{}: {text}", level.word()))
@@ -137,7 +137,7 @@ impl Log {
     pub fn issue(&self, issue: &ConfigIssue) -> Option<String> {
         let level = Level::from(issue.severity);
         let Some(function) = issue.function else {
-            return (self.levels >= level.loudness()).then(|| format!("{}: {issue}", level.word()));
+            return (self.levels >= level.verbosity()).then(|| format!("{}: {issue}", level.word()));
         };
         let file = if function == "invert_action" { "pcmk_sched_ordering" } else { "unpack" };
         self.line(level, Source { file, function }, issue)
@@ -149,7 +149,7 @@ impl Log {
         let (shown, before) = window(line, error.at.column);
         let mark = " ".repeat(before) + "^";
         let reason =
-            format!("Entity: line {}: parser error : {}", error.at.line, libxml_words(text, &error.kind));
+            format!("Entity: line {}: parser error : {}", error.at.line, libxml_message(text, &error.kind));
 let source = Source { file: "xml_display", function: "pcmk__log_xmllib_err" };
 let line = |part| self.line(Level::Error, source, format_args!("XML Error: {part}"));
 [reason, shown, mark].into_iter().filter_map(line).collect()
@@ -165,7 +165,7 @@ fn window(line: &str, column: usize) -> (String, usize) {
 }
 
 /// Returns libxml2's message for the error if it has one, or else ours.
-fn libxml_words(text: &str, kind: &ParseErrorKind) -> String {
+fn libxml_message(text: &str, kind: &ParseErrorKind) -> String {
     match kind {
         ParseErrorKind::Empty if text.is_empty() => "Document is empty".to_owned(),
         ParseErrorKind::StrayText if text.trim_start().starts_with('<') => {
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn known_reasons_have_libxml2s_words() {
-        let words = |text: &str| libxml_words(text, &xml::parse(text).unwrap_err().kind);
+        let words = |text: &str| libxml_message(text, &xml::parse(text).unwrap_err().kind);
         assert_eq!(words(""), "Document is empty");
         assert_eq!(words(" \n"), "Start tag expected, '<' not found");
         assert_eq!(words("invalidxml"), "Start tag expected, '<' not found");

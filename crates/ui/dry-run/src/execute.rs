@@ -3,7 +3,7 @@
 
 use super::histories::Histories;
 use super::status_edit::{self, AgentRef, Membership, OperationResult};
-use super::reporter::Telling;
+use super::reporter::Reporter;
 use diagnostics::Failure;
 use output::Entry;
 use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
@@ -25,7 +25,7 @@ pub struct Recording {
 
 /// Executes the graph. Returns the resulting CIB, and whether the transition was valid.
 pub fn execute(
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
     cluster: &Cluster,
     graph: TransitionGraph,
     cib: Element,
@@ -35,7 +35,7 @@ pub fn execute(
     let ids = cluster.resources.iter().flat_map(|r| std::iter::once(&r.id).chain(&r.history_id));
     let known = ids.map(|id| &**id).collect();
     let histories = Histories::default();
-    let mut execution = Execution { telling, known, histories, cib, failures, recording };
+    let mut execution = Execution { reporter, known, histories, cib, failures, recording };
     let mut walk = Walk::new(graph, Limits::default());
     // Time stands still: everything is confirmed at once.
     let now = Instant::default();
@@ -53,14 +53,14 @@ pub fn execute(
     }
     let sound = ending != Ending::Terminated;
     if !sound {
-        execution.telling.error("Transition failed: terminated");
-        execution.telling.error("An invalid transition was produced");
+        execution.reporter.error("Transition failed: terminated");
+        execution.reporter.error("An invalid transition was produced");
     }
     Ok((execution.cib, sound))
 }
 
 struct Execution<'a, 'o, 'w> {
-    telling: &'a mut Telling<'o, 'w>,
+    reporter: &'a mut Reporter<'o, 'w>,
     /// All resource IDs and history IDs.
     known: HashSet<&'a str>,
     histories: Histories,
@@ -78,13 +78,13 @@ impl Execution<'_, '_, '_> {
             ActionKind::Pseudo => {
                 let on = node.map(|node| format!(" on {node}")).unwrap_or_default();
                 let key = &identity.operation_key;
-                self.telling.detail(format_args!("Pseudo action:   {key}{on}"), || {
+                self.reporter.detail(format_args!("Pseudo action:   {key}{on}"), || {
                     Entry::new("pseudo_action").attr("task", key).attr_opt("node", node)
                 });
             }
             ActionKind::Cluster if identity.operation == "stonith" => {
                 let how = action.meta("stonith_action").unwrap_or_default();
-                self.telling.detail(format_args!("Fencing {shown} ({how})"), || {
+                self.reporter.detail(format_args!("Fencing {shown} ({how})"), || {
                     Entry::new("fencing_action").attr("target", shown).attr("op", how)
                 });
                 if !how.eq_ignore_ascii_case("on") {
@@ -95,7 +95,7 @@ impl Execution<'_, '_, '_> {
                 let task = &identity.operation;
                 let whose = action.resource.as_ref().map(|resource| &*resource.id);
                 let of = whose.map(|id| format!(" for {id}")).unwrap_or_default();
-                self.telling.detail(format_args!("Cluster action:  {task}{of} on {shown}"), || {
+                self.reporter.detail(format_args!("Cluster action:  {task}{of} on {shown}"), || {
                     Entry::new("cluster_action").attr("task", task).attr("node", shown).attr_opt("id", whose)
                 });
             }
@@ -104,9 +104,9 @@ impl Execution<'_, '_, '_> {
         Ok(Outcome::Done)
     }
 
-    fn tell_operation(&mut self, resource: &str, task: &str, interval_ms: u64, node: &str) {
+    fn report_operation(&mut self, resource: &str, task: &str, interval_ms: u64, node: &str) {
         let every = if interval_ms > 0 { format!("={interval_ms}") } else { String::new() };
-        self.telling.detail(format_args!("Resource action: {resource:<15} {task}{every} on {node}"), || {
+        self.reporter.detail(format_args!("Resource action: {resource:<15} {task}{every} on {node}"), || {
             let interval = Some(interval_ms).filter(|&ms| ms > 0).map(|ms| ms.to_string());
             Entry::new("rsc_action")
                 .attr("resource", resource)
@@ -137,7 +137,7 @@ impl Execution<'_, '_, '_> {
         };
         let name = self.shown_name(resource);
         if matches!(task, "delete" | "meta-data") {
-            self.tell_operation(name, task, 0, node);
+            self.report_operation(name, task, 0, node);
             return Ok(Outcome::Done);
         }
         let agent = AgentRef {
@@ -151,12 +151,12 @@ impl Execution<'_, '_, '_> {
         let state = status_edit::node_state(&mut self.cib, node, node_id)?;
         let names = (name, &*resource.id);
         if let Err(error) = status_edit::check_history(state, names, &agent, &mut self.histories) {
-            self.telling.error(error);
+            self.reporter.error(error);
             walk.refuse(identity.id);
             return Ok(Outcome::Failed);
         }
         let interval_ms = action.meta("interval").and_then(|text| text.parse().ok()).unwrap_or(0);
-        self.tell_operation(name, task, interval_ms, node);
+        self.report_operation(name, task, interval_ms, node);
         let target = action.meta("op_target_rc").and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut result = OperationResult {
             resource: &resource.id,
@@ -178,7 +178,7 @@ impl Execution<'_, '_, '_> {
         }
         let state = status_edit::node_state(&mut self.cib, node, node_id)?;
         if let Err(error) = status_edit::record_result(state, names, &agent, &result, &mut self.histories) {
-            self.telling.error(error);
+            self.reporter.error(error);
         }
         // The failure and the result are one change.
         status_edit::count_change(&mut self.cib);
@@ -202,7 +202,7 @@ impl Execution<'_, '_, '_> {
             match rc.trim().parse() {
                 Ok(rc) => return Some((OcfCode::new(rc), whose)),
                 Err(_) => self
-                    .telling
+                    .reporter
                     .error(format_args!("Invalid failed operation '{wanted}' (result code must be integer)")),
             }
         }
@@ -216,7 +216,7 @@ impl Execution<'_, '_, '_> {
         result: &OperationResult<'_>,
         whose: &str,
     ) -> Result<(), Failure> {
-        self.telling.info(format_args!("Pretending action {id} failed with rc={}", result.rc.value()));
+        self.reporter.info(format_args!("Pretending action {id} failed with rc={}", result.rc.value()));
         walk.abort(Score::INFINITY.value(), Next::Done, "Pretended failure");
         let options = &walk.graph().options;
         let offset = match result.task {
@@ -226,7 +226,7 @@ impl Execution<'_, '_, '_> {
         };
         let fatal = offset.parse() == Ok(Score::INFINITY);
         let state = status_edit::node_state(&mut self.cib, result.node, None)?;
-        fail_count(self.telling, state, whose, result, fatal);
+        fail_count(self.reporter, state, whose, result, fatal);
         Ok(())
     }
 }
@@ -234,7 +234,7 @@ impl Execution<'_, '_, '_> {
 /// Counts a failure, or makes it fatal, and notes when it was. A success, and a probe that found nothing running, are
 /// no failures.
 pub fn fail_count(
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
     state: &mut Element,
     resource: &str,
     result: &OperationResult<'_>,
@@ -250,7 +250,7 @@ pub fn fail_count(
     let count = if fatal { "INFINITY".to_owned() } else { before.unwrap_or(0).saturating_add(1).to_string() };
     for (name, value) in [(name, count), (format!("last-failure-{suffix}"), result.at.to_string())] {
         let id = state.id().unwrap_or_default().to_owned();
-        telling.detail(format_args!("Injecting attribute {name}={value} into /node_state '{id}'"), || {
+        reporter.detail(format_args!("Injecting attribute {name}={value} into /node_state '{id}'"), || {
             Entry::new("inject_attr")
                 .attr("name", &name)
                 .attr("value", &value)

@@ -10,7 +10,7 @@ pub mod status_edit;
 use execute::Recording;
 use model::{CompatLevel, WallTime};
 use output::{Format, Output};
-use reporter::Telling;
+use reporter::Reporter;
 use scheduler::Cluster;
 use std::io;
 use xml::Element;
@@ -19,12 +19,12 @@ use xml::Element;
 pub fn after_transition(cluster: &Cluster, now: WallTime) -> Element {
     let (mut printed, mut told) = (io::sink(), io::sink());
     let mut out = Output::new("crm_simulate", "", Format::Text, true, &mut printed, &mut told);
-    let mut telling = Telling::new(&mut out, false);
+    let mut reporter = Reporter::new(&mut out, false);
     let schedule = scheduler::schedule(cluster, &scheduler::Options::default());
     let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at: now };
     let cib = cluster.cib.clone();
     // Writing to a sink cannot fail.
-    match execute::execute(&mut telling, cluster, schedule.graph, cib, &[], recording) {
+    match execute::execute(&mut reporter, cluster, schedule.graph, cib, &[], recording) {
         Ok((cib, _)) => cib,
         Err(_) => cluster.cib.clone(),
     }
@@ -39,9 +39,9 @@ pub fn executed(
 ) -> Option<Element> {
     let (mut out, mut err) = (io::sink(), io::sink());
     let mut output = Output::new("crm_simulate", "", Format::Text, true, &mut out, &mut err);
-    let mut telling = Telling::new(&mut output, false);
+    let mut reporter = Reporter::new(&mut output, false);
     let recording = Recording { feature_set: CompatLevel::NEWEST.feature_set(), at };
-    let (cib, sound) = execute::execute(&mut telling, cluster, graph, cib, &[], recording).ok()?;
+    let (cib, sound) = execute::execute(&mut reporter, cluster, graph, cib, &[], recording).ok()?;
     sound.then_some(cib)
 }
 

@@ -9,46 +9,46 @@ use scheduler::Cluster;
 use std::fmt::Display;
 
 /// The destination of a simulation's output.
-pub enum Telling<'o, 'w> {
+pub enum Reporter<'o, 'w> {
     /// Text: titled lists separated by blank lines.
-    People(Lists<'o>),
+    Text(Lists<'o>),
     /// XML or JSON: nested elements, never quiet, without informational lines.
-    Programs {
+    Structured {
         output: &'o mut Output<'w>,
         /// The lists that have begun and not ended, the innermost last.
         open: Vec<Entry>,
     },
 }
 
-impl<'o, 'w> Telling<'o, 'w> {
+impl<'o, 'w> Reporter<'o, 'w> {
     /// Follows the format of `output`. `fancy` enables list titles and indentation.
-    pub fn new(output: &'o mut Output<'w>, fancy: bool) -> Telling<'o, 'w> {
+    pub fn new(output: &'o mut Output<'w>, fancy: bool) -> Reporter<'o, 'w> {
         match output.is_text() {
-            true => Telling::People(output.lists(fancy)),
-            false => Telling::Programs { output, open: Vec::new() },
+            true => Reporter::Text(output.lists(fancy)),
+            false => Reporter::Structured { output, open: Vec::new() },
         }
     }
 
     pub fn is_quiet(&self) -> bool {
         match self {
-            Telling::People(lists) => lists.is_quiet(),
-            Telling::Programs { .. } => false,
+            Reporter::Text(lists) => lists.is_quiet(),
+            Reporter::Structured { .. } => false,
         }
     }
 
     /// Begins a list: its title, and the element it is in a report.
     pub fn begin(&mut self, title: impl Display, entry: Entry) {
         match self {
-            Telling::People(lists) => lists.begin(title),
-            Telling::Programs { open, .. } => open.push(entry),
+            Reporter::Text(lists) => lists.begin(title),
+            Reporter::Structured { open, .. } => open.push(entry),
         }
     }
 
     /// Ends the list begun last.
     pub fn end(&mut self) {
         match self {
-            Telling::People(lists) => lists.end(),
-            Telling::Programs { output, open } => {
+            Reporter::Text(lists) => lists.end(),
+            Reporter::Structured { output, open } => {
                 let Some(entry) = open.pop() else { return };
                 match open.last_mut() {
                     Some(outer) => *outer = std::mem::replace(outer, Entry::new("")).child(entry),
@@ -61,8 +61,8 @@ impl<'o, 'w> Telling<'o, 'w> {
     /// Adds an item to the innermost list.
     pub fn item(&mut self, text: impl Display, entry: impl FnOnce() -> Entry) {
         match self {
-            Telling::People(lists) => lists.item(text),
-            Telling::Programs { open, .. } => add(open, entry()),
+            Reporter::Text(lists) => lists.item(text),
+            Reporter::Structured { open, .. } => add(open, entry()),
         }
     }
 
@@ -76,38 +76,38 @@ impl<'o, 'w> Telling<'o, 'w> {
     /// Adds an item to text output only, unless quiet.
     pub fn words(&mut self, text: impl Display) {
         match self {
-            Telling::People(lists) if !lists.is_quiet() => lists.item(text),
-            Telling::People(_) | Telling::Programs { .. } => {}
+            Reporter::Text(lists) if !lists.is_quiet() => lists.item(text),
+            Reporter::Text(_) | Reporter::Structured { .. } => {}
         }
     }
 
     /// Prints a line between lists. Returns whether it was printed.
     pub fn info(&mut self, text: impl Display) -> bool {
         match self {
-            Telling::People(lists) => lists.info(text),
-            Telling::Programs { .. } => false,
+            Reporter::Text(lists) => lists.info(text),
+            Reporter::Structured { .. } => false,
         }
     }
 
     /// Reports an error.
     pub fn error(&mut self, text: impl Display) {
         match self {
-            Telling::People(lists) => lists.error(text),
-            Telling::Programs { output, .. } => output.error(text),
+            Reporter::Text(lists) => lists.error(text),
+            Reporter::Structured { output, .. } => output.error(text),
         }
     }
 
     /// Writes a log line to standard error, in every format.
     pub fn log(&mut self, line: impl Display) {
         match self {
-            Telling::People(lists) => lists.error(line),
-            Telling::Programs { output, .. } => output.warn(line),
+            Reporter::Text(lists) => lists.error(line),
+            Reporter::Structured { output, .. } => output.warn(line),
         }
     }
 
     /// A blank line, after something was printed.
     pub fn spacer_if(&mut self, printed: bool) {
-        if let (Telling::People(lists), true) = (self, printed) {
+        if let (Reporter::Text(lists), true) = (self, printed) {
             lists.spacer();
         }
     }
@@ -115,18 +115,18 @@ impl<'o, 'w> Telling<'o, 'w> {
     /// Prints the maintenance mode notice if it applies. Returns whether it was printed.
     pub fn maintenance(&mut self, cluster: &Cluster) -> bool {
         match self {
-            Telling::People(lists) => {
+            Reporter::Text(lists) => {
                 cluster.options.maintenance_mode && status::maintenance_notice(lists, cluster)
             }
-            Telling::Programs { .. } => false,
+            Reporter::Structured { .. } => false,
         }
     }
 
     /// The cluster's status, in the list begun last.
     pub fn status(&mut self, cluster: &Cluster, sections: Sections, show: Show) {
         match self {
-            Telling::People(lists) => drop(status::print_status(lists, cluster, sections, show)),
-            Telling::Programs { open, .. } => {
+            Reporter::Text(lists) => drop(status::print_status(lists, cluster, sections, show)),
+            Reporter::Structured { open, .. } => {
                 let Some(list) = open.last_mut() else { return };
                 for section in View::new(cluster, sections, show).entries() {
                     *list = std::mem::replace(list, Entry::new("")).child(section);
@@ -138,8 +138,8 @@ impl<'o, 'w> Telling<'o, 'w> {
     /// Flushes, and returns any write error.
     pub fn finish(self) -> Result<(), Failure> {
         match self {
-            Telling::People(lists) => lists.finish().map_err(Failure::unwritable),
-            Telling::Programs { .. } => Ok(()),
+            Reporter::Text(lists) => lists.finish().map_err(Failure::unwritable),
+            Reporter::Structured { .. } => Ok(()),
         }
     }
 }

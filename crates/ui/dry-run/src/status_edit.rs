@@ -14,7 +14,7 @@ use xml::{Element, Name};
 pub const ORIGIN: &str = "crm_simulate";
 
 /// The placeholder controller UUID in simulated transition keys.
-const NOBODY: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+const PLACEHOLDER_UUID: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 /// A simulated membership state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -366,7 +366,7 @@ fn record(history: &mut Element, result: &OperationResult<'_>) {
         action: call_id,
         transition: -1,
         target_rc: result.target_rc,
-        uuid: NOBODY.to_owned(),
+        uuid: PLACEHOLDER_UUID.to_owned(),
     };
     let magic = TransitionMagic { status: ExecStatus::Done, rc, key: transition.clone() };
     for id in ids {

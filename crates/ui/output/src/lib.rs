@@ -121,7 +121,7 @@ impl<'a> Output<'a> {
     }
 
     /// Switches to quiet mode.
-    pub const fn hush(&mut self) {
+    pub const fn set_quiet(&mut self) {
         self.quiet = true;
     }
 
@@ -155,14 +155,14 @@ impl<'a> Output<'a> {
     }
 
     /// Adds an element to JSON only, because Pacemaker's XML schema does not allow it.
-    pub fn add_of_ours(&mut self, entry: Entry) {
-        if self.is_ours() {
+    pub fn add_json_only(&mut self, entry: Entry) {
+        if self.is_json() {
             self.add_once(entry);
         }
     }
 
     /// Returns whether the format is JSON, which may contain more than Pacemaker's output.
-    pub fn is_ours(&self) -> bool {
+    pub fn is_json(&self) -> bool {
         self.format == Format::Json
     }
 

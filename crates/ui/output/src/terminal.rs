@@ -83,9 +83,9 @@ pub fn showing(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
     until_closed(work, true)
 }
 
-fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, is_told: bool) -> ExitCode {
+fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, propagate: bool) -> ExitCode {
     let is_closed = Cell::new(false);
-    let mut out = BufWriter::new(Reader { out: io::stdout().lock(), is_closed: &is_closed, is_told });
+    let mut out = BufWriter::new(PipeWriter { out: io::stdout().lock(), is_closed: &is_closed, propagate });
     let code = work(&mut out);
     // A write error was either reported already or shows in the exit code.
     let flushed = out.flush();
@@ -98,14 +98,14 @@ fn until_closed(work: impl FnOnce(&mut dyn Write) -> ExitCode, is_told: bool) ->
 }
 
 /// A writer that detects a closed pipe.
-struct Reader<'a, W> {
+struct PipeWriter<'a, W> {
     out: W,
     is_closed: &'a Cell<bool>,
     /// Propagate `BrokenPipe` to the caller.
-    is_told: bool,
+    propagate: bool,
 }
 
-impl<W: Write> Reader<'_, W> {
+impl<W: Write> PipeWriter<'_, W> {
     fn unless_gone<T>(&mut self, gone: T, write: impl FnOnce(&mut W) -> io::Result<T>) -> io::Result<T> {
         if !self.is_closed.get() {
             match write(&mut self.out) {
@@ -113,11 +113,11 @@ impl<W: Write> Reader<'_, W> {
                 written => return written,
             }
         }
-        if self.is_told { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(gone) }
+        if self.propagate { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(gone) }
     }
 }
 
-impl<W: Write> Write for Reader<'_, W> {
+impl<W: Write> Write for PipeWriter<'_, W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.unless_gone(bytes.len(), |out| out.write(bytes))
     }
@@ -132,9 +132,9 @@ mod tests {
     use super::*;
 
     /// A pipe that closes after five bytes.
-    struct Hasty(usize);
+    struct ShortPipe(usize);
 
-    impl Write for Hasty {
+    impl Write for ShortPipe {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             if self.0 == 5 {
                 return Err(io::ErrorKind::BrokenPipe.into());
@@ -152,14 +152,14 @@ mod tests {
     #[test]
     fn work_goes_on_when_the_reader_has_gone() {
         let is_closed = Cell::new(false);
-        let mut out = Reader { out: Hasty(0), is_closed: &is_closed, is_told: false };
+        let mut out = PipeWriter { out: ShortPipe(0), is_closed: &is_closed, propagate: false };
         out.write_all(b"12345").unwrap();
         assert!(!is_closed.get());
         out.write_all(b"67").unwrap();
         out.write_all(b"89").unwrap();
         out.flush().unwrap();
         assert!(is_closed.get());
-        out.is_told = true;
+        out.propagate = true;
         assert_eq!(out.flush().unwrap_err().kind(), io::ErrorKind::BrokenPipe);
     }
 }

@@ -2,8 +2,8 @@
 //! The report of `systole explain`: a resource's placement, its pending actions, and changes that would move it.
 
 use super::overview;
-use super::sandbox::Rehearsal;
-use super::moment;
+use super::sandbox::Sandbox;
+use super::effective_time;
 use status::find::{base_name, find_all, in_order};
 use diagnostics::Failure;
 use diagnostics::names::unknown;
@@ -57,11 +57,11 @@ pub struct Query<'a> {
 
 /// Writes the explanation for a [usable](crate::usable) CIB. Fails if the resource, node or action is unknown.
 pub fn report(cib: &Element, query: &Query<'_>, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-    let now = moment(cib);
+    let now = effective_time(cib);
     let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
     let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
-    let mut rehearsal = Rehearsal::default();
-    let mut perform = |command: &str, cib: &xml::Element| rehearsal.perform(command, cib);
+    let mut sandbox = Sandbox::default();
+    let mut perform = |command: &str, cib: &xml::Element| sandbox.perform(command, cib);
     let Some(name) = query.resource else {
         if query.node.is_some() || query.action.is_some() {
             return Err(Failure::usage("--on and --action require RESOURCE"));

@@ -27,7 +27,7 @@ pub fn now() -> WallTime {
 }
 
 /// Returns the `execution-date` of a saved scheduler input, or else the current time.
-fn moment(cib: &Element) -> WallTime {
+fn effective_time(cib: &Element) -> WallTime {
     let recorded = cib.attr("execution-date").and_then(|text| text.parse::<i64>().ok());
     recorded.filter(|&secs| secs != 0).map_or_else(now, WallTime::from_secs)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole lint`, with file positions and exit codes. The rules are in `advice::lint`.
 
-use super::{Document, agents, moment, usable};
+use super::{Document, agents, effective_time, usable};
 use diagnostics::Failure;
 use output::{Entry, Message, Output, Style};
 use advice::lint::{self, Finding, Rule, Severity};
@@ -22,7 +22,7 @@ pub fn report(document: &Document, file: Option<&Path>, ignore: &[String], style
     let ignored: BTreeSet<String> = ignore.iter().cloned().collect();
     let cib = usable(&document.tree, out)?;
     let advice = agents::advice(lint::agents(&cib));
-    let findings = lint::lint(&cib, moment(&cib), &advice, &ignored);
+    let findings = lint::lint(&cib, effective_time(&cib), &advice, &ignored);
     let places = places(&findings, &document.tree, document.text.as_deref());
     let worst = findings.iter().map(|finding| finding.rule.severity).max();
     let name = file.map(|file| file.display().to_string());

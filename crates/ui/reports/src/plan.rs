@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
-use super::{moment, usable};
+use super::{effective_time, usable};
 use dry_run::executed;
 use diagnostics::Failure;
 use output::{Entry, Message, Output, Style};
@@ -24,7 +24,7 @@ const RESTLESS: ExitCode = ExitCode::new(3);
 pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let new = changed(old, new)?;
     let (old, new) = (usable(old, out)?, usable(&new, out)?);
-    let now = moment(&old);
+    let now = effective_time(&old);
     let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
     let code = if plan.is_restless() {
         RESTLESS

@@ -12,11 +12,11 @@ use xml::Element;
 
 /// A temporary directory for commands, created on first use.
 #[derive(Default)]
-pub(super) struct Rehearsal {
+pub(super) struct Sandbox {
     stage: Option<(TempDir, PathBuf)>,
 }
 
-impl Rehearsal {
+impl Sandbox {
     /// Returns the CIB after `command`, or `None` if the command failed or could not be run.
     pub fn perform(&mut self, command: &str, cib: &Element) -> Option<Element> {
         let words = shell_quoting::split(command)?;

@@ -70,7 +70,7 @@ fn reach(attribute: &Attribute<'_>) -> Option<Reach> {
     }
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Node Attributes", spacer);
     for (id, _, attributes) in shown(view) {
         section.open(out);
@@ -78,7 +78,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
         for attribute in attributes {
             match view.medium {
                 Medium::Text => out.line(text(&attribute)),
-                Medium::Page => tell_on_page(out, &attribute),
+                Medium::Page => render_on_page(out, &attribute),
             }
         }
         out.end();
@@ -95,7 +95,7 @@ fn text(attribute: &Attribute<'_>) -> String {
     format!("{:<32}\t: {:<10}{remark}", attribute.name, attribute.value)
 }
 
-fn tell_on_page(out: &mut Outline, attribute: &Attribute<'_>) {
+fn render_on_page(out: &mut Outline, attribute: &Attribute<'_>) {
     let words = format!("{}: {}", attribute.name, attribute.value);
     if attribute.expected.is_none() {
         out.line(words);

@@ -28,7 +28,7 @@ fn shown<'a>(view: View<'a>) -> impl Iterator<Item = Ban<'a>> {
     pairs.filter(|(_, _, score)| *score < Score::ZERO)
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Negative Location Constraints", spacer);
     for (location, node, _) in shown(view) {
         section.open(out);

@@ -23,7 +23,7 @@ pub(super) fn wanted(view: View<'_>, resources: &[ResourceId]) -> Vec<ResourceId
 }
 
 /// Renders a line per agent and node for the primitives in `resources`. Returns whether there were any.
-pub(super) fn tell(out: &mut Outline, view: View<'_>, resources: Vec<ResourceId>) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, resources: Vec<ResourceId>) -> bool {
     let (cluster, show) = (view.cluster, view.show);
     let mut tallies: BTreeMap<String, Tally> = BTreeMap::new();
     for id in resources {
@@ -40,18 +40,18 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, resources: Vec<ResourceId>
             }
         }
     }
-    let mut told = false;
+    let mut shown_any = false;
     for (agent, Tally { all, active }) in tallies {
         let of_all = if show.inactive { format!("/{all}") } else { String::new() };
         for (&node, count) in &active {
             let name = if show.resource_only { "" } else { &*cluster.node(node).name };
             out.line(format!("{count}{of_all}\t({agent}):\tActive {name}"));
-            told = true;
+            shown_any = true;
         }
         if show.inactive && active.is_empty() {
             out.line(format!("0{of_all}\t({agent}):\tActive"));
-            told = true;
+            shown_any = true;
         }
     }
-    told
+    shown_any
 }

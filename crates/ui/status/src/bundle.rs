@@ -36,7 +36,7 @@ fn is_whole(view: View<'_>, id: ResourceId) -> bool {
     view.resources.has(&view.cluster.resource(id).id)
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     if !view.wants(id, true) {
         return false;
     }
@@ -46,15 +46,15 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     for shown in shown(view, id) {
         section.open(out);
         if in_parts {
-            tell_parts(out, view, &shown, several);
+            render_parts(out, view, &shown, several);
         } else {
-            tell_replica(out, view, shown.replica);
+            render_replica(out, view, shown.replica);
         }
     }
     section.close(out)
 }
 
-fn tell_parts(out: &mut Outline, view: View<'_>, shown: &Shown<'_>, several: bool) {
+fn render_parts(out: &mut Outline, view: View<'_>, shown: &Shown<'_>, several: bool) {
     let title = format!("Replica[{}]", shown.number);
     let listed = match (view.medium, several) {
         (Medium::Text, several) => {
@@ -72,21 +72,21 @@ fn tell_parts(out: &mut Outline, view: View<'_>, shown: &Shown<'_>, several: boo
     };
     let view = view.shown(Show { implicit: true, ..view.show });
     for &part in &shown.parts {
-        resources::tell_one(out, view, part);
+        resources::render_one(out, view, part);
     }
     if listed {
         out.end();
     }
 }
 
-fn tell_replica(out: &mut Outline, view: View<'_>, replica: &Replica) {
+fn render_replica(out: &mut Outline, view: View<'_>, replica: &Replica) {
     let cluster = view.cluster;
     let mut name = printable_id(cluster.resource(replica.remote.unwrap_or(replica.container))).to_owned();
     if let Some(address) = &replica.address {
         name.push_str(&format!(" ({address})"));
     }
     let node = cluster.node_of(replica.container);
-    primitive::tell_as(out, view, replica.child.unwrap_or(replica.container), &name, node);
+    primitive::render_as(out, view, replica.child.unwrap_or(replica.container), &name, node);
 }
 
 /// Returns the container runtime (such as `docker`) and the image.

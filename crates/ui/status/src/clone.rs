@@ -25,7 +25,7 @@ fn shown_instances(view: View<'_>, id: ResourceId) -> impl Iterator<Item = Resou
     instances.filter(move |&instance| !is_elsewhere(view, instance) && view.wants(instance, whole))
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     if !view.wants(id, true) {
         return false;
     }
@@ -35,7 +35,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     for instance in shown_instances(view, id) {
         if has_line(view, clone, instance, &mut places) {
             section.open(out);
-            resources::tell_one(out, view.of_all_resources(), instance);
+            resources::render_one(out, view.of_all_resources(), instance);
         }
     }
     if view.show.clone_detail {

@@ -64,7 +64,7 @@ fn shown(view: View<'_>) -> impl Iterator<Item = &FailedOperation> {
     })
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Failed Resource Actions", spacer);
     for failed in shown(view) {
         section.open(out);

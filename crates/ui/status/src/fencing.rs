@@ -72,7 +72,7 @@ pub fn later_success<'a>(entry: &HistoryEntry, newest_first: &'a [HistoryEntry])
 
 /// Display options for a fencing event.
 #[derive(Clone, Copy, Debug)]
-pub struct Telling {
+pub struct EventStyle {
     /// The full history is shown, not just the latest events.
     pub full: bool,
     /// With all technical details.
@@ -80,7 +80,7 @@ pub struct Telling {
 }
 
 /// Formats an event as one line.
-pub fn describe(entry: &HistoryEntry, telling: Telling, later: Option<&str>) -> String {
+pub fn describe(entry: &HistoryEntry, style: EventStyle, later: Option<&str>) -> String {
     let action = match entry.action.as_str() {
         "on" => "unfencing",
         "off" => "turning off",
@@ -98,23 +98,23 @@ pub fn describe(entry: &HistoryEntry, telling: Telling, later: Option<&str>) -> 
     let reason = entry.result.reason.as_ref().filter(|_| failed);
     let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
     let mut text = format!("{action} of {}", entry.target);
-    if telling.details {
+    if style.details {
         let delegate = delegate.map(|delegate| format!("delegate={delegate}, ")).unwrap_or_default();
         text.push_str(&format!(" {state}{reason}: {delegate}client={client}, origin={}", entry.origin));
-        let kind = match (telling.full, failed) {
+        let kind = match (style.full, failed) {
             (true, _) => "completed",
             (false, true) => "last-failed",
             (false, false) => "last-successful",
         };
         if ended {
-            text.push_str(&format!(", {kind}='{}'", moment(entry)));
+            text.push_str(&format!(", {kind}='{}'", completion_time(entry)));
         }
     } else {
         let delegate = delegate.map(|delegate| format!(" by {delegate}")).unwrap_or_default();
-        let last = if telling.full { "" } else { " last" };
+        let last = if style.full { "" } else { " last" };
         text.push_str(&format!("{delegate} for {client}@{}{last} {state}{reason}", entry.origin));
         if ended {
-            text.push_str(&format!(" at {}", moment(entry)));
+            text.push_str(&format!(" at {}", completion_time(entry)));
         }
     }
     if let Some(node) = later.filter(|_| failed) {
@@ -124,7 +124,7 @@ pub fn describe(entry: &HistoryEntry, telling: Telling, later: Option<&str>) -> 
 }
 
 /// Formats the completion time.
-pub fn moment(entry: &HistoryEntry) -> String {
+pub fn completion_time(entry: &HistoryEntry) -> String {
     let text = date::utc(entry.completed.secs);
     let micros = entry.completed.nanos / 1000;
     match text.strip_suffix('Z') {
@@ -134,16 +134,16 @@ pub fn moment(entry: &HistoryEntry) -> String {
 }
 
 fn event(view: View<'_>, entry: &HistoryEntry, all: &[HistoryEntry], out: &mut Outline) {
-    let telling = Telling { full: view.sections.has_all_fencing(), details: view.show.failure_details };
+    let style = EventStyle { full: view.sections.has_all_fencing(), details: view.show.failure_details };
     let class = match entry.state {
         OpState::Failed => "failed-stonith-event",
         OpState::Done => "successful-stonith-event",
         OpState::Query | OpState::Exec | OpState::Duplicate => "pending-stonith-event",
     };
-    out.classed_line(class, describe(entry, telling, later_success(entry, all)));
+    out.classed_line(class, describe(entry, style, later_success(entry, all)));
 }
 
-fn tell_list<'e>(
+fn render_list<'e>(
     out: &mut Outline,
     view: View<'_>,
     title: &str,
@@ -159,7 +159,7 @@ fn tell_list<'e>(
     section.close(out)
 }
 
-fn tell_failure(out: &mut Outline, spacer: bool, code: ExitCode) -> bool {
+fn render_failure(out: &mut Outline, spacer: bool, code: ExitCode) -> bool {
     let mut section = out.section("Failed Fencing Actions", spacer);
     section.open(out);
     out.line(format!("Failed to get fencing history: {code}"));
@@ -167,25 +167,25 @@ fn tell_failure(out: &mut Outline, spacer: bool, code: ExitCode) -> bool {
 }
 
 /// Fencing that failed.
-pub(super) fn tell_failed(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: &mut bool) -> bool {
+pub(super) fn render_failed(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: &mut bool) -> bool {
     let Some(FencingHistory(answer)) = view.fencing.filter(|_| view.sections.fencing_failed) else {
         return false;
     };
     match answer {
         Ok(all) => {
             let failed = all.iter().filter(|entry| entry.state == OpState::Failed);
-            tell_list(out, view, "Failed Fencing Actions", spacer, failed, all)
+            render_list(out, view, "Failed Fencing Actions", spacer, failed, all)
         }
         Err(code) => {
             *failure_told = true;
-            tell_failure(out, spacer, *code);
+            render_failure(out, spacer, *code);
             false
         }
     }
 }
 
 /// Renders successful and pending fencing, or only pending.
-pub(super) fn tell_others(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: bool) -> bool {
+pub(super) fn render_others(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: bool) -> bool {
     let Sections { fencing_succeeded, fencing_pending, .. } = view.sections;
     let Some(FencingHistory(answer)) = view.fencing.filter(|_| view.sections.has_fencing()) else {
         return false;
@@ -193,17 +193,17 @@ pub(super) fn tell_others(out: &mut Outline, view: View<'_>, spacer: bool, failu
     match answer {
         Err(code) => {
             if !failure_told {
-                tell_failure(out, spacer, *code);
+                render_failure(out, spacer, *code);
             }
             false
         }
         Ok(all) if fencing_succeeded => {
             let others = all.iter().filter(|entry| entry.state != OpState::Failed);
-            tell_list(out, view, "Fencing History", spacer, others, all)
+            render_list(out, view, "Fencing History", spacer, others, all)
         }
         Ok(all) if fencing_pending => {
             let pending = all.iter().take_while(|entry| entry.state.is_pending());
-            tell_list(out, view, "Pending Fencing Actions", spacer, pending, all)
+            render_list(out, view, "Pending Fencing Actions", spacer, pending, all)
         }
         Ok(_) => false,
     }
@@ -233,6 +233,6 @@ pub fn event_entry(entry: &HistoryEntry) -> Entry {
         OpState::Done => out.attr("status", "success"),
         state => out.attr("status", "pending").attr("extended-status", state.value()),
     };
-    let ended = (!entry.state.is_pending()).then(|| moment(entry));
+    let ended = (!entry.state.is_pending()).then(|| completion_time(entry));
     out.attr_opt("delegate", entry.delegate.as_ref()).attr_opt("completed", ended)
 }

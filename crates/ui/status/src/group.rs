@@ -7,7 +7,7 @@ use super::{Only, Show, View, brief};
 use output::Entry;
 use scheduler::ResourceId;
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     if !view.wants(id, true) {
         return false;
     }
@@ -16,13 +16,13 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
         let members = brief::wanted(view, &view.cluster.resource(id).children);
         if !members.is_empty() {
             section.open(out);
-            brief::tell(out, view.shown(Show { inactive: true, ..view.show }), members);
+            brief::render(out, view.shown(Show { inactive: true, ..view.show }), members);
         }
         return section.close(out);
     }
     for member in shown_members(view, id) {
         section.open(out);
-        resources::tell_one(out, view, member);
+        resources::render_one(out, view, member);
     }
     section.close(out)
 }

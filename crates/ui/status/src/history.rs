@@ -70,7 +70,7 @@ fn is_wanted(view: View<'_>, id: ResourceId) -> bool {
 }
 
 /// Fail counts, or all operations if they are asked for.
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let title = if view.sections.operations { "Operations" } else { "Migration Summary" };
     let mut section = out.section(title, spacer);
     for (node, records) in of_nodes(view) {

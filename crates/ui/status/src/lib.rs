@@ -87,44 +87,44 @@ impl<'a> View<'a> {
     }
 
     /// Renders the status into `out`. Returns whether anything was added.
-    pub fn tell(self, out: &mut Outline) -> bool {
-        let mut told = summary::tell(out, self);
+    pub fn render(self, out: &mut Outline) -> bool {
+        let mut shown_any = summary::render(out, self);
         if self.sections.nodes {
-            told |= nodes::tell(out, self, told);
+            shown_any |= nodes::render(out, self, shown_any);
         }
         if self.sections.resources {
-            told |= resources::tell(out, self, told);
+            shown_any |= resources::render(out, self, shown_any);
         }
         if self.sections.attributes {
-            told |= attributes::tell(out, self, told);
+            shown_any |= attributes::render(out, self, shown_any);
         }
         if self.sections.fail_counts || self.sections.operations {
-            told |= history::tell(out, self, told);
+            shown_any |= history::render(out, self, shown_any);
         }
         if self.sections.failures {
-            told |= failures::tell(out, self, told);
+            shown_any |= failures::render(out, self, shown_any);
         }
-        let mut history_failure_told = false;
-        told |= fencing::tell_failed(out, self, told, &mut history_failure_told);
+        let mut history_failure_shown = false;
+        shown_any |= fencing::render_failed(out, self, shown_any, &mut history_failure_shown);
         // The fencing history precedes tickets and bans in HTML, and follows them in text.
         if self.medium == Medium::Page {
-            told |= fencing::tell_others(out, self, told, false);
+            shown_any |= fencing::render_others(out, self, shown_any, false);
         }
         if self.sections.tickets {
-            told |= tickets::tell(out, self, told);
+            shown_any |= tickets::render(out, self, shown_any);
         }
         if self.sections.bans {
-            told |= bans::tell(out, self, told);
+            shown_any |= bans::render(out, self, shown_any);
         }
         if self.medium == Medium::Text {
-            told |= fencing::tell_others(out, self, told, history_failure_told);
+            shown_any |= fencing::render_others(out, self, shown_any, history_failure_shown);
         }
-        told
+        shown_any
     }
 
     /// Renders one resource and its children. Returns whether anything was added.
-    pub fn tell_resource(self, out: &mut Outline, id: ResourceId) -> bool {
-        resources::tell_one(out, self, id)
+    pub fn render_resource(self, out: &mut Outline, id: ResourceId) -> bool {
+        resources::render_one(out, self, id)
     }
 
     /// Returns one report entry per section.
@@ -154,17 +154,17 @@ impl<'a> View<'a> {
 /// Prints the status. Returns whether anything was printed.
 pub fn print_status(lists: &mut Lists<'_>, cluster: &Cluster, sections: Sections, show: Show) -> bool {
     let mut outline = Outline::default();
-    let told = View::new(cluster, sections, show).tell(&mut outline);
+    let shown_any = View::new(cluster, sections, show).render(&mut outline);
     outline.print(lists);
-    told
+    shown_any
 }
 
 /// Prints one resource and its children. Returns whether anything was printed.
 pub fn print_resource(lists: &mut Lists<'_>, cluster: &Cluster, id: ResourceId, show: Show) -> bool {
     let mut outline = Outline::default();
-    let told = View::new(cluster, Sections::default(), show).tell_resource(&mut outline, id);
+    let shown_any = View::new(cluster, Sections::default(), show).render_resource(&mut outline, id);
     outline.print(lists);
-    told
+    shown_any
 }
 
 /// Captures list output as a string, discarding errors.
@@ -182,7 +182,7 @@ pub fn state_of(cluster: &Cluster, id: ResourceId) -> String {
 }
 
 /// Returns whether the `migrate-on-red` or `only-green` health strategy bans resources from a node.
-pub fn is_too_ill(cluster: &Cluster, node: scheduler::NodeId) -> bool {
+pub fn is_banned_by_health(cluster: &Cluster, node: scheduler::NodeId) -> bool {
     let health = nodes::health(cluster, cluster.node(node));
     match cluster.options.value("node-health-strategy") {
         Some("migrate-on-red") => health == nodes::Health::Red,

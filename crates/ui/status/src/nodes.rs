@@ -161,7 +161,7 @@ pub(super) fn shown(view: View<'_>) -> impl Iterator<Item = (NodeId, &Node)> {
         .map(|(index, node)| (NodeId::new(index), node))
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Node List", spacer);
     let mut lists: [(&str, Vec<String>); 5] = [
         ("Online", Vec::new()),
@@ -173,11 +173,11 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     for (id, node) in shown(view) {
         section.open(out);
         if view.medium == Medium::Page {
-            tell_on_page(out, view, id, node);
+            render_on_page(out, view, id, node);
             continue;
         }
         if view.show.by_node || view.show.feature_sets || stands_out(view.cluster, node) {
-            tell_line(out, view, id, node);
+            render_line(out, view, id, node);
             continue;
         }
         let list = match (node.kind, node.state.online) {
@@ -199,7 +199,7 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     section.close(out)
 }
 
-fn tell_line(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
+fn render_line(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     let kind = match node.kind {
         NodeKind::Cluster => "Node",
         NodeKind::Remote => "RemoteNode",
@@ -222,12 +222,12 @@ fn tell_line(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     }
     out.begin(line);
     out.begin("Resources");
-    tell_running(out, view, node);
+    render_running(out, view, node);
     out.end();
     out.end();
 }
 
-fn tell_on_page(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
+fn render_on_page(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     let name = format!("{}:", display_name(view, id));
     if !view.show.by_node {
         let spans = std::iter::once(Span::classed("bold", name)).chain(status_spans(view, node));
@@ -243,7 +243,7 @@ fn tell_on_page(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
     };
     if !none {
         out.begin("Resources");
-        tell_running(out, view, node);
+        render_running(out, view, node);
         out.end();
     }
     out.close();
@@ -251,15 +251,15 @@ fn tell_on_page(out: &mut Outline, view: View<'_>, id: NodeId, node: &Node) {
 }
 
 /// Renders a node's active resources, without their location.
-fn tell_running(out: &mut Outline, view: View<'_>, node: &Node) {
+fn render_running(out: &mut Outline, view: View<'_>, node: &Node) {
     let view = view.shown(Show { resource_only: true, ..view.show });
     if view.show.brief {
         let running = brief::wanted(view, &node.state.running);
-        brief::tell(out, view.shown(Show { inactive: false, ..view.show }), running);
+        brief::render(out, view.shown(Show { inactive: false, ..view.show }), running);
         return;
     }
     for &id in &node.state.running {
-        primitive::tell(out, view, id);
+        primitive::render(out, view, id);
     }
 }
 

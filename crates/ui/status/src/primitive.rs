@@ -57,17 +57,17 @@ pub(super) fn agent_name(resource: &Resource) -> String {
     }
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     let resource = view.cluster.resource(id);
     if !view.wants(id, true) {
         return false;
     }
     let node = view.cluster.node_of(id).or(resource.state.pending_node);
-    tell_as(out, view, id, printable_id(resource), node)
+    render_as(out, view, id, printable_id(resource), node)
 }
 
 /// Renders the status line with the given name and node.
-pub(super) fn tell_as(
+pub(super) fn render_as(
     out: &mut Outline,
     view: View<'_>,
     id: ResourceId,

@@ -120,7 +120,7 @@ fn listed(view: View<'_>) -> impl Iterator<Item = ResourceId> {
     })
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let show = view.show;
     if show.by_node && !show.inactive {
         return false;
@@ -131,34 +131,34 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
         (false, false) => ("Active Resources", "No active resources"),
     };
     let mut section = out.section(title, spacer);
-    let mut told = false;
+    let mut shown_any = false;
     let counted = show.brief && !show.by_node;
     if counted {
         section.open(out);
-        told = brief::tell(out, view, brief::wanted(view, &view.cluster.top));
+        shown_any = brief::render(out, view, brief::wanted(view, &view.cluster.top));
     }
     for id in listed(view) {
         if counted && view.cluster.resource(id).variant == Variant::Primitive {
             continue;
         }
         section.open(out);
-        told |= tell_one(out, view, id);
+        shown_any |= render_one(out, view, id);
     }
-    if !told {
+    if !shown_any {
         section.open(out);
         out.line(none);
     }
     section.close(out);
-    told
+    shown_any
 }
 
 /// Renders a resource and its children. Returns whether anything was added.
-pub(super) fn tell_one(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
+pub(super) fn render_one(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {
     match view.cluster.resource(id).variant {
-        Variant::Primitive => primitive::tell(out, view, id),
-        Variant::Group => group::tell(out, view, id),
-        Variant::Clone => clone::tell(out, view, id),
-        Variant::Bundle => bundle::tell(out, view, id),
+        Variant::Primitive => primitive::render(out, view, id),
+        Variant::Group => group::render(out, view, id),
+        Variant::Clone => clone::render(out, view, id),
+        Variant::Bundle => bundle::render(out, view, id),
     }
 }
 

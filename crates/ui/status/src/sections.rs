@@ -88,7 +88,7 @@ impl Sections {
     };
 
     /// The default for human-readable formats.
-    pub const FOR_PEOPLE: Sections = Sections {
+    pub const TEXT_DEFAULT: Sections = Sections {
         options: false,
         attributes: false,
         fail_counts: false,

@@ -76,10 +76,10 @@ fn plural(count: usize) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>) -> bool {
     let sections = view.sections;
     let mut section = out.section("Cluster Summary", false);
-    let mut told = false;
+    let mut shown_any = false;
     if sections.stack {
         section.open(out);
         let mut spans = vec![span(stack(view.cluster))];
@@ -95,29 +95,29 @@ pub(super) fn tell(out: &mut Outline, view: View<'_>) -> bool {
     }
     if sections.times {
         section.open(out);
-        tell_times(out, view);
+        render_times(out, view);
     }
     if sections.counts {
         section.open(out);
-        tell_counts(out, view.cluster);
+        render_counts(out, view.cluster);
     }
     if sections.options && view.medium == Medium::Page {
-        told |= section.close(out);
+        shown_any |= section.close(out);
         section = out.section("Config Options", false);
     }
     if sections.options {
         section.open(out);
-        tell_options(out, view);
+        render_options(out, view);
     }
-    told |= section.close(out);
+    shown_any |= section.close(out);
     if sections.maintenance
         && view.medium == Medium::Text
         && let Some(notice) = notice(view.cluster)
     {
         out.banner(notice);
-        told = true;
+        shown_any = true;
     }
-    told
+    shown_any
 }
 
 fn dc_spans(view: View<'_>) -> Vec<Span> {
@@ -136,7 +136,7 @@ fn dc_spans(view: View<'_>) -> Vec<Span> {
     spans
 }
 
-fn tell_times(out: &mut Outline, view: View<'_>) {
+fn render_times(out: &mut Outline, view: View<'_>) {
     let mut updated = vec![span(date::local(view.cluster.now.secs))];
     if let Some(node) = &view.daemons.node_name {
         updated.extend([span(" on "), span(node)]);
@@ -148,7 +148,7 @@ fn tell_times(out: &mut Outline, view: View<'_>) {
     out.labelled("Last change", vec![span(format!("{blank}{changed}"))]);
 }
 
-fn tell_counts(out: &mut Outline, cluster: &Cluster) {
+fn render_counts(out: &mut Outline, cluster: &Cluster) {
     let nodes = cluster.nodes.len();
     out.spans(vec![span(format!("{nodes} node{} configured", plural(nodes)))]);
     let Counts { instances, disabled, blocked } = Counts::of(cluster);
@@ -166,7 +166,7 @@ fn tell_counts(out: &mut Outline, cluster: &Cluster) {
     });
 }
 
-fn tell_options(out: &mut Outline, view: View<'_>) {
+fn render_options(out: &mut Outline, view: View<'_>) {
     let options = &view.cluster.options;
     out.line(match options.fencing_enabled {
         true => "Fencing of failed nodes enabled",

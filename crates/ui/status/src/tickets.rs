@@ -37,7 +37,7 @@ fn states(cluster: &Cluster) -> impl Iterator<Item = &Element> {
     lists.flat_map(|list| list.elements_named("ticket_state"))
 }
 
-pub(super) fn tell(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
+pub(super) fn render(out: &mut Outline, view: View<'_>, spacer: bool) -> bool {
     let mut section = out.section("Tickets", spacer);
     for (id, ticket) in shown(view.cluster) {
         section.open(out);

@@ -2,7 +2,7 @@
 //! Draws the screen, at 80 columns or more. Colour never carries information alone.
 
 use crate::rows::{About, Row};
-use crate::screen::{Over, Screen};
+use crate::screen::{Dialog, Screen};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::{Color, Modifier, Style};
@@ -53,10 +53,10 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
     draw_head(screen, frame, head);
     draw_list(screen, frame, list);
     draw_foot(screen, frame, foot);
-    let over = screen.over.clone();
-    match over {
-        Some(Over::Text { title, text, from, deed }) => {
-            let foot = match deed {
+    let dialog = screen.dialog.clone();
+    match dialog {
+        Some(Dialog::Text { title, text, from, action }) => {
+            let foot = match action {
                 Some(_) => " y apply   Esc cancel ",
                 None => " Esc back   arrows scroll ",
             };
@@ -70,7 +70,7 @@ pub fn draw(screen: &mut Screen, frame: &mut Frame<'_>) {
                 list,
             );
         }
-        Some(Over::Choice { kind, resource, nodes, at }) => {
+        Some(Dialog::Choice { kind, resource, nodes, at }) => {
             let title = if kind == "move" {
                 format!(" Move {resource} to ")
             } else {
@@ -172,16 +172,16 @@ fn draw_foot(screen: &Screen, frame: &mut Frame<'_>, area: Rect) {
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
-    use crate::screen::Wish;
+    use crate::screen::Request;
     use ratatui::Terminal;
     use ratatui::backend::TestBackend;
     use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-    use watch::Sight;
+    use watch::Snapshot;
 
     fn screen(cib: &str) -> Screen {
-        let sight = Sight::of(xml::parse(cib).unwrap(), model::WallTime::from_secs(1), None, None);
+        let snapshot = Snapshot::of(xml::parse(cib).unwrap(), model::WallTime::from_secs(1), None, None);
         let mut screen = Screen::default();
-        screen.see(&sight);
+        screen.update(&snapshot);
         screen
     }
 
@@ -194,7 +194,7 @@ mod tests {
         lines.map(|line| format!("{}\n", line.trim_end())).collect()
     }
 
-    fn press(screen: &mut Screen, code: KeyCode) -> Option<Wish> {
+    fn press(screen: &mut Screen, code: KeyCode) -> Option<Request> {
         screen.press(KeyEvent::new(code, KeyModifiers::NONE))
     }
 
@@ -220,24 +220,24 @@ mod tests {
         assert!(press(&mut screen, KeyCode::Char('m')).is_none());
         assert!(drawn(&mut screen).contains("Move mail to"));
         press(&mut screen, KeyCode::Down);
-        let Some(Wish::Plan(number, deed)) = press(&mut screen, KeyCode::Enter) else { panic!("no plan") };
-        assert_eq!(deed.line(), "crm_resource --resource=mail --move --node=node2");
+        let Some(Request::Plan(number, action)) = press(&mut screen, KeyCode::Enter) else { panic!("no plan") };
+        assert_eq!(action.line(), "crm_resource --resource=mail --move --node=node2");
         screen.answer(number + 1, Ok("late".into()));
         screen.answer(number, Ok("MOVED mail".into()));
         let text = drawn(&mut screen);
         assert!(text.contains("MOVED mail") && text.contains("y apply"), "{text}");
-        assert_eq!(press(&mut screen, KeyCode::Char('y')), Some(Wish::Do(number + 1, deed)));
+        assert_eq!(press(&mut screen, KeyCode::Char('y')), Some(Request::Do(number + 1, action)));
         press(&mut screen, KeyCode::Esc);
         press(&mut screen, KeyCode::Esc);
-        assert!(screen.search.is_empty() && screen.over.is_none());
-        assert_eq!(press(&mut screen, KeyCode::Char('q')), Some(Wish::End));
+        assert!(screen.search.is_empty() && screen.dialog.is_none());
+        assert_eq!(press(&mut screen, KeyCode::Char('q')), Some(Request::End));
     }
 
     #[test]
     fn what_cannot_be_done_is_not_offered() {
         let mut screen = screen(EXAMPLE);
         press(&mut screen, KeyCode::End);
-        let Some(Wish::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else { panic!("no plan") };
+        let Some(Request::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else { panic!("no plan") };
         screen.answer(number, Err("denied".into()));
         assert!(press(&mut screen, KeyCode::Char('y')).is_none());
         assert!(drawn(&mut screen).contains("Request failed"));

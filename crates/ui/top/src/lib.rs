@@ -9,16 +9,16 @@ mod screen;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use model::ExitCode;
 use ratatui::crossterm::event::{self, Event, KeyEventKind};
-use screen::{Screen, Wish};
+use screen::{Screen, Request};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
-use watch::{As, Site, Watch};
+use watch::{RunAs, Site, Watch};
 
 /// Interval between checks for updates. Keys are handled immediately.
-const BEAT: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Parser)]
 #[command(
@@ -39,9 +39,9 @@ pub fn command() -> clap::Command {
 
 /// Runs the program; the first argument is its name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
-    let understood =
+    let parsed =
         command().try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches));
-    if let Err(error) = understood {
+    if let Err(error) = parsed {
         let _ = error.print();
         return if error.use_stderr() { ExitCode::USAGE } else { ExitCode::OK };
     }
@@ -68,29 +68,29 @@ fn run(watch: &Arc<Watch>) -> io::Result<()> {
 
 fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Result<()> {
     let mut screen = Screen::default();
-    let mut sights = watch.subscribe();
+    let mut snapshots = watch.subscribe();
     let (answers, found) = channel();
     let mut is_old = true;
-    screen.see(&sights.borrow_and_update());
+    screen.update(&snapshots.borrow_and_update());
     loop {
         if is_old {
             terminal.draw(|frame| draw::draw(&mut screen, frame))?;
             is_old = false;
         }
-        if event::poll(BEAT)? {
+        if event::poll(POLL_INTERVAL)? {
             is_old = true;
             if let Event::Key(key) = event::read()?
                 && key.kind != KeyEventKind::Release
             {
                 match screen.press(key) {
-                    Some(Wish::End) => return Ok(()),
-                    Some(wish) => work_out(watch, wish, answers.clone()),
+                    Some(Request::End) => return Ok(()),
+                    Some(request) => spawn_request(watch, request, answers.clone()),
                     None => {}
                 }
             }
         }
-        if sights.has_changed().unwrap_or(false) {
-            screen.see(&sights.borrow_and_update());
+        if snapshots.has_changed().unwrap_or(false) {
+            screen.update(&snapshots.borrow_and_update());
             is_old = true;
         }
         while let Ok((number, text)) = found.try_recv() {
@@ -101,26 +101,26 @@ fn show(watch: &Arc<Watch>, terminal: &mut ratatui::DefaultTerminal) -> io::Resu
 }
 
 /// Handles a request on a background thread.
-fn work_out(watch: &Arc<Watch>, wish: Wish, answers: Sender<(u64, Result<String, String>)>) {
+fn spawn_request(watch: &Arc<Watch>, request: Request, answers: Sender<(u64, Result<String, String>)>) {
     let watch = Arc::clone(watch);
     std::thread::spawn(move || {
-        let sight = watch.sight();
-        let cib = sight.cib.as_ref().ok_or_else(|| "The cluster is not reachable.".to_owned());
+        let snapshot = watch.snapshot();
+        let cib = snapshot.cib.as_ref().ok_or_else(|| "The cluster is not reachable.".to_owned());
         let site = watch.site();
-        let (number, text) = match wish {
-            Wish::End => return,
-            Wish::Why(number, resource) => {
-                (number, cib.and_then(|cib| watch::explained(site, cib, &resource)))
+        let (number, text) = match request {
+            Request::End => return,
+            Request::Why(number, resource) => {
+                (number, cib.and_then(|cib| watch::explain_text(site, cib, &resource)))
             }
-            Wish::Plan(number, deed) => (number, cib.and_then(|cib| watch::planned(site, cib, &deed))),
-            Wish::Do(number, deed) => {
+            Request::Plan(number, action) => (number, cib.and_then(|cib| watch::plan_text(site, cib, &action))),
+            Request::Do(number, action) => {
                 let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
                 let done = place.and_then(|place| {
-                    watch::perform(site, place, &deed, &As::Ourselves).map_err(|error| error.to_string())
+                    watch::perform(site, place, &action, &RunAs::CurrentUser).map_err(|error| error.to_string())
                 });
                 let done = done.and_then(|outcome| match outcome.code {
-                    Some(0) => Ok(format!("Done: {}\n{}", deed.line(), outcome.said)),
-                    _ => Err(outcome.said),
+                    Some(0) => Ok(format!("Done: {}\n{}", action.line(), outcome.output)),
+                    _ => Err(outcome.output),
                 });
                 (number, done)
             }

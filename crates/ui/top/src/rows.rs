@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 use std::collections::BTreeMap;
-use watch::{Sight, THINGS, Tone, nodes_of, primitives};
+use watch::{Snapshot, RESOURCE_SECTIONS, Tone, nodes_of, primitives};
 
 /// The subject of a row.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,15 +38,15 @@ fn word<'a>(piece: &'a Value, name: &str) -> &'a str {
     piece[name].as_str().unwrap_or_default()
 }
 
-fn pieces<'a>(sight: &'a Sight, section: &'a str) -> impl Iterator<Item = Value> + 'a {
-    let of_section = sight.pieces().iter().filter(move |((known, _), _)| known == section);
+fn pieces<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = Value> + 'a {
+    let of_section = snapshot.pieces().iter().filter(move |((known, _), _)| known == section);
     of_section.filter_map(|(_, piece)| serde_json::from_str(piece).ok())
 }
 
 /// Builds the header.
-pub fn head(sight: &Sight) -> Head {
+pub fn head(snapshot: &Snapshot) -> Head {
     let summary = |name: &str| {
-        let piece = sight.pieces().get(&("summary".to_owned(), name.to_owned()));
+        let piece = snapshot.pieces().get(&("summary".to_owned(), name.to_owned()));
         piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
     };
     let verdict = summary("verdict");
@@ -62,7 +62,7 @@ pub fn head(sight: &Sight) -> Head {
         facts: word(&verdict, "facts").into(),
         troubles: Vec::new(),
     };
-    if let Some(trouble) = &sight.trouble {
+    if let Some(trouble) = &snapshot.trouble {
         head = Head {
             tone: Some(Tone::Bad),
             title: "The cluster is not reachable".into(),
@@ -71,15 +71,15 @@ pub fn head(sight: &Sight) -> Head {
         };
     }
     // The first is the title already.
-    let told = pieces(sight, "trouble").map(|piece| (tone(&piece), word(&piece, "title").to_owned()));
+    let told = pieces(snapshot, "trouble").map(|piece| (tone(&piece), word(&piece, "title").to_owned()));
     head.troubles = told.filter(|(_, title)| *title != head.title).collect();
     head
 }
 
 /// Returns all rows, nodes first, in natural order.
-pub fn rows(sight: &Sight) -> Vec<Row> {
+pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
     let mut things: Vec<(&str, Value)> =
-        THINGS.iter().flat_map(|kind| pieces(sight, kind).map(move |piece| (*kind, piece))).collect();
+        RESOURCE_SECTIONS.iter().flat_map(|kind| pieces(snapshot, kind).map(move |piece| (*kind, piece))).collect();
     things.sort_by(|(_, a), (_, b)| {
         let bad = |piece: &Value| word(piece, "tone") != "bad";
         let device = |piece: &Value| word(piece, "resource_agent").starts_with("stonith:");
@@ -98,7 +98,7 @@ pub fn rows(sight: &Sight) -> Vec<Row> {
             }
         }
     }
-    let mut nodes: Vec<Value> = pieces(sight, "node").collect();
+    let mut nodes: Vec<Value> = pieces(snapshot, "node").collect();
     nodes.sort_by(|a, b| in_order(word(a, "name"), word(b, "name")));
     let nodes = nodes.iter().map(|node| Row {
         about: About::Node { standby: node["standby"] == true },

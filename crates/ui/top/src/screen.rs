@@ -4,26 +4,26 @@
 
 use crate::rows::{About, Head, Row, head, rows};
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use watch::{Deed, Sight};
+use watch::{Action, Snapshot};
 
 /// A request to the event loop. Its sequence number identifies stale replies.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wish {
+pub enum Request {
     /// Quit.
     End,
     /// Explain a resource's placement.
     Why(u64, String),
     /// Preview an action.
-    Plan(u64, Deed),
+    Plan(u64, Action),
     /// Apply an action.
-    Do(u64, Deed),
+    Do(u64, Action),
 }
 
 /// A dialog on top of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Over {
+pub enum Dialog {
     /// A text that can be scrolled.
-    Text { title: String, text: String, from: usize, deed: Option<Deed> },
+    Text { title: String, text: String, from: usize, action: Option<Action> },
     /// A node picker for a move or ban.
     Choice { kind: &'static str, resource: String, nodes: Vec<String>, at: usize },
 }
@@ -41,7 +41,7 @@ pub struct Screen {
     pub room: usize,
     pub search: String,
     pub is_searching: bool,
-    pub over: Option<Over>,
+    pub dialog: Option<Dialog>,
     number: u64,
 }
 
@@ -61,9 +61,9 @@ fn is_node(row: &Row) -> bool {
 
 impl Screen {
     /// Loads a new snapshot.
-    pub fn see(&mut self, sight: &Sight) {
-        self.head = head(sight);
-        self.rows = rows(sight);
+    pub fn update(&mut self, snapshot: &Snapshot) {
+        self.head = head(snapshot);
+        self.rows = rows(snapshot);
     }
 
     /// Returns the rows that match the search.
@@ -91,37 +91,37 @@ impl Screen {
 
     /// Shows the reply to request `number`, unless it is stale.
     pub fn answer(&mut self, number: u64, answer: Result<String, String>) {
-        let Some(Over::Text { text, title, deed, .. }) = self.over.as_mut().filter(|_| number == self.number)
+        let Some(Dialog::Text { text, title, action, .. }) = self.dialog.as_mut().filter(|_| number == self.number)
         else {
             return;
         };
         *text = match answer {
-            Ok(said) => said,
+            Ok(output) => output,
             Err(why) => {
-                *deed = None;
+                *action = None;
                 *title = "Request failed".into();
                 why
             }
         };
     }
 
-    fn ask(&mut self, title: String, wish: impl FnOnce(u64) -> Wish) -> Option<Wish> {
+    fn ask(&mut self, title: String, request: impl FnOnce(u64) -> Request) -> Option<Request> {
         self.number += 1;
-        let wish = wish(self.number);
-        let deed = if let Wish::Plan(_, deed) = &wish { Some(deed.clone()) } else { None };
-        self.over = Some(Over::Text { title, text: "Working ...".into(), from: 0, deed });
-        Some(wish)
+        let request = request(self.number);
+        let action = if let Request::Plan(_, action) = &request { Some(action.clone()) } else { None };
+        self.dialog = Some(Dialog::Text { title, text: "Working ...".into(), from: 0, action });
+        Some(request)
     }
 
-    fn plan(&mut self, kind: &str, resource: Option<&str>, node: Option<&str>) -> Option<Wish> {
-        let deed = Deed::new(kind, resource, node).ok()?;
-        self.ask(format!("Preview: {}", deed.line()), |number| Wish::Plan(number, deed))
+    fn plan(&mut self, kind: &str, resource: Option<&str>, node: Option<&str>) -> Option<Request> {
+        let action = Action::new(kind, resource, node).ok()?;
+        self.ask(format!("Preview: {}", action.line()), |number| Request::Plan(number, action))
     }
 
     /// Handles a key press.
-    pub fn press(&mut self, key: KeyEvent) -> Option<Wish> {
+    pub fn press(&mut self, key: KeyEvent) -> Option<Request> {
         if key.modifiers.contains(KeyModifiers::CONTROL) && key.code == KeyCode::Char('c') {
-            return Some(Wish::End);
+            return Some(Request::End);
         }
         if self.is_searching {
             match key.code {
@@ -135,14 +135,14 @@ impl Screen {
             }
             return None;
         }
-        match self.over.take() {
+        match self.dialog.take() {
             None => self.press_in_list(key.code),
-            Some(Over::Text { title, text, from, deed }) => {
+            Some(Dialog::Text { title, text, from, action }) => {
                 let most = text.lines().count().saturating_sub(1);
                 let from = match key.code {
                     KeyCode::Esc | KeyCode::Char('q' | 'n') | KeyCode::Left => return None,
-                    KeyCode::Char('y') if deed.is_some() => {
-                        return self.ask(title, |number| Wish::Do(number, deed.unwrap_or_else(nothing)));
+                    KeyCode::Char('y') if action.is_some() => {
+                        return self.ask(title, |number| Request::Do(number, action.unwrap_or_else(nothing)));
                     }
                     KeyCode::Down | KeyCode::Char('j') => from + 1,
                     KeyCode::Up | KeyCode::Char('k') => from.saturating_sub(1),
@@ -152,10 +152,10 @@ impl Screen {
                     KeyCode::End | KeyCode::Char('G') => most,
                     _ => from,
                 };
-                self.over = Some(Over::Text { title, text, from: from.min(most), deed });
+                self.dialog = Some(Dialog::Text { title, text, from: from.min(most), action });
                 None
             }
-            Some(Over::Choice { kind, resource, nodes, at }) => {
+            Some(Dialog::Choice { kind, resource, nodes, at }) => {
                 let at = match key.code {
                     KeyCode::Esc | KeyCode::Char('q') => return None,
                     KeyCode::Enter => {
@@ -165,18 +165,18 @@ impl Screen {
                     KeyCode::Up | KeyCode::Char('k') => at.saturating_sub(1),
                     _ => at,
                 };
-                self.over = Some(Over::Choice { kind, resource, nodes, at });
+                self.dialog = Some(Dialog::Choice { kind, resource, nodes, at });
                 None
             }
         }
     }
 
-    fn press_in_list(&mut self, code: KeyCode) -> Option<Wish> {
+    fn press_in_list(&mut self, code: KeyCode) -> Option<Request> {
         let at = self.at();
         let last = self.shown().len().saturating_sub(1);
         let row = self.shown().get(at).map(|row| (*row).clone());
         match code {
-            KeyCode::Char('q') | KeyCode::F(10) => return Some(Wish::End),
+            KeyCode::Char('q') | KeyCode::F(10) => return Some(Request::End),
             KeyCode::Down | KeyCode::Char('j') => self.choose(at + 1),
             KeyCode::Up | KeyCode::Char('k') => self.choose(at.saturating_sub(1)),
             KeyCode::PageDown | KeyCode::Char(' ') => self.choose(at + self.room),
@@ -194,7 +194,7 @@ impl Screen {
             }
             KeyCode::Esc => self.search.clear(),
             KeyCode::Char('?' | 'h') | KeyCode::F(1) => {
-                self.over = Some(Over::Text { title: "Keys".into(), text: KEYS.into(), from: 0, deed: None });
+                self.dialog = Some(Dialog::Text { title: "Keys".into(), text: KEYS.into(), from: 0, action: None });
             }
             code => return self.press_on(code, &row?),
         }
@@ -202,7 +202,7 @@ impl Screen {
     }
 
     /// Handles a key that acts on the selected row.
-    fn press_on(&mut self, code: KeyCode, row: &Row) -> Option<Wish> {
+    fn press_on(&mut self, code: KeyCode, row: &Row) -> Option<Request> {
         let name = Some(row.name.as_str());
         match (code, &row.about) {
             (
@@ -210,7 +210,7 @@ impl Screen {
                 About::Resource { .. },
             ) => {
                 let resource = row.name.clone();
-                self.ask(format!("Placement of {resource}"), |number| Wish::Why(number, resource))
+                self.ask(format!("Placement of {resource}"), |number| Request::Why(number, resource))
             }
             (KeyCode::Char('s'), About::Resource { stopped }) => {
                 self.plan(if *stopped { "start" } else { "stop" }, name, None)
@@ -220,7 +220,7 @@ impl Screen {
             (KeyCode::Char(key @ ('m' | 'b')), About::Resource { .. }) => {
                 let nodes = self.rows.iter().filter(|row| is_node(row)).map(|row| row.name.clone()).collect();
                 let kind = if key == 'm' { "move" } else { "ban" };
-                self.over = Some(Over::Choice { kind, resource: row.name.clone(), nodes, at: 0 });
+                self.dialog = Some(Dialog::Choice { kind, resource: row.name.clone(), nodes, at: 0 });
                 None
             }
             (KeyCode::Char('t'), About::Node { standby }) => {
@@ -231,6 +231,6 @@ impl Screen {
     }
 }
 
-fn nothing() -> Deed {
-    Deed { words: Vec::new(), input: None }
+fn nothing() -> Action {
+    Action { argv: Vec::new(), input: None }
 }

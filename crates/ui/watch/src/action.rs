@@ -25,11 +25,11 @@ pub struct Kind {
     /// A description for users.
     pub about: &'static str,
     /// The command template, with `{rsc}` and `{node}` placeholders.
-    words: &'static [&'static str],
+    argv: &'static [&'static str],
 }
 
-const fn kind(name: &'static str, needs: Needs, words: &'static [&'static str], about: &'static str) -> Kind {
-    Kind { name, needs, about, words }
+const fn kind(name: &'static str, needs: Needs, argv: &'static [&'static str], about: &'static str) -> Kind {
+    Kind { name, needs, about, argv }
 }
 
 /// Names follow `=`, so that they cannot be parsed as options.
@@ -118,17 +118,17 @@ pub const KINDS: [Kind; 16] = [
 
 /// An action that is ready to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Deed {
+pub struct Action {
     /// The program name and its arguments.
-    pub words: Vec<String>,
+    pub argv: Vec<String>,
     /// The command's standard input.
     pub input: Option<String>,
 }
 
-impl Deed {
+impl Action {
     /// Builds an action. Fails on an unknown kind, a missing argument, or a NUL in a name.
-    pub fn new(kind: &str, resource: Option<&str>, node: Option<&str>) -> Result<Deed, String> {
-        let named = KINDS.iter().find(|known| known.name == kind && !known.words.is_empty());
+    pub fn new(kind: &str, resource: Option<&str>, node: Option<&str>) -> Result<Action, String> {
+        let named = KINDS.iter().find(|known| known.name == kind && !known.argv.is_empty());
         let Some(kind) = named else {
             let known: Vec<&str> = KINDS.iter().map(|kind| kind.name).collect();
             return Err(format!(
@@ -160,23 +160,23 @@ impl Deed {
             (_, Some(option)) => node.filter(|node| !node.is_empty()).map(|name| format!("{option}{name}")),
             _ => Some((*word).to_owned()),
         };
-        Ok(Deed { words: kind.words.iter().filter_map(word).collect(), input: None })
+        Ok(Action { argv: kind.argv.iter().filter_map(word).collect(), input: None })
     }
 
     /// Builds an action that replaces the configuration.
-    pub fn edit(configuration: String) -> Result<Deed, String> {
-        Ok(Deed { input: Some(configuration), ..Deed::new("edit", None, None)? })
+    pub fn edit(configuration: String) -> Result<Action, String> {
+        Ok(Action { input: Some(configuration), ..Action::new("edit", None, None)? })
     }
 
     /// Parses a command suggested by `explain`. Fails if it is empty or has an unterminated quote.
-    pub fn of_command(line: &str) -> Result<Deed, String> {
-        let words = shell_quoting::split(line).filter(|words| !words.is_empty());
-        Ok(Deed { words: words.ok_or("the command has an unterminated quote")?, input: None })
+    pub fn of_command(line: &str) -> Result<Action, String> {
+        let argv = shell_quoting::split(line).filter(|argv| !argv.is_empty());
+        Ok(Action { argv: argv.ok_or("the command has an unterminated quote")?, input: None })
     }
 
     /// Returns the shell-quoted command line.
     pub fn line(&self) -> String {
-        self.words.iter().map(|word| quote(word)).collect::<Vec<String>>().join(" ")
+        self.argv.iter().map(|word| quote(word)).collect::<Vec<String>>().join(" ")
     }
 }
 
@@ -186,8 +186,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wish_becomes_the_command_that_people_would_type() {
-        let line = |kind, resource, node| Deed::new(kind, resource, node).map(|deed| deed.line());
+    fn an_action_becomes_its_command_line() {
+        let line = |kind, resource, node| Action::new(kind, resource, node).map(|action| action.line());
         assert_eq!(
             line("move", Some("web"), Some("n2")).unwrap(),
             "crm_resource --resource=web --move --node=n2"
@@ -204,9 +204,9 @@ mod tests {
 
     #[test]
     fn no_name_is_taken_for_an_option_or_for_more_than_a_name() {
-        let deed = Deed::new("stop", Some("--delete; rm -rf '/'\n"), None).unwrap();
-        assert_eq!(deed.words[1], "--resource=--delete; rm -rf '/'\n");
-        assert_eq!(Deed::of_command(&deed.line()).unwrap(), deed);
-        assert!(Deed::new("stop", Some("a\0b"), None).is_err());
+        let action = Action::new("stop", Some("--delete; rm -rf '/'\n"), None).unwrap();
+        assert_eq!(action.argv[1], "--resource=--delete; rm -rf '/'\n");
+        assert_eq!(Action::of_command(&action.line()).unwrap(), action);
+        assert!(Action::new("stop", Some("a\0b"), None).is_err());
     }
 }

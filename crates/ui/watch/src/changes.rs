@@ -53,7 +53,7 @@ fn sections<'a>(members: impl Iterator<Item = (&'a str, String)>) -> Vec<(&'a st
 
 /// The last changes.
 #[derive(Debug, Default)]
-pub struct News {
+pub struct ChangeLog {
     /// Changes by snapshot number.
     kept: VecDeque<(u64, Arc<str>)>,
     bytes: usize,
@@ -61,7 +61,7 @@ pub struct News {
     since: u64,
 }
 
-impl News {
+impl ChangeLog {
     /// Appends a change, evicting the oldest beyond the limits.
     pub fn add(&mut self, number: u64, change: String) {
         self.bytes += change.len();
@@ -108,16 +108,16 @@ mod tests {
 
     #[test]
     fn who_was_away_too_long_is_told_everything() {
-        let mut news = News::default();
-        assert_eq!(news.after(0).unwrap().len(), 0);
-        assert!(news.after(5).is_none(), "of another life of the program");
+        let mut change_log = ChangeLog::default();
+        assert_eq!(change_log.after(0).unwrap().len(), 0);
+        assert!(change_log.after(5).is_none(), "of another life of the program");
         for number in 1..=300 {
-            news.add(number, "x".into());
+            change_log.add(number, "x".into());
         }
-        assert_eq!(news.after(298).unwrap().iter().map(|(at, _)| *at).collect::<Vec<_>>(), [299, 300]);
-        assert!(news.after(10).is_none());
-        news.add(301, "x".repeat(BYTES_MAX + 1));
-        assert!(news.after(300).is_none(), "too large to be kept");
-        assert_eq!(news.after(301).unwrap().len(), 0);
+        assert_eq!(change_log.after(298).unwrap().iter().map(|(at, _)| *at).collect::<Vec<_>>(), [299, 300]);
+        assert!(change_log.after(10).is_none());
+        change_log.add(301, "x".repeat(BYTES_MAX + 1));
+        assert!(change_log.after(300).is_none(), "too large to be kept");
+        assert_eq!(change_log.after(301).unwrap().len(), 0);
     }
 }

@@ -2,13 +2,13 @@
 //! Extracts the nodes and resources affected by a change into a smaller CIB, so that a status update takes time
 //! proportional to the change and not to the cluster.
 
-use crate::verdict::{Key, THINGS};
+use crate::verdict::{Key, RESOURCE_SECTIONS};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::{Element, Node};
 
 /// A full update is used if more than one in this many resources is affected.
-const WORTH: usize = 3;
+const FULL_UPDATE_RATIO: usize = 3;
 
 /// A partial CIB that yields the same status as the full CIB for the listed nodes and resources.
 #[derive(Clone, Debug)]
@@ -17,7 +17,7 @@ pub struct Excerpt {
     /// By name.
     pub nodes: BTreeSet<String>,
     /// IDs of top-level resources.
-    pub things: BTreeSet<String>,
+    pub affected: BTreeSet<String>,
 }
 
 impl Excerpt {
@@ -29,7 +29,7 @@ impl Excerpt {
             "fencing" => true,
             "node" | "attributes" | "fail_counts" => self.nodes.contains(name),
             "failure" => name.rsplit_once(" on ").is_some_and(|(_, node)| self.nodes.contains(node)),
-            section if THINGS.contains(&section) => self.things.contains(name),
+            section if RESOURCE_SECTIONS.contains(&section) => self.affected.contains(name),
             _ => false,
         }
     }
@@ -37,7 +37,7 @@ impl Excerpt {
 
 /// An index of the resources section.
 #[derive(Debug, Default)]
-pub struct Places {
+pub struct ResourceIndex {
     resources: Option<Element>,
     /// The position of each primitive's top-level resource.
     of_primitive: HashMap<Arc<str>, usize>,
@@ -45,16 +45,16 @@ pub struct Places {
     common: BTreeSet<usize>,
 }
 
-impl Places {
-    fn of(&mut self, resources: &Element) -> &Places {
+impl ResourceIndex {
+    fn of(&mut self, resources: &Element) -> &ResourceIndex {
         if !self.resources.as_ref().is_some_and(|known| known.ptr_eq(resources)) {
-            *self = Places { resources: Some(resources.clone()), ..Places::default() };
-            for (position, thing) in resources.children().iter().enumerate() {
-                let Some(thing) = thing.element() else { continue };
-                let primitives = || thing.descendants().filter(|element| element.name() == "primitive");
+            *self = ResourceIndex { resources: Some(resources.clone()), ..ResourceIndex::default() };
+            for (position, resource) in resources.children().iter().enumerate() {
+                let Some(resource) = resource.element() else { continue };
+                let primitives = || resource.descendants().filter(|element| element.name() == "primitive");
                 self.of_primitive
                     .extend(primitives().filter_map(|one| Some((Arc::from(one.id()?), position))));
-                if thing.name() == "template" || primitives().any(|one| one.attr("class") == Some("stonith"))
+                if resource.name() == "template" || primitives().any(|one| one.attr("class") == Some("stonith"))
                 {
                     self.common.insert(position);
                 }
@@ -72,12 +72,12 @@ impl Places {
 }
 
 /// Returns the excerpt for a change, or `None` if a full update is needed.
-pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<Excerpt> {
+pub fn excerpt(index: &mut ResourceIndex, before: &Element, now: &Element) -> Option<Excerpt> {
     let (old, new) = (before.child("configuration")?, now.child("configuration")?);
     let (old_status, new_status) = (before.child("status")?, now.child("status")?);
     let resources = new.child("resources")?;
-    let places = places.of(resources);
-    let mut things: BTreeSet<usize> = BTreeSet::new();
+    let index = index.of(resources);
+    let mut affected: BTreeSet<usize> = BTreeSet::new();
     let mut nodes: BTreeSet<&str> = BTreeSet::new();
     for section in new.elements() {
         let was = old.child(section.name())?;
@@ -85,7 +85,7 @@ pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<E
             "nodes" => {
                 nodes.extend(changed(was, section)?.into_iter().filter_map(|(_, node)| node.attr("uname")))
             }
-            "resources" => things.extend(changed(was, section)?.into_iter().map(|(position, _)| position)),
+            "resources" => affected.extend(changed(was, section)?.into_iter().map(|(position, _)| position)),
             _ if was == section => {}
             _ => return None,
         }
@@ -104,27 +104,27 @@ pub fn excerpt(places: &mut Places, before: &Element, now: &Element) -> Option<E
     for status in [old_status, new_status] {
         let of_them = |state: &&Element| state.attr("uname").is_some_and(|name| nodes.contains(name));
         for history in status.elements_named("node_state").filter(of_them).flat_map(histories) {
-            if says_something(history) {
-                things.insert(places.of_history(history)?);
+            if has_activity(history) {
+                affected.insert(index.of_history(history)?);
             }
         }
     }
-    if things.len() * WORTH > resources.children().len() {
+    if affected.len() * FULL_UPDATE_RATIO > resources.children().len() {
         return None;
     }
-    let chosen = || things.iter().filter_map(|position| resources.children().get(*position)?.element());
+    let chosen = || affected.iter().filter_map(|position| resources.children().get(*position)?.element());
     if chosen().any(is_entangled) {
         return None;
     }
     // A failure can lead to fencing, which affects every resource on the node.
     let failed =
         new_status.elements_named("node_state").flat_map(histories).filter(|history| has_failed(history));
-    let mut context: BTreeSet<usize> = things.union(&places.common).copied().collect();
-    context.extend(failed.filter_map(|history| places.of_history(history)));
+    let mut context: BTreeSet<usize> = affected.union(&index.common).copied().collect();
+    context.extend(failed.filter_map(|history| index.of_history(history)));
     Some(Excerpt {
-        cib: with_only(now, places, &context)?,
+        cib: with_only(now, index, &context)?,
         nodes: nodes.into_iter().map(str::to_owned).collect(),
-        things: chosen().filter_map(Element::id).map(str::to_owned).collect(),
+        affected: chosen().filter_map(Element::id).map(str::to_owned).collect(),
     })
 }
 
@@ -158,7 +158,7 @@ fn histories(state: &Element) -> impl Iterator<Item = &Element> {
 }
 
 /// Returns whether a history has more than probes that found the resource stopped.
-fn says_something(history: &Element) -> bool {
+fn has_activity(history: &Element) -> bool {
     let found_nothing = |operation: &Element| {
         [("operation", "monitor"), ("interval", "0"), ("rc-code", "7"), ("op-status", "0")]
             .iter()
@@ -177,8 +177,8 @@ fn has_failed(history: &Element) -> bool {
 }
 
 /// Returns whether a resource defines a remote or guest node, or uses `id-ref`.
-fn is_entangled(thing: &Element) -> bool {
-    thing.descendants().any(|element| {
+fn is_entangled(resource: &Element) -> bool {
+    resource.descendants().any(|element| {
         element.attr("id-ref").is_some()
             || element.attr("name") == Some("remote-node")
             || (element.attr("type") == Some("remote") && element.name() == "primitive")
@@ -186,7 +186,7 @@ fn is_entangled(thing: &Element) -> bool {
 }
 
 /// The CIB with no other resources than those at these positions, and their histories.
-fn with_only(cib: &Element, places: &Places, positions: &BTreeSet<usize>) -> Option<Element> {
+fn with_only(cib: &Element, index: &ResourceIndex, positions: &BTreeSet<usize>) -> Option<Element> {
     let mut part = cib.clone();
     let configuration = part.child_mut("configuration")?;
     // Constraints do not affect the current status.
@@ -200,7 +200,7 @@ fn with_only(cib: &Element, places: &Places, positions: &BTreeSet<usize>) -> Opt
             continue;
         };
         let is_kept = |history: &&Element| {
-            places.of_history(history).is_some_and(|position| positions.contains(&position))
+            index.of_history(history).is_some_and(|position| positions.contains(&position))
         };
         let kept: Vec<Node> = list.elements().filter(is_kept).cloned().map(Node::Element).collect();
         list.set_children(kept);
@@ -212,7 +212,7 @@ fn with_only(cib: &Element, places: &Places, positions: &BTreeSet<usize>) -> Opt
 #[allow(clippy::unwrap_used, clippy::indexing_slicing)] // a test may
 mod tests {
     use super::*;
-    use crate::snapshot::Sight;
+    use crate::snapshot::Snapshot;
     use model::WallTime;
 
     const NODES: usize = 5;
@@ -304,22 +304,22 @@ mod tests {
     #[test]
     fn what_is_seen_of_a_part_is_what_is_seen_of_all() {
         let now = WallTime::from_secs(1_700_000_000);
-        let seen = |sight: &Sight| {
-            let mut pieces = sight.pieces().clone();
+        let seen = |snapshot: &Snapshot| {
+            let mut pieces = snapshot.pieces().clone();
             pieces.remove(&("summary".to_owned(), "resources_configured".to_owned()));
             pieces
         };
         let (mut quick, mut choice) = (0, 1_usize);
-        let mut places = Places::default();
+        let mut index = ResourceIndex::default();
         for _ in 0..12 {
             let mut cib = cluster();
-            let mut last = Sight::of(cib.clone(), now, None, None);
+            let mut last = Snapshot::of(cib.clone(), now, None, None);
             for step in 0..30 {
                 choice =
                     choice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
                 change(&mut cib, choice >> 33);
-                let whole = Sight::of(cib.clone(), now, None, None);
-                if let Some(part) = last.after(&cib, now, None, None, &mut places) {
+                let whole = Snapshot::of(cib.clone(), now, None, None);
+                if let Some(part) = last.after(&cib, now, None, None, &mut index) {
                     quick += 1;
                     let (part, whole) = (seen(&part), seen(&whole));
                     for (key, piece) in &whole {
@@ -336,11 +336,11 @@ mod tests {
     #[test]
     fn some_changes_are_about_everything() {
         let before = cluster();
-        let mut places = Places::default();
+        let mut index = ResourceIndex::default();
         let mut about_all = |change: fn(&mut Element)| {
             let mut now = before.clone();
             change(&mut now);
-            excerpt(&mut places, &before, &now).is_none()
+            excerpt(&mut index, &before, &now).is_none()
         };
         assert!(!about_all(|cib| run(cib, 2, "r3", "start", 0)));
         assert!(about_all(|cib| run(cib, 2, "removed", "start", 0)), "it is not in the configuration");

@@ -19,19 +19,19 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Publishes the history on each change, and keeps the last value while disconnected. Never returns.
 pub async fn follow(place: &Place, history: &Sender<Fencing>) {
-    let mut has_told = false;
+    let mut has_published = false;
     loop {
         if let Some(mut client) = timeout(TIMEOUT, connected(place)).await.ok().flatten() {
             while let Some(entries) = ask(&mut client).await {
                 history.send_replace(Some(entries));
-                has_told = true;
+                has_published = true;
                 if client.next_event().await.is_err() {
                     break;
                 }
             }
         }
         // Wake receivers that are waiting for the first result.
-        history.send_if_modified(|_| !std::mem::replace(&mut has_told, true));
+        history.send_if_modified(|_| !std::mem::replace(&mut has_published, true));
         sleep(RETRY).await;
     }
 }

@@ -29,7 +29,7 @@ pub fn journal(site: &Site, count: usize) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     for place in &site.places {
         let text = tail(&place.path("var/log/pacemaker/pacemaker.log")).unwrap_or_default();
-        lines.extend(text.lines().filter_map(|line| understood(line, now.datetime(), now.time_zone())));
+        lines.extend(text.lines().filter_map(|line| parse_line(line, now.datetime(), now.time_zone())));
     }
     lines.sort_by_key(|line| std::cmp::Reverse(line.at_ms));
     lines.truncate(count);
@@ -45,9 +45,9 @@ fn tail(path: &Path) -> std::io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-fn understood(line: &str, now: DateTime, zone: &TimeZone) -> Option<Line> {
-    let (head, said) = line.split_once('\t')?;
-    let (level, text) = said.split_once(": ")?;
+fn parse_line(line: &str, now: DateTime, zone: &TimeZone) -> Option<Line> {
+    let (head, message) = line.split_once('\t')?;
+    let (level, text) = message.split_once(": ")?;
     if !matches!(level, "notice" | "warning" | "error" | "crit") {
         return None;
     }
@@ -56,11 +56,11 @@ fn understood(line: &str, now: DateTime, zone: &TimeZone) -> Option<Line> {
     let node = words.next()?.to_owned();
     let program = words.next()?.split('[').next()?.to_owned();
     let text = text.split(" | ").next().unwrap_or(text).to_owned();
-    Some(Line { at_ms: moment(&stamp, now, zone)?, node, program, level: level.to_owned(), text })
+    Some(Line { at_ms: timestamp(&stamp, now, zone)?, node, program, level: level.to_owned(), text })
 }
 
 /// Parses a timestamp. The log has no year, so this assumes the latest one that is not in the future.
-fn moment(stamp: &str, now: DateTime, zone: &TimeZone) -> Option<i64> {
+fn timestamp(stamp: &str, now: DateTime, zone: &TimeZone) -> Option<i64> {
     let in_year = |year: i16| DateTime::strptime("%Y %b %d %H:%M:%S%.f", format!("{year} {stamp}")).ok();
     let tomorrow = now.checked_add(jiff::Span::new().days(1)).ok()?;
     let at = in_year(now.year()).filter(|at| *at <= tomorrow).or_else(|| in_year(now.year() - 1))?;
@@ -75,7 +75,7 @@ mod tests {
     #[test]
     fn lines_are_taken_apart_and_old_ones_are_of_last_year() {
         let now = jiff::civil::date(2026, 1, 2).at(10, 0, 0, 0);
-        let read = |line: &str| understood(line, now, &TimeZone::UTC);
+        let read = |line: &str| parse_line(line, now, &TimeZone::UTC);
         let line = "Jan 02 09:59:58.250 n1 pacemaker-controld  [77] (core) \tnotice: Node n2 state is now lost | nodeid=2";
         let line = read(line).unwrap();
         assert_eq!((&*line.node, &*line.program, &*line.level), ("n1", "pacemaker-controld", "notice"));

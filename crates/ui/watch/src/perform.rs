@@ -2,7 +2,7 @@
 //! Runs actions as child processes, on the cluster or on a copy of the CIB. The daemons get the caller's identity from
 //! the kernel and apply ACLs.
 
-use crate::action::Deed;
+use crate::action::Action;
 use crate::site::{Place, Site};
 use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
@@ -11,11 +11,11 @@ use std::time::{Duration, Instant};
 use xml::Element;
 
 /// A command is killed after this time.
-const PATIENCE: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum captured output, in bytes.
-const SAID_MAX: u64 = 64 << 10;
+const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 /// Variables that would redirect a tool to another CIB or user, or add log output.
-const ELSEWHERE: [&str; 9] = [
+const CLEARED_VARIABLES: [&str; 9] = [
     "CIB_file",
     "CIB_shadow",
     "CIB_server",
@@ -29,9 +29,9 @@ const ELSEWHERE: [&str; 9] = [
 
 /// The user that a command runs as.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum As {
+pub enum RunAs {
     /// Our own user.
-    Ourselves,
+    CurrentUser,
     /// Another user; requires root.
     User(String),
 }
@@ -42,61 +42,61 @@ pub struct Outcome {
     /// The exit code; `None` if the command was killed.
     pub code: Option<i32>,
     /// Standard output and standard error, interleaved.
-    pub said: String,
+    pub output: String,
 }
 
 /// Runs an action on the cluster.
-pub fn perform(site: &Site, place: &Place, deed: &Deed, user: &As) -> std::io::Result<Outcome> {
+pub fn perform(site: &Site, place: &Place, action: &Action, user: &RunAs) -> std::io::Result<Outcome> {
     let mut command = Command::new(&site.program);
     match user {
-        As::Ourselves => command.arg0(deed.words.first().map_or("systole", String::as_str)),
-        As::User(name) => command.arg0("systole").args(["as-user", name]).args(deed.words.first()),
+        RunAs::CurrentUser => command.arg0(action.argv.first().map_or("systole", String::as_str)),
+        RunAs::User(name) => command.arg0("systole").args(["as-user", name]).args(action.argv.first()),
     };
     without_other_clusters(&mut command);
     command.envs(place.environment.iter().map(|(name, value)| (name, value)));
-    run(command, deed)
+    run(command, action)
 }
 
 /// Runs an action on a copy of `cib`. Returns the new CIB, or the command's output if it failed.
-pub fn rehearse(site: &Site, deed: &Deed, cib: &Element) -> Result<Element, String> {
-    let words = |error: std::io::Error| format!("could not simulate the change: {error}");
-    let folder = tempfile::tempdir().map_err(words)?;
+pub fn apply_to_copy(site: &Site, action: &Action, cib: &Element) -> Result<Element, String> {
+    let describe = |error: std::io::Error| format!("could not simulate the change: {error}");
+    let folder = tempfile::tempdir().map_err(describe)?;
     let file = folder.path().join("cib.xml");
-    std::fs::write(&file, cib.to_string()).map_err(words)?;
+    std::fs::write(&file, cib.to_string()).map_err(describe)?;
     let mut command = Command::new(&site.program);
-    command.arg0(deed.words.first().map_or("systole", String::as_str));
+    command.arg0(action.argv.first().map_or("systole", String::as_str));
     without_other_clusters(&mut command);
     command.env("CIB_file", &file);
-    let outcome = run(command, deed).map_err(words)?;
+    let outcome = run(command, action).map_err(describe)?;
     if outcome.code != Some(0) {
-        let said = outcome.said.trim();
-        return Err(if said.is_empty() {
+        let output = outcome.output.trim();
+        return Err(if output.is_empty() {
             "the command failed without output".into()
         } else {
-            said.into()
+            output.into()
         });
     }
-    let bytes = std::fs::read(&file).map_err(words)?;
+    let bytes = std::fs::read(&file).map_err(describe)?;
     xml::parse_bytes(&bytes).map_err(|error| format!("the command produced invalid XML: {error}"))
 }
 
 /// Returns the text of `systole explain` for a resource.
-pub fn explained(site: &Site, cib: &Element, resource: &str) -> Result<String, String> {
-    told(site, cib, None, ["explain", "--", resource].map(str::to_owned).to_vec())
+pub fn explain_text(site: &Site, cib: &Element, resource: &str) -> Result<String, String> {
+    run_on_copy(site, cib, None, ["explain", "--", resource].map(str::to_owned).to_vec())
 }
 
 /// Returns the text of `systole plan` for an action.
-pub fn planned(site: &Site, cib: &Element, deed: &Deed) -> Result<String, String> {
-    let new = rehearse(site, deed, cib)?;
-    told(site, cib, Some(&new), ["plan", "--quiet", "live"].map(str::to_owned).to_vec())
+pub fn plan_text(site: &Site, cib: &Element, action: &Action) -> Result<String, String> {
+    let new = apply_to_copy(site, action, cib)?;
+    run_on_copy(site, cib, Some(&new), ["plan", "--quiet", "live"].map(str::to_owned).to_vec())
 }
 
 /// Runs one of our own commands on a copy of a CIB; a second CIB is named as the last argument.
-fn told(
+fn run_on_copy(
     site: &Site,
     cib: &Element,
     other: Option<&Element>,
-    mut words: Vec<String>,
+    mut argv: Vec<String>,
 ) -> Result<String, String> {
     let wrong = |error: std::io::Error| error.to_string();
     let folder = tempfile::tempdir().map_err(wrong)?;
@@ -104,27 +104,27 @@ fn told(
     std::fs::write(&file, cib.to_string()).map_err(wrong)?;
     if let Some(other) = other {
         std::fs::write(&second, other.to_string()).map_err(wrong)?;
-        words.push(second.display().to_string());
+        argv.push(second.display().to_string());
     }
     let mut command = Command::new(&site.program);
-    command.arg0("systole").args(words.first());
+    command.arg0("systole").args(argv.first());
     without_other_clusters(&mut command);
     command.env("CIB_file", &file);
-    Ok(run(command, &Deed { words, input: None }).map_err(wrong)?.said)
+    Ok(run(command, &Action { argv, input: None }).map_err(wrong)?.output)
 }
 
 fn without_other_clusters(command: &mut Command) {
-    for name in ELSEWHERE {
+    for name in CLEARED_VARIABLES {
         command.env_remove(name);
     }
 }
 
-fn run(mut command: Command, deed: &Deed) -> std::io::Result<Outcome> {
+fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
     // One file for both streams keeps their order, and needs no concurrent reader.
-    let said = tempfile::tempfile()?;
-    command.args(deed.words.get(1..).unwrap_or_default()).process_group(0);
-    command.stdout(said.try_clone()?).stderr(said.try_clone()?);
-    command.stdin(match &deed.input {
+    let output = tempfile::tempfile()?;
+    command.args(action.argv.get(1..).unwrap_or_default()).process_group(0);
+    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+    command.stdin(match &action.input {
         Some(text) => {
             let mut file = tempfile::tempfile()?;
             file.write_all(text.as_bytes())?;
@@ -139,7 +139,7 @@ fn run(mut command: Command, deed: &Deed) -> std::io::Result<Outcome> {
         if let Some(status) = child.try_wait()? {
             break status.code();
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > COMMAND_TIMEOUT {
             child.kill()?;
             child.wait()?;
             break None;
@@ -147,12 +147,12 @@ fn run(mut command: Command, deed: &Deed) -> std::io::Result<Outcome> {
         std::thread::sleep(Duration::from_millis(5));
     };
     let mut text = Vec::new();
-    let mut said = said;
-    std::io::Seek::rewind(&mut said)?;
-    said.take(SAID_MAX).read_to_end(&mut text)?;
-    let mut said = String::from_utf8_lossy(&text).into_owned();
+    let mut output = output;
+    std::io::Seek::rewind(&mut output)?;
+    output.take(OUTPUT_BYTES_MAX).read_to_end(&mut text)?;
+    let mut output = String::from_utf8_lossy(&text).into_owned();
     if code.is_none() {
-        said.push_str(&format!("\nThe command timed out after {} s and was killed.", PATIENCE.as_secs()));
+        output.push_str(&format!("\nThe command timed out after {} s and was killed.", COMMAND_TIMEOUT.as_secs()));
     }
-    Ok(Outcome { code, said })
+    Ok(Outcome { code, output })
 }

@@ -9,13 +9,13 @@ use std::time::UNIX_EPOCH;
 use xml::Element;
 
 /// Maximum decompressed size of an input.
-pub const MOMENT_BYTES_MAX: u64 = 64 << 20;
+pub const INPUT_BYTES_MAX: u64 = 64 << 20;
 /// The scheduler's input directory, relative to the node's root.
 const FOLDER: &str = "var/lib/pacemaker/pengine";
 
 /// A saved scheduler input.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Moment {
+pub struct SavedInput {
     /// Milliseconds since the epoch.
     pub at_ms: u64,
     /// `INDEX.FILE`: the index in [`Site::places`], and the file name without `.bz2`.
@@ -26,12 +26,12 @@ pub struct Moment {
 
 /// The saved inputs of a site.
 #[derive(Clone, Debug)]
-pub struct Moments<'a>(pub &'a Site);
+pub struct SavedInputs<'a>(pub &'a Site);
 
-impl Moments<'_> {
+impl SavedInputs<'_> {
     /// The newest before a time (in milliseconds since the epoch), newest first.
-    pub fn before(&self, before_ms: u64, count: usize) -> Vec<Moment> {
-        let mut all: Vec<Moment> = Vec::new();
+    pub fn before(&self, before_ms: u64, count: usize) -> Vec<SavedInput> {
+        let mut all: Vec<SavedInput> = Vec::new();
         for (index, place) in self.0.places.iter().enumerate() {
             for entry in std::fs::read_dir(place.path(FOLDER)).into_iter().flatten().flatten() {
                 let file = entry.file_name().to_string_lossy().into_owned();
@@ -41,7 +41,7 @@ impl Moments<'_> {
                 let at_ms = u64::try_from(at.as_millis()).unwrap_or(0);
                 if at_ms < before_ms {
                     let name = format!("{index}.{}", file.trim_end_matches(".bz2"));
-                    all.push(Moment { at_ms, name, kind: kind.to_owned() });
+                    all.push(SavedInput { at_ms, name, kind: kind.to_owned() });
                 }
             }
         }
@@ -60,9 +60,9 @@ impl Moments<'_> {
         let gone = |error: std::io::Error| format!("could not open scheduler input '{name}': {error}");
         let file = std::fs::File::open(path).map_err(gone)?;
         let mut bytes = Vec::new();
-        BzDecoder::new(file).take(MOMENT_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(gone)?;
-        if bytes.len() as u64 > MOMENT_BYTES_MAX {
-            return Err(format!("scheduler input '{name}' is larger than {} MiB", MOMENT_BYTES_MAX >> 20));
+        BzDecoder::new(file).take(INPUT_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(gone)?;
+        if bytes.len() as u64 > INPUT_BYTES_MAX {
+            return Err(format!("scheduler input '{name}' is larger than {} MiB", INPUT_BYTES_MAX >> 20));
         }
         xml::parse_bytes(&bytes).map_err(|error| format!("scheduler input '{name}' cannot be read: {error}"))
     }
@@ -105,18 +105,18 @@ mod tests {
             out.finish().unwrap();
         }
         let site = Site { places: vec![place], program: PathBuf::new() };
-        let moments = Moments(&site);
+        let inputs = SavedInputs(&site);
         let mut names: Vec<String> =
-            moments.before(u64::MAX, 9).into_iter().map(|moment| moment.name).collect();
+            inputs.before(u64::MAX, 9).into_iter().map(|input| input.name).collect();
         names.sort();
         assert_eq!(names, ["0.pe-input-1", "0.pe-warn-2"]);
-        assert_eq!(moments.before(u64::MAX, 1).len(), 1);
-        assert_eq!(moments.before(1, 9).len(), 0);
-        assert_eq!(moments.open("0.pe-input-1").unwrap().attr("a"), Some("1"));
-        assert!(moments.open("0.pe-warn-2").unwrap_err().contains("cannot be read"));
-        assert!(moments.open("0.pe-error-9").unwrap_err().contains("could not open"));
+        assert_eq!(inputs.before(u64::MAX, 1).len(), 1);
+        assert_eq!(inputs.before(1, 9).len(), 0);
+        assert_eq!(inputs.open("0.pe-input-1").unwrap().attr("a"), Some("1"));
+        assert!(inputs.open("0.pe-warn-2").unwrap_err().contains("cannot be read"));
+        assert!(inputs.open("0.pe-error-9").unwrap_err().contains("could not open"));
         for wrong in ["0.secret", "0.pe-input-1/../../x", "1.pe-input-1", "pe-input-1", "0.pe-input-", ""] {
-            assert!(moments.open(wrong).unwrap_err().contains("is not a saved scheduler input"), "{wrong}");
+            assert!(inputs.open(wrong).unwrap_err().contains("is not a saved scheduler input"), "{wrong}");
         }
     }
 }

@@ -2,9 +2,9 @@
 //! Snapshots of the cluster status, and their JSON form: the elements of `crm_mon --output-as=json` by section and
 //! name.
 
-use crate::excerpt::{Places, excerpt};
+use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
-use crate::verdict::{Pieces, Told};
+use crate::verdict::{Pieces, AnnotatedStatus};
 use model::WallTime;
 use scheduler::Cluster;
 use std::sync::Arc;
@@ -12,42 +12,42 @@ use xml::Element;
 
 /// The cluster status at one point in time.
 #[derive(Clone, Debug, Default)]
-pub struct Sight {
+pub struct Snapshot {
     /// A sequence number, incremented on each change.
     pub number: u64,
     pub taken: WallTime,
     /// The source, as an index in [`crate::Site::places`].
     pub place: usize,
     /// The node runs Pacemaker, whose scheduler may decide differently from ours.
-    pub is_foreign: bool,
+    pub is_pacemaker: bool,
     /// `None` if the cluster is unreachable.
     pub cib: Option<Element>,
     /// The fencing history; `None` until the fencer has replied.
     pub fencing: Fencing,
-    pub(crate) told: Arc<Told>,
+    pub(crate) annotated: Arc<AnnotatedStatus>,
     /// The reason why the status is missing or incomplete.
     pub trouble: Option<String>,
 }
 
-impl Sight {
+impl Snapshot {
     /// Computes a snapshot from a CIB.
-    pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Sight {
-        Sight::with_rest(cib, taken, node, fencing).0
+    pub fn of(cib: Element, taken: WallTime, node: Option<&str>, fencing: Fencing) -> Snapshot {
+        Snapshot::with_cluster(cib, taken, node, fencing).0
     }
 
     /// Also returns the unpacked cluster, so that the caller can publish the snapshot before the slow drop.
-    pub fn with_rest(
+    pub fn with_cluster(
         cib: Element,
         taken: WallTime,
         node: Option<&str>,
         fencing: Fencing,
-    ) -> (Sight, Option<Cluster>) {
-        let (told, rest, trouble) = match status::json::status(&cib, taken, node, fencing.clone()) {
-            Ok(status) => (Told::new(status.pieces), Some(status.cluster), None),
-            Err(why) => (Told::default(), None, Some(why)),
+    ) -> (Snapshot, Option<Cluster>) {
+        let (annotated, rest, trouble) = match status::json::status(&cib, taken, node, fencing.clone()) {
+            Ok(status) => (AnnotatedStatus::new(status.pieces), Some(status.cluster), None),
+            Err(why) => (AnnotatedStatus::default(), None, Some(why)),
         };
-        let told = Arc::new(told);
-        (Sight { taken, cib: Some(cib), fencing, told, trouble, ..Sight::default() }, rest)
+        let annotated = Arc::new(annotated);
+        (Snapshot { taken, cib: Some(cib), fencing, annotated, trouble, ..Snapshot::default() }, rest)
     }
 
     /// Updates the snapshot incrementally. Returns `None` if a full update is needed.
@@ -57,35 +57,35 @@ impl Sight {
         taken: WallTime,
         node: Option<&str>,
         fencing: Fencing,
-        places: &mut Places,
-    ) -> Option<Sight> {
+        places: &mut ResourceIndex,
+    ) -> Option<Snapshot> {
         let before = self.cib.as_ref().filter(|_| self.trouble.is_none())?;
         let excerpt = excerpt(places, before, cib)?;
         let status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
-        let told = Arc::new(self.told.with(status.pieces, |key| excerpt.is_about(key)));
-        Some(Sight { taken, cib: Some(cib.clone()), fencing, told, ..Sight::default() })
+        let annotated = Arc::new(self.annotated.with(status.pieces, |key| excerpt.is_about(key)));
+        Some(Snapshot { taken, cib: Some(cib.clone()), fencing, annotated, ..Snapshot::default() })
     }
 
     /// Returns the status elements.
     pub fn pieces(&self) -> &Pieces {
-        &self.told.pieces
+        &self.annotated.pieces
     }
 
     /// Returns the snapshot filtered by `user`'s ACLs.
-    pub fn for_user(&self, user: &str) -> Sight {
+    pub fn for_user(&self, user: &str) -> Snapshot {
         let Some(cib) = &self.cib else { return self.clone() };
         match cib_client::filtered::view_for_user(cib, user) {
             Ok(seen) if seen == *cib => self.clone(),
             Ok(seen) => {
-                let sight = Sight::of(framed(seen, cib), self.taken, None, self.fencing.clone());
-                Sight { number: self.number, place: self.place, is_foreign: self.is_foreign, ..sight }
+                let snapshot = Snapshot::of(framed(seen, cib), self.taken, None, self.fencing.clone());
+                Snapshot { number: self.number, place: self.place, is_pacemaker: self.is_pacemaker, ..snapshot }
             }
-            Err(why) => Sight {
+            Err(why) => Snapshot {
                 number: self.number,
                 taken: self.taken,
                 place: self.place,
                 trouble: Some(format!("{user} has no read access to the CIB: {why}")),
-                ..Sight::default()
+                ..Snapshot::default()
             },
         }
     }
@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn a_state_has_its_elements_by_name() {
-        let sight = Sight::of(cib("vip"), WallTime::from_secs(9), None, None);
-        let json: serde_json::Value = serde_json::from_str(&sight.to_json("a-1")).unwrap();
+        let snapshot = Snapshot::of(cib("vip"), WallTime::from_secs(9), None, None);
+        let json: serde_json::Value = serde_json::from_str(&snapshot.to_json("a-1")).unwrap();
         assert_eq!(json["revision"], "a-1");
         assert_eq!(json["configuration"], "1.7");
         assert_eq!(json["trouble"], serde_json::Value::Null);
@@ -175,9 +175,9 @@ mod tests {
     #[test]
     fn names_stay_text() {
         let name = "x&lt;script&gt;&quot;&#10;}";
-        let mut sight = Sight::of(cib(name), WallTime::from_secs(9), None, None);
-        sight.trouble = Some("\"\n</script>".into());
-        let json: serde_json::Value = serde_json::from_str(&sight.to_json("\"")).unwrap();
+        let mut snapshot = Snapshot::of(cib(name), WallTime::from_secs(9), None, None);
+        snapshot.trouble = Some("\"\n</script>".into());
+        let json: serde_json::Value = serde_json::from_str(&snapshot.to_json("\"")).unwrap();
         assert_eq!(json["state"]["resource"]["x<script>\"\n}"]["id"], "x<script>\"\n}");
         assert_eq!(json["trouble"], "\"\n</script>");
     }
@@ -190,11 +190,11 @@ mod tests {
         let configuration = cib.child_mut("configuration").unwrap();
         configuration.push(xml::parse(acls).unwrap());
         configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
-        let sight = Sight::of(cib, WallTime::from_secs(9), None, None);
-        let seen = sight.for_user("ann");
+        let snapshot = Snapshot::of(cib, WallTime::from_secs(9), None, None);
+        let seen = snapshot.for_user("ann");
         assert!(seen.pieces().is_empty() && seen.cib.is_none());
         assert!(seen.trouble.unwrap().contains("ann has no read access"));
-        assert_eq!(sight.for_user("root").pieces(), sight.pieces());
+        assert_eq!(snapshot.for_user("root").pieces(), snapshot.pieces());
     }
 
     #[test]
@@ -206,7 +206,7 @@ mod tests {
         let configuration = cib.child_mut("configuration").unwrap();
         configuration.push(xml::parse(acls).unwrap());
         configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
-        let seen = Sight::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
+        let seen = Snapshot::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
         assert_eq!((seen.trouble.as_deref(), seen.version().as_str()), (None, "1.7"));
         let has = |section: &str| seen.pieces().keys().any(|(known, _)| known == section);
         assert!(has("node") && !has("resource"));

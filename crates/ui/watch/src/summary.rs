@@ -39,7 +39,7 @@ impl Tone {
 }
 
 /// A severity and its text.
-pub type Words = (Tone, String);
+pub type Summary = (Tone, String);
 
 /// Joins names as "a, b and c", abbreviating after five.
 pub fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
@@ -88,7 +88,7 @@ fn is_disabled(piece: &Value) -> bool {
 const DISABLED: &str = "stopped (disabled)";
 
 /// Summarizes a primitive.
-pub fn primitive(piece: &Value) -> Words {
+pub fn primitive(piece: &Value) -> Summary {
     let on = nodes_of(piece);
     let place = if on.is_empty() { String::new() } else { format!(" on {}", list(on.iter().copied())) };
     // A node that is lost may still run it.
@@ -110,7 +110,7 @@ pub fn primitive(piece: &Value) -> Words {
 }
 
 /// Summarizes a group, clone or bundle. A stopped clone instance is not a fault in itself.
-pub fn whole(kind: &str, piece: &Value) -> Words {
+pub fn collective(kind: &str, piece: &Value) -> Summary {
     let all = primitives(piece);
     let active: Vec<&Value> =
         all.iter().copied().filter(|one| one["role"] != "Stopped" || one["failed"] == true).collect();
@@ -146,7 +146,7 @@ pub fn whole(kind: &str, piece: &Value) -> Words {
 }
 
 /// Summarizes a node.
-pub fn node(piece: &Value) -> Words {
+pub fn node(piece: &Value) -> Summary {
     let is = |name: &str| piece[name] == true;
     let (tone, word) = match () {
         () if is("unclean") && !is("online") => (Tone::Bad, "lost"),
@@ -209,7 +209,7 @@ mod tests {
     fn what_is_made_of_several_is_told_as_one() {
         let group = |parts: Vec<Value>| json!({"id": "g", "resource": parts});
         let says = |kind: &str, piece: Value| {
-            let (tone, words) = whole(kind, &piece);
+            let (tone, words) = collective(kind, &piece);
             format!("{}: {words}", tone.as_str())
         };
         let (up, down) = (one("a", "Started", &["n1"]), one("b", "Stopped", &[]));

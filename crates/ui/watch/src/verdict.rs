@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Overall cluster health: a one-line verdict and a list of cluster-wide problems, most severe first.
 
-use crate::summary::{Tone, list, node, primitive, whole};
+use crate::summary::{Tone, list, node, primitive, collective};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ pub type Pieces = BTreeMap<Key, Arc<str>>;
 pub type Key = (String, String);
 
 /// The sections that contain resources.
-pub const THINGS: [&str; 4] = ["resource", "group", "clone", "bundle"];
+pub const RESOURCE_SECTIONS: [&str; 4] = ["resource", "group", "clone", "bundle"];
 
 /// The status with summaries: `tone` and `words` in every node and resource, the section `trouble`, and the verdict in
 /// the summary.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Told {
+pub struct AnnotatedStatus {
     pub pieces: Pieces,
     /// The verdict's inputs from each node and resource.
     facts: BTreeMap<Key, Fact>,
@@ -29,19 +29,19 @@ pub struct Told {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fact {
     Node { online: bool, unclean: bool },
-    Thing { tone: Tone, is_device: bool },
+    Resource { tone: Tone, is_device: bool },
 }
 
-impl Told {
-    pub fn new(found: Vec<Piece>) -> Told {
-        let mut told = Told::worded(found);
-        told.conclude();
-        told
+impl AnnotatedStatus {
+    pub fn new(found: Vec<Piece>) -> AnnotatedStatus {
+        let mut status = AnnotatedStatus::annotate(found);
+        status.conclude();
+        status
     }
 
     /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
-    pub fn with(&self, found: Vec<Piece>, is_about: impl Fn(&Key) -> bool) -> Told {
-        let part = Told::worded(found);
+    pub fn with(&self, found: Vec<Piece>, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
+        let part = AnnotatedStatus::annotate(found);
         let mut all = self.clone();
         all.pieces.retain(|key, _| !is_about(key));
         all.facts.retain(|key, _| !is_about(key));
@@ -51,32 +51,32 @@ impl Told {
         all
     }
 
-    fn worded(found: Vec<Piece>) -> Told {
-        let mut told = Told::default();
+    fn annotate(found: Vec<Piece>) -> AnnotatedStatus {
+        let mut status = AnnotatedStatus::default();
         for ((section, name), mut piece) in found {
             let mut fact = None;
-            if section == "node" || THINGS.contains(&section.as_str()) {
+            if section == "node" || RESOURCE_SECTIONS.contains(&section.as_str()) {
                 let (tone, words) = match section.as_str() {
                     "node" => node(&piece),
                     "resource" => primitive(&piece),
-                    kind => whole(kind, &piece),
+                    kind => collective(kind, &piece),
                 };
                 fact = Some(Fact::of(&section, &piece, tone));
                 if section != "node" {
-                    tell_parts(&mut piece);
+                    annotate_members(&mut piece);
                 }
                 piece["tone"] = tone.as_str().into();
                 piece["words"] = words.into();
             }
             // IDs of removed resources may repeat; keep both.
             let mut key = (section, name);
-            while told.pieces.contains_key(&key) {
+            while status.pieces.contains_key(&key) {
                 key.1.push('\'');
             }
-            told.facts.extend(fact.map(|fact| (key.clone(), fact)));
-            told.pieces.insert(key, piece.to_string().into());
+            status.facts.extend(fact.map(|fact| (key.clone(), fact)));
+            status.pieces.insert(key, piece.to_string().into());
         }
-        told
+        status
     }
 
     /// Recomputes the verdict and the problem list.
@@ -97,12 +97,12 @@ impl Fact {
             return Fact::Node { online: piece["online"] == true, unclean: piece["unclean"] == true };
         }
         let is_device = piece["resource_agent"].as_str().is_some_and(|agent| agent.starts_with("stonith:"));
-        Fact::Thing { tone, is_device }
+        Fact::Resource { tone, is_device }
     }
 }
 
 /// Adds summaries to nested primitives.
-fn tell_parts(piece: &mut Value) {
+fn annotate_members(piece: &mut Value) {
     for inner in ["resource", "group", "replica"] {
         for part in piece[inner].as_array_mut().into_iter().flatten() {
             if part["resource_agent"].is_string() {
@@ -110,7 +110,7 @@ fn tell_parts(piece: &mut Value) {
                 part["tone"] = tone.as_str().into();
                 part["words"] = words.into();
             } else {
-                tell_parts(part);
+                annotate_members(part);
             }
         }
         // Mutable indexing inserts a missing member.
@@ -130,7 +130,7 @@ struct Facts<'a> {
     nodes: usize,
     online: usize,
     lost: Vec<&'a str>,
-    doubtful: Vec<&'a str>,
+    unclean: Vec<&'a str>,
     running: usize,
     broken: Vec<&'a str>,
     stopped: Vec<&'a str>,
@@ -138,26 +138,26 @@ struct Facts<'a> {
 }
 
 impl Facts<'_> {
-    fn of(told: &Told) -> Facts<'_> {
+    fn of(status: &AnnotatedStatus) -> Facts<'_> {
         let summary = |name: &str| {
-            let piece = told.pieces.get(&("summary".to_owned(), name.to_owned()));
+            let piece = status.pieces.get(&("summary".to_owned(), name.to_owned()));
             piece.and_then(|piece| serde_json::from_str(piece).ok()).unwrap_or_default()
         };
         let mut facts =
             Facts { dc: summary("current_dc"), options: summary("cluster_options"), ..Facts::default() };
-        for ((_, name), fact) in &told.facts {
+        for ((_, name), fact) in &status.facts {
             match *fact {
                 Fact::Node { online, unclean } => {
                     facts.nodes += 1;
                     facts.online += usize::from(online);
                     if unclean {
-                        (if online { &mut facts.doubtful } else { &mut facts.lost }).push(name);
+                        (if online { &mut facts.unclean } else { &mut facts.lost }).push(name);
                     }
                 }
-                Fact::Thing { tone: Tone::Bad, .. } => facts.broken.push(name),
-                Fact::Thing { tone: Tone::Off, .. } => facts.stopped.push(name),
-                Fact::Thing { tone: Tone::Busy, .. } => facts.busy += 1,
-                Fact::Thing { is_device, .. } => facts.running += usize::from(!is_device),
+                Fact::Resource { tone: Tone::Bad, .. } => facts.broken.push(name),
+                Fact::Resource { tone: Tone::Off, .. } => facts.stopped.push(name),
+                Fact::Resource { tone: Tone::Busy, .. } => facts.busy += 1,
+                Fact::Resource { is_device, .. } => facts.running += usize::from(!is_device),
             }
         }
         facts
@@ -166,8 +166,8 @@ impl Facts<'_> {
     /// Returns cluster-wide problems, most severe first.
     fn troubles(&self) -> Vec<Value> {
         let mut all = Vec::new();
-        let mut add = |tone: Tone, title: String, text: &str, deed: Option<&str>| {
-            all.push(json!({ "tone": tone.as_str(), "title": title, "text": text, "deed": deed }));
+        let mut add = |tone: Tone, title: String, text: &str, action: Option<&str>| {
+            all.push(json!({ "tone": tone.as_str(), "title": title, "text": text, "deed": action }));
         };
         let are = |names: &[&str]| if names.len() > 1 { "are" } else { "is" };
         let names = |names: &[&str]| list(names.iter().copied());
@@ -181,9 +181,9 @@ impl Facts<'_> {
             let text = "A lost node is fenced before its resources are recovered elsewhere, so that none runs twice.";
             add(Tone::Bad, format!("{} {} lost", names(&self.lost), are(&self.lost)), text, None);
         }
-        if !self.doubtful.is_empty() {
+        if !self.unclean.is_empty() {
             let text = "The node is unclean, for example after a failed stop. Its resources are recovered after fencing.";
-            add(Tone::Bad, format!("{} will be fenced", names(&self.doubtful)), text, None);
+            add(Tone::Bad, format!("{} will be fenced", names(&self.unclean)), text, None);
         }
         if dc["present"] == false {
             let text = "The nodes are electing a DC. This should finish shortly.";
@@ -263,7 +263,7 @@ mod tests {
     }
 
     fn cluster(second: Value, role: &str) -> Pieces {
-        let told = Told::new(pieces(&[
+        let status = AnnotatedStatus::new(pieces(&[
             ("node", "n1", json!({"name": "n1", "online": true, "health": "green"})),
             ("node", "n2", second),
             (
@@ -273,7 +273,7 @@ mod tests {
             ),
             ("summary", "current_dc", json!({"present": true, "with_quorum": true})),
         ]));
-        told.pieces
+        status.pieces
     }
 
     #[test]

@@ -4,8 +4,8 @@
 
 use crate::fencing;
 use crate::follow::Follower;
-use crate::changes::{News, difference};
-use crate::snapshot::Sight;
+use crate::changes::{ChangeLog, difference};
+use crate::snapshot::Snapshot;
 use crate::site::{Place, Site};
 use ipc::Client;
 use messages::cib::{self, Notification, Reply};
@@ -19,11 +19,11 @@ use tokio::time::{Instant, sleep, sleep_until};
 use xml::{Element, Escaping};
 
 /// Delay after the first change of a burst, to batch the rest.
-const SWARM: Duration = Duration::from_millis(25);
+const BATCH_DELAY: Duration = Duration::from_millis(25);
 /// Delay between connection attempts.
 const RETRY: Duration = Duration::from_millis(250);
 /// Time spent on a node without quorum before trying the others again.
-const ALONE: Duration = Duration::from_secs(2);
+const INQUORATE_RETRY: Duration = Duration::from_secs(2);
 /// Timeout for a daemon's reply.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -31,44 +31,44 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub struct Watch {
     site: Site,
-    sights: Sender<Arc<Sight>>,
-    news: Mutex<News>,
+    snapshots: Sender<Arc<Snapshot>>,
+    change_log: Mutex<ChangeLog>,
     /// The start time, which distinguishes this process's revisions from those of earlier runs.
-    life: u64,
+    run_id: u64,
 }
 
 /// The reason for disconnecting from a node.
-enum Left {
+enum Disconnect {
     /// The node is unreachable.
     Lost(String),
     /// The node has no quorum; another may have.
-    Alone,
+    Inquorate,
 }
 
 impl Watch {
     /// Starts the watcher thread, which runs until the process exits.
     pub fn start(site: Site) -> std::io::Result<Arc<Watch>> {
-        let life = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        let first = Sight { trouble: Some("Waiting for the cluster to respond".into()), ..Sight::default() };
-        let (sights, _) = channel(Arc::new(first));
-        let news = Mutex::default();
-        let watch = Arc::new(Watch { site, sights, news, life: u64::try_from(life).unwrap_or(0) });
+        let run_id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        let first = Snapshot { trouble: Some("Waiting for the cluster to respond".into()), ..Snapshot::default() };
+        let (snapshots, _) = channel(Arc::new(first));
+        let change_log = Mutex::default();
+        let watch = Arc::new(Watch { site, snapshots, change_log, run_id: u64::try_from(run_id).unwrap_or(0) });
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let looking = Arc::clone(&watch);
+        let watcher = Arc::clone(&watch);
         std::thread::Builder::new()
-            .name("look".into())
-            .spawn(move || runtime.block_on(looking.keep_looking()))?;
+            .name("watch".into())
+            .spawn(move || runtime.block_on(watcher.run()))?;
         Ok(watch)
     }
 
     /// Returns the latest snapshot.
-    pub fn sight(&self) -> Arc<Sight> {
-        Arc::clone(&self.sights.borrow())
+    pub fn snapshot(&self) -> Arc<Snapshot> {
+        Arc::clone(&self.snapshots.borrow())
     }
 
     /// Subscribes to new snapshots.
-    pub fn subscribe(&self) -> Receiver<Arc<Sight>> {
-        self.sights.subscribe()
+    pub fn subscribe(&self) -> Receiver<Arc<Snapshot>> {
+        self.snapshots.subscribe()
     }
 
     pub fn site(&self) -> &Site {
@@ -77,61 +77,61 @@ impl Watch {
 
     /// Returns the source of the latest snapshot.
     pub fn place(&self) -> Option<&Place> {
-        self.site.places.get(self.sight().place)
+        self.site.places.get(self.snapshot().place)
     }
 
     /// Returns the API revision for a snapshot number.
     pub fn revision(&self, number: u64) -> String {
-        format!("{:x}-{number}", self.life)
+        format!("{:x}-{number}", self.run_id)
     }
 
     /// Returns the changes after `revision`, or `None` if it is unknown or too old.
     pub fn since(&self, revision: &str) -> Option<Vec<(u64, Arc<str>)>> {
-        let (life, number) = revision.split_once('-')?;
-        let same_life = u64::from_str_radix(life, 16) == Ok(self.life);
-        same_life.then(|| self.news().after(number.parse().ok()?))?
+        let (run_id, number) = revision.split_once('-')?;
+        let same_run = u64::from_str_radix(run_id, 16) == Ok(self.run_id);
+        same_run.then(|| self.change_log().after(number.parse().ok()?))?
     }
 
-    fn news(&self) -> MutexGuard<'_, News> {
+    fn change_log(&self) -> MutexGuard<'_, ChangeLog> {
         // The log stays consistent even if a holder panicked.
-        self.news.lock().unwrap_or_else(PoisonError::into_inner)
+        self.change_log.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn keep_looking(&self) {
+    async fn run(&self) {
         'again: loop {
             let mut trouble = None;
             // Use a node without quorum only if none has it, and keep retrying the others.
-            for accept_alone in [false, true] {
+            for accept_inquorate in [false, true] {
                 for (index, place) in self.site.places.iter().enumerate() {
-                    match self.look_through(index, place, accept_alone).await {
-                        Left::Lost(why) => trouble = Some(why),
-                        Left::Alone if accept_alone => continue 'again,
-                        Left::Alone => {}
+                    match self.watch_node(index, place, accept_inquorate).await {
+                        Disconnect::Lost(why) => trouble = Some(why),
+                        Disconnect::Inquorate if accept_inquorate => continue 'again,
+                        Disconnect::Inquorate => {}
                     }
                 }
             }
-            self.tell(Sight { taken: now(), trouble, ..Sight::default() });
+            self.publish(Snapshot { taken: now(), trouble, ..Snapshot::default() });
             sleep(RETRY).await;
         }
     }
 
-    fn tell(&self, mut sight: Sight) {
-        let before = self.sight();
-        let told = match difference(before.pieces(), sight.pieces()) {
-            None if before.trouble == sight.trouble && before.version() == sight.version() => None,
+    fn publish(&self, mut snapshot: Snapshot) {
+        let before = self.snapshot();
+        let changes = match difference(before.pieces(), snapshot.pieces()) {
+            None if before.trouble == snapshot.trouble && before.version() == snapshot.version() => None,
             changed => Some(changed.unwrap_or_else(|| "\"set\":{},\"gone\":{}".into())),
         };
-        sight.number = before.number;
-        if let Some(changes) = told {
-            sight.number += 1;
-            let change = sight.change(&self.revision(sight.number), &changes);
-            self.news().add(sight.number, change);
+        snapshot.number = before.number;
+        if let Some(changes) = changes {
+            snapshot.number += 1;
+            let change = snapshot.change(&self.revision(snapshot.number), &changes);
+            self.change_log().add(snapshot.number, change);
         }
-        self.sights.send_replace(Arc::new(sight));
+        self.snapshots.send_replace(Arc::new(snapshot));
     }
 
     /// Polls a CIB file for changes.
-    async fn look_at_file(&self, index: usize, file: &Path) -> Left {
+    async fn watch_file(&self, index: usize, file: &Path) -> Disconnect {
         let mut last = None;
         loop {
             let read = std::fs::metadata(file).and_then(|data| {
@@ -141,58 +141,58 @@ impl Watch {
             });
             match read.map(|bytes| bytes.map(|bytes| xml::parse_bytes(&bytes))) {
                 Ok(None) => {}
-                Ok(Some(Ok(cib))) => self.tell(Sight { place: index, ..Sight::of(cib, now(), None, None) }),
-                Ok(Some(Err(error))) => return Left::Lost(format!("{} is not a CIB: {error}", file.display())),
-                Err(error) => return Left::Lost(format!("{} cannot be read: {error}", file.display())),
+                Ok(Some(Ok(cib))) => self.publish(Snapshot { place: index, ..Snapshot::of(cib, now(), None, None) }),
+                Ok(Some(Err(error))) => return Disconnect::Lost(format!("{} is not a CIB: {error}", file.display())),
+                Err(error) => return Disconnect::Lost(format!("{} cannot be read: {error}", file.display())),
             }
             sleep(RETRY).await;
         }
     }
 
-    async fn look_through(&self, index: usize, place: &Place, accept_alone: bool) -> Left {
+    async fn watch_node(&self, index: usize, place: &Place, accept_inquorate: bool) -> Disconnect {
         if let Some(file) = &place.file {
-            return self.look_at_file(index, file).await;
+            return self.watch_file(index, file).await;
         }
         let lost = |why: &dyn std::fmt::Display| {
             let node = place.node.as_deref().unwrap_or("this node");
-            Left::Lost(format!("The cluster is not reachable on {node}: {why}"))
+            Disconnect::Lost(format!("The cluster is not reachable on {node}: {why}"))
         };
-        let (mut manager, mut cib, is_foreign) = match connected(place).await {
+        let (mut manager, mut cib, is_pacemaker) = match connected(place).await {
             Ok(connected) => connected,
             Err(why) => return lost(&why),
         };
         // Wait briefly for the fencing history before the first snapshot, but do not require it.
-        let (tell_fencing, mut fencing) = channel(None);
-        let mut fencer = pin!(fencing::follow(place, &tell_fencing));
+        let (fencing_sender, mut fencing) = channel(None);
+        let mut fencer = pin!(fencing::follow(place, &fencing_sender));
         tokio::select! {
             () = &mut fencer => {}
             _ = fencing.changed() => {}
             () = sleep(RETRY) => {}
         }
         let mut follower = Follower::new(place.node.clone());
-        let mut tell_at = Instant::now();
+        let mut publish_at = Instant::now();
         let since = Instant::now();
         loop {
             tokio::select! {
                 biased;
-                () = sleep_until(tell_at) => {
-                    let is_alone = !model::parse_bool(cib.attr("have-quorum").unwrap_or("1")).unwrap_or(true);
+                () = sleep_until(publish_at) => {
+                    let is_inquorate = !model::parse_bool(cib.attr("have-quorum").unwrap_or("1")).unwrap_or(true);
                     let others = self.site.places.len() > 1;
-                    if is_alone && others && (!accept_alone || since.elapsed() > ALONE) {
-                        return Left::Alone;
+                    if is_inquorate && others && (!accept_inquorate || since.elapsed() > INQUORATE_RETRY) {
+                        return Disconnect::Inquorate;
                     }
-                    if let Some(sight) = follower.look(&cib, &fencing.borrow(), now()) {
-                        self.tell(Sight { place: index, is_foreign, ..sight });
+                    if let Some(snapshot) = follower.update(&cib, &fencing.borrow(), now()) {
+                        self.publish(Snapshot { place: index, is_pacemaker, ..snapshot });
                     }
-                    tell_at = Instant::now() + if is_alone && others { RETRY } else { follower.patience() };
+                    publish_at = Instant::now() + if is_inquorate && others { RETRY } else { follower.idle_interval() };
                 }
-                seen = follower.seen() => {
-                    if let Some(sight) = seen {
-                        self.tell(Sight { place: index, is_foreign, ..sight });
+                full_update = follower.full_update() => {
+                    if let Some(snapshot) = full_update {
+                        self.publish(Snapshot { place: index, is_pacemaker, ..snapshot });
                     }
                     // Something may have happened meanwhile.
                     let is_over = follower.knows(&cib, &fencing.borrow());
-                    tell_at = Instant::now() + if is_over { follower.patience() } else { Duration::ZERO };
+                    publish_at = Instant::now() + if is_over { follower.idle_interval() } else { Duration::ZERO };
                 }
                 event = manager.next_event() => {
                     let message = match event {
@@ -215,11 +215,11 @@ impl Watch {
                             Err(why) => return lost(&why),
                         },
                     }
-                    tell_at = tell_at.min(Instant::now() + SWARM);
+                    publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
                 }
                 () = &mut fencer => {}
                 _ = fencing.changed() => {
-                    tell_at = tell_at.min(Instant::now() + SWARM);
+                    publish_at = publish_at.min(Instant::now() + BATCH_DELAY);
                 }
             }
         }

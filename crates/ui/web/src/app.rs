@@ -3,7 +3,7 @@
 
 use crate::bench::Bench;
 use crate::guard::Rates;
-use crate::reply::Refusal;
+use crate::reply::ApiError;
 use crate::session::{Login, Sessions, Visitor};
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use watch::{Moments, Sight, Watch};
+use watch::{SavedInputs, Snapshot, Watch};
 
 /// Maximum number of concurrent jobs, to leave CPU time for the cluster.
-const AT_WORK_MAX: usize = 2;
+const WORKERS_MAX: usize = 2;
 /// Maximum number of queued and running jobs.
 const WAITING_MAX: usize = 64;
 /// Maximum time that a job waits for a worker.
-const PATIENCE: Duration = Duration::from_secs(30);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limits of the result cache, in entries and bytes.
 const KNOWN_MAX: usize = 128;
 const KNOWN_BYTES_MAX: usize = 16 << 20;
@@ -48,7 +48,7 @@ pub struct App {
     pub whole: Mutex<(String, Bytes)>,
     known: Mutex<VecDeque<(String, Arc<str>)>>,
     /// A lock for each cache key that is being computed.
-    going: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
+    in_flight: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
     offered: Mutex<BTreeSet<String>>,
     work: Semaphore,
     waiting: Semaphore,
@@ -75,49 +75,49 @@ impl App {
             bench: None,
             whole: Mutex::default(),
             known: Mutex::default(),
-            going: Mutex::default(),
+            in_flight: Mutex::default(),
             offered: Mutex::default(),
-            work: Semaphore::new(AT_WORK_MAX),
+            work: Semaphore::new(WORKERS_MAX),
             waiting: Semaphore::new(WAITING_MAX),
         }
     }
 
     /// Returns the reason why changes are rejected, if they are.
-    pub fn only_shows(&self) -> Option<&'static str> {
+    pub fn read_only_reason(&self) -> Option<&'static str> {
         if self.read_only {
             return Some(
                 "this server is read-only: use the command line, or restart it without --read-only",
             );
         }
-        (self.watch.sight().is_foreign && !self.changes_pacemaker).then_some(
+        (self.watch.snapshot().is_pacemaker && !self.changes_pacemaker).then_some(
             "Pacemaker runs this cluster, and its actions may differ from the preview: use the \
              command line, or restart this server with --change-pacemaker",
         )
     }
 
     /// Runs a job on a worker thread; 503 if the queue is full or times out.
-    pub async fn think<T: Send + 'static>(
+    pub async fn run_blocking<T: Send + 'static>(
         &self,
         job: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Refusal> {
+    ) -> Result<T, ApiError> {
         let busy = || {
             let why = "the server is busy: try again shortly";
-            Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
+            ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)
         };
         let _place = self.waiting.try_acquire().map_err(|_| busy())?;
-        let _turn = tokio::time::timeout(PATIENCE, self.work.acquire()).await.map_err(|_| busy())?;
+        let _turn = tokio::time::timeout(QUEUE_TIMEOUT, self.work.acquire()).await.map_err(|_| busy())?;
         let failed = |error: tokio::task::JoinError| {
-            Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, format!("internal error: {error}"))
+            ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("internal error: {error}"))
         };
         tokio::task::spawn_blocking(job).await.map_err(failed)
     }
 
     /// Runs a job on a worker thread, caching its result under `key`.
-    pub async fn recall(
+    pub async fn cached(
         &self,
         key: String,
         job: impl FnOnce() -> String + Send + 'static,
-    ) -> Result<Arc<str>, Refusal> {
+    ) -> Result<Arc<str>, ApiError> {
         let known = |key: &str| {
             lock(&self.known).iter().find(|(known, _)| known == key).map(|(_, text)| Arc::clone(text))
         };
@@ -126,15 +126,15 @@ impl App {
         }
         // Hundreds of clients send the same request after each change; compute it once.
         let turn = {
-            let mut going = lock(&self.going);
-            going.retain(|_, turn| Arc::strong_count(turn) > 1);
-            Arc::clone(going.entry(key.clone()).or_default())
+            let mut in_flight = lock(&self.in_flight);
+            in_flight.retain(|_, turn| Arc::strong_count(turn) > 1);
+            Arc::clone(in_flight.entry(key.clone()).or_default())
         };
         let _turn = turn.lock().await;
         if let Some(text) = known(&key) {
             return Ok(text);
         }
-        let text: Arc<str> = self.think(job).await?.into();
+        let text: Arc<str> = self.run_blocking(job).await?.into();
         let mut all = lock(&self.known);
         all.push_back((key, Arc::clone(&text)));
         while all.len() > KNOWN_MAX || all.iter().map(|(_, text)| text.len()).sum::<usize>() > KNOWN_BYTES_MAX
@@ -163,23 +163,23 @@ impl App {
     }
 
     /// Returns the user's view of the live cluster or of a saved scheduler input.
-    pub async fn sight(&self, visitor: &Visitor, moment: Option<&str>) -> Result<Arc<Sight>, Refusal> {
-        let now = self.watch.sight();
+    pub async fn snapshot(&self, visitor: &Visitor, input: Option<&str>) -> Result<Arc<Snapshot>, ApiError> {
+        let now = self.watch.snapshot();
         let name = visitor.name.clone();
-        let Some(moment) = moment.map(str::to_owned) else {
+        let Some(input) = input.map(str::to_owned) else {
             let restricted = now.cib.is_some() && watch::is_restricted(&name);
             return if restricted {
-                self.think(move || Arc::new(now.for_user(&name))).await
+                self.run_blocking(move || Arc::new(now.for_user(&name))).await
             } else {
                 Ok(now)
             };
         };
         let site = self.watch.site().clone();
-        let opened = self.think(move || {
-            let cib = Moments(&site).open(&moment)?;
+        let opened = self.run_blocking(move || {
+            let cib = SavedInputs(&site).open(&input)?;
             let taken = cib.attr("execution-date").and_then(|secs| secs.parse().ok()).unwrap_or(0);
-            Ok(Arc::new(Sight::of(cib, model::WallTime::from_secs(taken), None, None).for_user(&name)))
+            Ok(Arc::new(Snapshot::of(cib, model::WallTime::from_secs(taken), None, None).for_user(&name)))
         });
-        opened.await?.map_err(|why: String| Refusal::new(StatusCode::NOT_FOUND, why))
+        opened.await?.map_err(|why: String| ApiError::new(StatusCode::NOT_FOUND, why))
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Cross-site request checks and per-address rate limits.
 
-use crate::reply::Refusal;
+use crate::reply::ApiError;
 use hyper::header::{HOST, HeaderMap, ORIGIN};
 use hyper::{Method, StatusCode};
 use std::collections::BTreeMap;
@@ -13,14 +13,14 @@ use std::time::{Duration, Instant};
 /// Browsers identify the requesting page (`Sec-Fetch-Site`, `Origin`: <https://www.w3.org/TR/fetch-metadata/>,
 /// <https://fetch.spec.whatwg.org/#origin-header>). On loopback, `Host` must be a loopback name, to prevent DNS
 /// rebinding.
-pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -> Result<(), Refusal> {
+pub fn check_origin(method: &Method, headers: &HeaderMap, only_loopback: bool) -> Result<(), ApiError> {
     let value = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let host = value(HOST.as_str()).unwrap_or_default();
     if only_loopback && !is_loopback(host) {
         let why = "this server accepts only loopback host names: use http://127.0.0.1 or http://localhost";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, why));
+        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
-    let elsewhere = Refusal::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
+    let elsewhere = ApiError::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed");
     let site = value("sec-fetch-site");
     let opens_page = *method == Method::GET && value("sec-fetch-mode") == Some("navigate");
     if !matches!(site, None | Some("same-origin" | "none")) && !opens_page {
@@ -49,14 +49,14 @@ fn is_loopback(host: &str) -> bool {
 /// A token bucket's burst size and refill rate per second.
 #[derive(Clone, Copy, Debug)]
 pub struct Rate {
-    pub at_once: f64,
-    pub a_second: f64,
+    pub burst: f64,
+    pub per_second: f64,
 }
 
 /// The limit for all requests.
-pub const REQUESTS: Rate = Rate { at_once: 600.0, a_second: 60.0 };
+pub const REQUESTS: Rate = Rate { burst: 600.0, per_second: 60.0 };
 /// The limit for logins, low enough to prevent password guessing.
-pub const LOGINS: Rate = Rate { at_once: 8.0, a_second: 0.1 };
+pub const LOGINS: Rate = Rate { burst: 8.0, per_second: 0.1 };
 /// Maximum number of tracked addresses.
 const KNOWN_MAX: usize = 10_000;
 
@@ -68,30 +68,30 @@ pub struct Rates {
 
 impl Rates {
     /// Takes one token; 429 if there is none.
-    pub fn take(&mut self, address: IpAddr, rate: Rate, now: Instant) -> Result<(), Refusal> {
+    pub fn take(&mut self, address: IpAddr, rate: Rate, now: Instant) -> Result<(), ApiError> {
         if self.left.len() >= KNOWN_MAX && !self.left.contains_key(&address) {
             // Full buckets can be dropped.
-            let refill = Duration::from_secs_f64(rate.at_once / rate.a_second);
+            let refill = Duration::from_secs_f64(rate.burst / rate.per_second);
             self.left.retain(|_, (_, since)| now.saturating_duration_since(*since) < refill);
             if self.left.len() >= KNOWN_MAX {
                 return Err(too_often(1.0));
             }
         }
-        let (left, since) = self.left.entry(address).or_insert((rate.at_once, now));
+        let (left, since) = self.left.entry(address).or_insert((rate.burst, now));
         *left =
-            (*left + now.saturating_duration_since(*since).as_secs_f64() * rate.a_second).min(rate.at_once);
+            (*left + now.saturating_duration_since(*since).as_secs_f64() * rate.per_second).min(rate.burst);
         *since = now;
         if *left < 1.0 {
-            return Err(too_often((1.0 - *left) / rate.a_second));
+            return Err(too_often((1.0 - *left) / rate.per_second));
         }
         *left -= 1.0;
         Ok(())
     }
 }
 
-fn too_often(wait: f64) -> Refusal {
+fn too_often(wait: f64) -> ApiError {
     let why = format!("too many requests: try again in {} s", wait.ceil());
-    Refusal::new(StatusCode::TOO_MANY_REQUESTS, why)
+    ApiError::new(StatusCode::TOO_MANY_REQUESTS, why)
 }
 
 #[cfg(test)]
@@ -117,8 +117,8 @@ mod tests {
         assert!(!post(&[("host", "evil.example:8080"), ("origin", "http://evil.example:8080")]));
         assert!(!post(&[("host", "127.0.0.1.evil.example")]));
         assert!(!post(&[]));
-        let far = headers(&[("host", "node1.example"), ("origin", "https://node1.example")]);
-        assert!(check_origin(&Method::POST, &far, false).is_ok());
+        let is_external = headers(&[("host", "node1.example"), ("origin", "https://node1.example")]);
+        assert!(check_origin(&Method::POST, &is_external, false).is_ok());
         // A link on another site may open the page, and no more than that.
         let link = headers(&[
             ("host", "localhost"),

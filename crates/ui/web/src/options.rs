@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 use watch::{Site, Watch};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum How {
+enum LoginMethod {
     /// Commands run as the server's user.
     Key,
     /// Commands run as the logged-in user; requires root.
@@ -51,7 +51,7 @@ struct Arguments {
     key: PathBuf,
     /// Login method: the printed key, or local passwords [default: password for root]
     #[arg(long, value_name = "HOW")]
-    login: Option<How>,
+    login: Option<LoginMethod>,
     /// Reject all changes
     #[arg(long)]
     read_only: bool,
@@ -67,9 +67,9 @@ pub fn command() -> clap::Command {
 
 /// Runs the program; the first argument is its name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
-    let understood =
+    let parsed =
         command().try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches));
-    let arguments = match understood {
+    let arguments = match parsed {
         Ok(arguments) => arguments,
         Err(error) => {
             let _ = error.print();
@@ -95,8 +95,8 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let listener = bind(arguments.listen)?;
     let metrics = arguments.metrics.map(bind).transpose()?;
     let address = listener.local_addr().map_err(text)?;
-    let far = !address.ip().is_loopback();
-    let tls = far.then(|| {
+    let is_external = !address.ip().is_loopback();
+    let tls = is_external.then(|| {
         let host = nix::unistd::gethostname().map(|name| name.to_string_lossy().into_owned());
         let names = vec![host.unwrap_or_default(), "localhost".to_owned(), address.ip().to_string()];
         let names = names.into_iter().filter(|name| !name.is_empty()).collect();
@@ -105,19 +105,19 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let tls = tls.transpose()?;
     let is_root = nix::unistd::geteuid().is_root();
     let login = match arguments.login {
-        Some(How::Password) if !is_root => {
+        Some(LoginMethod::Password) if !is_root => {
             return Err("only root can check passwords: use --login=key".into());
         }
-        Some(How::Key) => Login::Key(secret()),
+        Some(LoginMethod::Key) => Login::Key(secret()),
         None if !is_root => Login::Key(secret()),
-        Some(How::Password) | None => Login::Pam,
+        Some(LoginMethod::Password) | None => Login::Pam,
     };
     let watch = Watch::start(Site::here().map_err(text)?).map_err(text)?;
     // Wait briefly for the first snapshot, so that the page does not open empty.
-    let mut sights = watch.subscribe();
-    let first = async { tokio::time::timeout(Duration::from_secs(1), sights.changed()).await };
+    let mut snapshots = watch.subscribe();
+    let first = async { tokio::time::timeout(Duration::from_secs(1), snapshots.changed()).await };
     let _late = runtime.block_on(first);
-    match (&login, far) {
+    match (&login, is_external) {
         (Login::Key(key), false) => println!("{}", link(&address, key)),
         (Login::Key(key), true) => println!("{}", link(&address, key).replacen("http:", "https:", 1)),
         (Login::Pam, false) => println!("http://{address}/"),
@@ -126,8 +126,8 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let mut app = App::new(watch, login);
     app.read_only = arguments.read_only;
     app.changes_pacemaker = arguments.change_pacemaker;
-    app.only_loopback = !far;
-    app.is_secure = far;
+    app.only_loopback = !is_external;
+    app.is_secure = is_external;
     app.port = address.port();
     let app = Arc::new(app);
     runtime.block_on(async {

@@ -15,7 +15,7 @@ pub enum Content {
     /// A complete body; `None` once sent.
     Whole(Option<Bytes>),
     /// A stream that ends when its sender is dropped.
-    Going(Receiver<Bytes>),
+    Stream(Receiver<Bytes>),
 }
 
 impl Body for Content {
@@ -28,7 +28,7 @@ impl Body for Content {
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         match self.get_mut() {
             Content::Whole(bytes) => Poll::Ready(bytes.take().map(|bytes| Ok(Frame::data(bytes)))),
-            Content::Going(pieces) => {
+            Content::Stream(pieces) => {
                 pieces.poll_recv(context).map(|piece| piece.map(|piece| Ok(Frame::data(piece))))
             }
         }
@@ -43,7 +43,7 @@ impl Body for Content {
             Content::Whole(bytes) => {
                 SizeHint::with_exact(bytes.as_ref().map_or(0, |bytes| bytes.len() as u64))
             }
-            Content::Going(_) => SizeHint::default(),
+            Content::Stream(_) => SizeHint::default(),
         }
     }
 }
@@ -96,24 +96,24 @@ const SAFE: [(&str, &str); 4] = [
 
 /// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
+pub struct ApiError {
     pub status: StatusCode,
     pub why: String,
 }
 
-impl Refusal {
-    pub fn new(status: StatusCode, why: impl Into<String>) -> Refusal {
-        Refusal { status, why: why.into() }
+impl ApiError {
+    pub fn new(status: StatusCode, why: impl Into<String>) -> ApiError {
+        ApiError { status, why: why.into() }
     }
 
     /// Creates a 400 response.
-    pub fn wrong(why: impl Into<String>) -> Refusal {
-        Refusal::new(StatusCode::BAD_REQUEST, why)
+    pub fn bad_request(why: impl Into<String>) -> ApiError {
+        ApiError::new(StatusCode::BAD_REQUEST, why)
     }
 }
 
-impl From<Refusal> for Reply {
-    fn from(refusal: Refusal) -> Reply {
+impl From<ApiError> for Reply {
+    fn from(refusal: ApiError) -> Reply {
         let text = serde_json::json!({ "error": refusal.why }).to_string();
         Reply { status: refusal.status, ..Reply::json(text) }
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The route table, used both for dispatch and for the OpenAPI description.
 
-use crate::api::{self, Ask};
+use crate::api::{self, ApiRequest};
 use crate::app::App;
-use crate::reply::{Refusal, Reply};
+use crate::reply::{ApiError, Reply};
 use crate::shape::schema;
 use hyper::Method;
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 /// A handler's future.
-pub type Coming = Pin<Box<dyn Future<Output = Result<Reply, Refusal>> + Send>>;
+pub type ReplyFuture = Pin<Box<dyn Future<Output = Result<Reply, ApiError>> + Send>>;
 
 /// An API endpoint.
 pub struct Route {
@@ -26,7 +26,7 @@ pub struct Route {
     pub gives: &'static str,
     /// A session is required.
     pub login: bool,
-    pub handler: fn(Arc<App>, Ask) -> Coming,
+    pub handler: fn(Arc<App>, ApiRequest) -> ReplyFuture,
 }
 
 const AT: (&str, bool, &str) = ("at", false, "Name of a saved scheduler input from /api/v1/moments; default: the live CIB");
@@ -62,7 +62,7 @@ const LINT: &str = report!(
     "lint?: {dangers: number, warnings: number, notices: number, finding?: [{rule: text, name: text, severity: text, \
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
-const WISH: &str =
+const ACTION: &str =
     "{deed: text, resource?: text|null, node?: text|null, command?: text, text?: text, configuration?: text}";
 
 macro_rules! route {
@@ -75,7 +75,7 @@ macro_rules! route {
             body: $body,
             gives: $gives,
             login: $login,
-            handler: |app, ask| Box::pin($handler(app, ask)),
+            handler: |app, request| Box::pin($handler(app, request)),
         }
     };
 }
@@ -103,20 +103,20 @@ pub fn routes() -> Vec<Route> {
         route!(GET "/api/v1/configuration" "The configuration as XML", &[AT], None,
             "{configuration: text, text: text}", true, api::state::configuration),
         route!(POST "/api/v1/plan" "Preview a change: the report of 'systole plan', the command, and the last stop and start \
-         durations. Requires 'action' or its alias 'deed'", &[AT], Some(WISH),
+         durations. Requires 'action' or its alias 'deed'", &[AT], Some(ACTION),
             concat!("{command: text, configuration: text, took: {*: {stop-ms: number|null, start-ms: number|null}}, report: ", plan!(), "}"),
             true, api::change::plan),
         route!(POST "/api/v1/do" "Apply a change as the logged-in user. Requires 'action' or its alias 'deed'. Rejected if \
-         'configuration' is given and is not the current version", &[], Some(WISH),
-            "{command: text, ok: flag, code: number|null, said: text}", true, api::change::carry_out),
+         'configuration' is given and is not the current version", &[], Some(ACTION),
+            "{command: text, ok: flag, code: number|null, said: text}", true, api::change::apply),
         route!(GET "/api/v1/moments" "Saved scheduler inputs, newest first; pass a name as the 'at' parameter",
             &[("before", false, "Milliseconds since the epoch"), ("count", false, "Maximum entries (1 to 200)")], None,
-            "{moments: [{name: text, at: number, kind: text}]}", true, api::history::moments),
+            "{moments: [{name: text, at: number, kind: text}]}", true, api::history::saved_inputs),
         route!(GET "/api/v1/journal" "Recent daemon log entries, newest first",
             &[("count", false, "Maximum lines (1 to 1000)")], None,
             "{lines: [{at: number, node: text, program: text, level: text, text: text}]}", true, api::history::journal),
         route!(GET "/api/v1/bench" "Power and network state of the demo machines, and the node that serves clients", &[], None,
-            "{served-by: text|null, machines: [{node: text, power: flag, cable: flag}]}", true, api::machines::look),
+            "{served-by: text|null, machines: [{node: text, power: flag, cable: flag}]}", true, api::machines::list),
         route!(POST "/api/v1/bench" "Switch a machine's power or network link (demo only)", &[],
             Some("{node: text, power?: flag, cable?: flag}"), DONE, true, api::machines::change),
         route!(GET "/metrics" "Metrics for Prometheus", &[], None, "text", true, api::metrics::metrics),
@@ -202,19 +202,19 @@ mod tests {
         };
         fits(&reports::json::explain(&cib, None, None, 5), EXPLANATION);
         for (resource, tries) in [("web", 20), ("mail", 0), ("disk", 0)] {
-            let said = fits(&reports::json::explain(&cib, Some(resource), None, tries), EXPLANATION);
-            assert_eq!(said["explanation"]["resource"], resource);
+            let output = fits(&reports::json::explain(&cib, Some(resource), None, tries), EXPLANATION);
+            assert_eq!(output["explanation"]["resource"], resource);
         }
-        let said = fits(&reports::json::explain(&cib, Some("--help"), None, 5), EXPLANATION);
-        assert_eq!(said["status"]["code"], 105, "a name that looks like an option is a name");
+        let output = fits(&reports::json::explain(&cib, Some("--help"), None, 5), EXPLANATION);
+        assert_eq!(output["status"]["code"], 105, "a name that looks like an option is a name");
         assert!(fits(&reports::json::lint(&cib), LINT)["lint"]["finding"].is_array());
         let mut changed = cib.clone();
         let ban = "<rsc_location id='ban' rsc='mail' node='node3' score='-INFINITY'/>";
         let constraints = changed.child_mut("configuration").unwrap().child_mut("constraints").unwrap();
         constraints.push(xml::parse(ban).unwrap());
-        let said = fits(&reports::json::plan(&cib, changed), plan!());
-        assert_eq!(said["plan"]["interrupts"], true);
-        let sight = watch::Sight::of(cib, model::WallTime::from_secs(1), None, None);
-        fits(&sight.to_json("r"), STATE);
+        let output = fits(&reports::json::plan(&cib, changed), plan!());
+        assert_eq!(output["plan"]["interrupts"], true);
+        let snapshot = watch::Snapshot::of(cib, model::WallTime::from_secs(1), None, None);
+        fits(&snapshot.to_json("r"), STATE);
     }
 }

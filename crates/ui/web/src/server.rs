@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The HTTP server: connections, timeouts, size limits and dispatch.
 
-use crate::api::Ask;
+use crate::api::ApiRequest;
 use crate::api::account::cookie_name;
 use crate::app::{App, lock};
 use crate::guard::{REQUESTS, check_origin};
 use crate::page;
-use crate::reply::{Content, Refusal, Reply};
+use crate::reply::{Content, ApiError, Reply};
 use crate::routes::{Route, routes};
 use hyper::body::{Body, Incoming};
 use hyper::header::COOKIE;
@@ -28,21 +28,21 @@ use tokio_rustls::TlsAcceptor;
 /// Maximum number of concurrent connections.
 const CONNECTIONS_MAX: usize = 1000;
 /// Timeout for each of the TLS handshake, the headers and the body.
-const PATIENCE: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// A client that accepts no data for this long is dropped.
-const UNREAD: Duration = Duration::from_secs(60);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum size of the request headers.
 const HEAD_BYTES_MAX: usize = 32 << 10;
 /// Maximum body size, enough for a whole configuration.
 const BODY_BYTES_MAX: usize = 32 << 20;
 /// Maximum body size without a session, enough for credentials.
-const STRANGERS_BODY_BYTES_MAX: usize = 4 << 10;
+const ANONYMOUS_BODY_BYTES_MAX: usize = 4 << 10;
 
 /// State shared by all connections.
 pub struct Server {
     app: Arc<App>,
     routes: Vec<Route>,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     only_metrics: bool,
 }
 
@@ -51,7 +51,7 @@ impl Server {
         Server {
             app,
             routes: routes(),
-            places: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
+            permits: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
             only_metrics: false,
         }
     }
@@ -73,16 +73,16 @@ impl Server {
                 continue;
             };
             // Close connections over the limit.
-            let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else { continue };
+            let Ok(permit) = Arc::clone(&self.permits).try_acquire_owned() else { continue };
             let (server, tls) = (Arc::clone(&self), tls.clone());
             tokio::spawn(async move {
-                let _place = place;
+                let _permit = permit;
                 prepare(&stream);
                 match tls {
-                    None => server.attend(stream, peer).await,
+                    None => server.serve_connection(stream, peer).await,
                     Some(tls) => {
-                        if let Ok(Ok(stream)) = timeout(PATIENCE, tls.accept(stream)).await {
-                            server.attend(stream, peer).await;
+                        if let Ok(Ok(stream)) = timeout(READ_TIMEOUT, tls.accept(stream)).await {
+                            server.serve_connection(stream, peer).await;
                         }
                     }
                 }
@@ -90,27 +90,27 @@ impl Server {
         }
     }
 
-    async fn attend(&self, stream: impl AsyncRead + AsyncWrite + Unpin, peer: SocketAddr) {
+    async fn serve_connection(&self, stream: impl AsyncRead + AsyncWrite + Unpin, peer: SocketAddr) {
         let service =
             service_fn(|request| async move { Ok::<_, Infallible>(self.answer(request, peer).await) });
         let mut http = hyper::server::conn::http1::Builder::new();
-        http.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(HEAD_BYTES_MAX);
+        http.timer(TokioTimer::new()).header_read_timeout(READ_TIMEOUT).max_buf_size(HEAD_BYTES_MAX);
         // Browsers disconnect routinely, so errors are not logged.
         let _ended = http.serve_connection(TokioIo::new(stream), service).await;
     }
 
     async fn answer(&self, request: Request<Incoming>, peer: SocketAddr) -> Response<Content> {
-        match self.understood(request, peer).await {
+        match self.dispatch(request, peer).await {
             Ok(response) => response,
             Err(refusal) => Reply::from(refusal).into_response(),
         }
     }
 
-    async fn understood(
+    async fn dispatch(
         &self,
         request: Request<Incoming>,
         peer: SocketAddr,
-    ) -> Result<Response<Content>, Refusal> {
+    ) -> Result<Response<Content>, ApiError> {
         let app = &self.app;
         lock(&app.requests).take(peer.ip(), REQUESTS, Instant::now())?;
         check_origin(request.method(), request.headers(), app.only_loopback && !self.only_metrics)?;
@@ -122,12 +122,12 @@ impl Server {
         let of_path: Vec<&Route> = self.routes.iter().filter(|route| route.path == path).collect();
         if of_path.is_empty() {
             let why = format!("no route for {path}: see /api/v1/openapi.json");
-            return Err(Refusal::new(StatusCode::NOT_FOUND, why));
+            return Err(ApiError::new(StatusCode::NOT_FOUND, why));
         }
         let Some(route) = of_path.iter().find(|route| route.method == head.method) else {
             let methods: Vec<&str> = of_path.iter().map(|route| route.method.as_str()).collect();
             let why = format!("{path} takes {}, not {}", methods.join(" and "), head.method);
-            return Err(Refusal::new(StatusCode::METHOD_NOT_ALLOWED, why));
+            return Err(ApiError::new(StatusCode::METHOD_NOT_ALLOWED, why));
         };
         let token =
             head.headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok()).find_map(|cookies| {
@@ -136,28 +136,28 @@ impl Server {
             });
         let visitor = token.as_ref().and_then(|token| lock(&app.sessions).visitor(token, Instant::now()));
         if route.login && visitor.is_none() {
-            return Err(Refusal::new(StatusCode::UNAUTHORIZED, "log in first"));
+            return Err(ApiError::new(StatusCode::UNAUTHORIZED, "log in first"));
         }
-        let most = if visitor.is_some() { BODY_BYTES_MAX } else { STRANGERS_BODY_BYTES_MAX };
+        let most = if visitor.is_some() { BODY_BYTES_MAX } else { ANONYMOUS_BODY_BYTES_MAX };
         let body = if route.body.is_some() { read(body, most).await? } else { Vec::new() };
         let last_event = head.headers.get("last-event-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
         let query = parameters(head.uri.query().unwrap_or_default())?;
-        let ask = Ask { address: peer.ip(), visitor, token, query, last_event, body };
-        Ok((route.handler)(Arc::clone(app), ask).await?.into_response())
+        let api_request = ApiRequest { address: peer.ip(), visitor, token, query, last_event, body };
+        Ok((route.handler)(Arc::clone(app), api_request).await?.into_response())
     }
 }
 
 /// Makes the kernel drop stalled or vanished clients: see `TCP_USER_TIMEOUT` in tcp(7).
 fn prepare(stream: &TcpStream) {
-    let timeout = u32::try_from(UNREAD.as_millis()).unwrap_or(u32::MAX);
+    let timeout = u32::try_from(WRITE_TIMEOUT.as_millis()).unwrap_or(u32::MAX);
     let _ = nix::sys::socket::setsockopt(stream, nix::sys::socket::sockopt::TcpUserTimeout, &timeout);
     let _ = stream.set_nodelay(true);
 }
 
 /// Reads a body of at most `most` bytes, with a timeout.
-async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
+async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, ApiError> {
     let too_large = || {
-        Refusal::new(
+        ApiError::new(
             StatusCode::PAYLOAD_TOO_LARGE,
             format!("the request body exceeds {most} bytes"),
         )
@@ -169,7 +169,7 @@ async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
         let mut bytes = Vec::new();
         while let Some(frame) = std::future::poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await
         {
-            let broken = |error| Refusal::wrong(format!("incomplete request: {error}"));
+            let broken = |error| ApiError::bad_request(format!("incomplete request: {error}"));
             if let Ok(data) = frame.map_err(broken)?.into_data() {
                 bytes.extend_from_slice(&data);
             }
@@ -179,22 +179,22 @@ async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, Refusal> {
         }
         Ok(bytes)
     };
-    let late = Refusal::new(
+    let late = ApiError::new(
         StatusCode::REQUEST_TIMEOUT,
-        format!("the request body timed out after {} s", PATIENCE.as_secs()),
+        format!("the request body timed out after {} s", READ_TIMEOUT.as_secs()),
     );
-    timeout(PATIENCE, all).await.map_err(|_| late)?
+    timeout(READ_TIMEOUT, all).await.map_err(|_| late)?
 }
 
 /// The parameters of a query, `a=b&c=%20`.
-fn parameters(query: &str) -> Result<BTreeMap<String, String>, Refusal> {
+fn parameters(query: &str) -> Result<BTreeMap<String, String>, ApiError> {
     query
         .split('&')
         .filter(|pair| !pair.is_empty())
         .map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let wrong = || {
-                Refusal::wrong(format!("invalid query parameter '{pair}': expected percent-encoded UTF-8"))
+                ApiError::bad_request(format!("invalid query parameter '{pair}': expected percent-encoded UTF-8"))
             };
             Ok((unescaped(name).ok_or_else(wrong)?, unescaped(value).ok_or_else(wrong)?))
         })

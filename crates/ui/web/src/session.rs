@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Login by access key or PAM, and session expiry. The daemons handle authorization, through the CIB's ACLs.
 
-use crate::reply::Refusal;
+use crate::reply::ApiError;
 use hyper::StatusCode;
 use nix::unistd::User;
 use remote::login::{self, ADMINISTRATORS};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
-use watch::As;
+use watch::RunAs;
 
 /// The idle timeout of a session.
 const IDLE: Duration = Duration::from_secs(2 * 3600);
@@ -31,7 +31,7 @@ pub struct Visitor {
     /// The local user name.
     pub name: String,
     /// The identity that the user's commands run as.
-    pub acts_as: As,
+    pub acts_as: RunAs,
 }
 
 /// Open sessions by token.
@@ -49,11 +49,11 @@ struct Session {
 
 impl Sessions {
     /// Opens a session and returns its token; 503 at the session limit.
-    pub fn begin(&mut self, visitor: Visitor, now: Instant) -> Result<String, Refusal> {
+    pub fn begin(&mut self, visitor: Visitor, now: Instant) -> Result<String, ApiError> {
         self.open.retain(|_, session| session.is_open(now));
         if self.open.len() >= SESSIONS_MAX {
             let why = format!("the limit of {SESSIONS_MAX} sessions is reached");
-            return Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why));
+            return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why));
         }
         let token = secret();
         self.open.insert(token.clone(), Session { visitor, since: now, seen: now });
@@ -90,28 +90,28 @@ fn is_same(one: &str, other: &str) -> bool {
 }
 
 /// Authenticates with the access key.
-pub fn by_key(expected: &str, given: &str) -> Result<Visitor, Refusal> {
+pub fn by_key(expected: &str, given: &str) -> Result<Visitor, ApiError> {
     if !is_same(expected, given) {
         let why = "invalid key: use the full URL that the server printed at startup";
-        return Err(Refusal::new(StatusCode::UNAUTHORIZED, why));
+        return Err(ApiError::new(StatusCode::UNAUTHORIZED, why));
     }
     let user = User::from_uid(nix::unistd::geteuid()).ok().flatten();
     let name = user.map_or_else(|| nix::unistd::geteuid().to_string(), |user| user.name);
-    Ok(Visitor { name, acts_as: As::Ourselves })
+    Ok(Visitor { name, acts_as: RunAs::CurrentUser })
 }
 
 /// Authenticates a local user through PAM. May block for seconds.
-pub fn by_password(name: &str, password: &str) -> Result<Visitor, Refusal> {
-    let refused = |why: String| Refusal::new(StatusCode::UNAUTHORIZED, why);
+pub fn by_password(name: &str, password: &str) -> Result<Visitor, ApiError> {
+    let refused = |why: String| ApiError::new(StatusCode::UNAUTHORIZED, why);
     // Authenticate first, to avoid revealing which users exist.
     login::authenticate(c"systole", name, password).map_err(|error| refused(error.to_string()))?;
     let (user, administers) = login::user(name).ok_or_else(|| refused("there is no such user".into()))?;
     if !user.uid.is_root() && !administers {
         let why =
             format!("{name} is not in the group {ADMINISTRATORS}, whose members administer the cluster");
-        return Err(Refusal::new(StatusCode::FORBIDDEN, why));
+        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
-    Ok(Visitor { acts_as: As::User(user.name.clone()), name: user.name })
+    Ok(Visitor { acts_as: RunAs::User(user.name.clone()), name: user.name })
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ mod options;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use cib_client::upgrade::tell_events;
+use cib_client::upgrade::report_events;
 use cib_client::{Answer, CibAccess, read_file_or_stdin, read_pipe};
 use crate::command_line;
 use diagnostics::Failure;
@@ -171,7 +171,7 @@ fn ask(
         1 => Some(Severity::Info),
         _ => Some(Severity::Debug),
     };
-    tell_events(&answer.events, down_to, |line| out.warn(line));
+    report_events(&answer.events, down_to, |line| out.warn(line));
     let result = report(action, options.common.verbose, &answer, out);
     match (&answer.data, &shown) {
         (Some(data), Some((show, user))) if answer.rc.is_ok() && data.name() == "cib" => {
@@ -235,7 +235,7 @@ fn report(action: Action, verbose: u8, answer: &Answer, out: &mut Output<'_>) ->
     let is_invalid = answer.rc == LegacyRc::SCHEMA_VALIDATION;
     let invalid = answer.refused.as_ref().filter(|data| is_invalid && data.name() == "cib");
     // Scripts get Pacemaker's words alone, unless they ask for more.
-    let wants_details = verbose > 0 || out.is_ours() || io::stderr().is_terminal();
+    let wants_details = verbose > 0 || out.is_json() || io::stderr().is_terminal();
     match (invalid, &answer.reason) {
         (Some(cib), _) if wants_details => {
             schema::validate(cib).into_iter().for_each(|issue| out.error(issue))

@@ -216,7 +216,7 @@ impl Secret<'_> {
         match self.check(out)? {
             Ok(value) => {
                 out.info(&value)?;
-                out.add_of_ours(Entry::new("secret").attr("value", value));
+                out.add_json_only(Entry::new("secret").attr("value", value));
                 Ok(ExitCode::OK)
             }
             Err(code) => Ok(code),

@@ -10,7 +10,7 @@ mod show;
 mod source;
 mod updates;
 
-use cib_client::CibPlace;
+use cib_client::CibLocation;
 use crate::command_line::{self, Tool, quoted};
 use diagnostics::{Failure, system_words};
 use output::{Page};
@@ -47,7 +47,7 @@ pub fn run(args: &[OsString], now: WallTime, out: &mut dyn Write, err: &mut dyn 
         Err(code) => return code,
     };
     let asked = source::place(options.xml_file.as_deref())
-        .and_then(|place| Ok((options.settings(place != CibPlace::Live, terminal::is_screen())?, place)));
+        .and_then(|place| Ok((options.settings(place != CibLocation::Live, terminal::is_screen())?, place)));
     match asked {
         Ok((settings, place)) => Monitor { args, options: &options, settings, place }.start(now, out, err),
         Err(failure) => refuse(&options, args, failure, out, err),
@@ -79,7 +79,7 @@ struct Monitor<'a> {
     args: &'a [OsString],
     options: &'a Options,
     settings: Settings,
-    place: CibPlace,
+    place: CibLocation,
 }
 
 impl Monitor<'_> {
@@ -88,7 +88,7 @@ impl Monitor<'_> {
             return refuse(self.options, self.args, Failure::usage(why), out, err);
         }
         let asks_version = self.options.common().asks_version();
-        if self.settings.mode != Mode::Once && self.place == CibPlace::Live && !asks_version {
+        if self.settings.mode != Mode::Once && self.place == CibLocation::Live && !asks_version {
             return self.keep_showing(out, err);
         }
         let mut file = match self.options.file().map(File::create).transpose() {
@@ -150,7 +150,7 @@ impl Monitor<'_> {
 }
 
 /// Shows how the cluster is now.
-fn once(frame: &Frame<'_>, place: CibPlace, now: WallTime, streams: Streams<'_>) -> ExitCode {
+fn once(frame: &Frame<'_>, place: CibLocation, now: WallTime, streams: Streams<'_>) -> ExitCode {
     let Streams { out, err } = streams;
     let tell = |line| {
         // If nobody can be told, the status is still worth showing.

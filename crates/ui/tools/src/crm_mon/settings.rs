@@ -38,7 +38,7 @@ impl Form {
     /// The sections it shows if nothing is said.
     pub fn default_sections(self) -> Sections {
         match self {
-            Form::Console | Form::Text | Form::Html => Sections::FOR_PEOPLE,
+            Form::Console | Form::Text | Form::Html => Sections::TEXT_DEFAULT,
             Form::Xml | Form::LegacyXml | Form::Json => Sections::ALL,
             Form::None => Sections::default(),
         }

@@ -176,7 +176,7 @@ impl Frame<'_> {
     /// What people are told.
     pub fn outline(&self, snapshot: &Snapshot, medium: status::Medium) -> Outline {
         let mut outline = Outline::default();
-        self.view(snapshot, |view| View { medium, ..view }.tell(&mut outline));
+        self.view(snapshot, |view| View { medium, ..view }.render(&mut outline));
         outline
     }
 

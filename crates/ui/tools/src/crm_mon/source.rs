@@ -3,7 +3,7 @@
 
 use super::settings::FenceLevel;
 use cib_client::upgrade::acceptable;
-use cib_client::{AccessError, CibAccess, CibPlace};
+use cib_client::{AccessError, CibAccess, CibLocation};
 use diagnostics::Failure;
 use cib_client::live;
 use diagnostics::log::Log;
@@ -42,11 +42,11 @@ pub(super) enum Answer {
 }
 
 /// The place that the options or the environment mean.
-pub(super) fn place(xml_file: Option<&Path>) -> Result<CibPlace, Failure> {
+pub(super) fn place(xml_file: Option<&Path>) -> Result<CibLocation, Failure> {
     match xml_file {
-        Some(path) if path.as_os_str() == "-" => Ok(CibPlace::Stdin),
-        Some(path) => Ok(CibPlace::File(path.to_owned())),
-        None => CibPlace::from_environment().map_err(|error| Failure::usage(error.to_string())),
+        Some(path) if path.as_os_str() == "-" => Ok(CibLocation::Stdin),
+        Some(path) => Ok(CibLocation::File(path.to_owned())),
+        None => CibLocation::from_environment().map_err(|error| Failure::usage(error.to_string())),
     }
 }
 
@@ -65,15 +65,15 @@ pub(super) struct Wants {
 
 /// Asks everybody. What is worth knowing about the CIB goes to `tell`. It fails if there is no cluster to be asked.
 pub(super) fn ask(
-    place: CibPlace,
+    place: CibLocation,
     now: WallTime,
     wants: Wants,
     mut tell: impl FnMut(String),
 ) -> Result<Answer, Failure> {
     let mut daemons = Daemons::UNKNOWN;
-    let live = place == CibPlace::Live;
+    let live = place == CibLocation::Live;
     if live {
-        let neighbours = live::ask_neighbours(now);
+        let neighbours = live::query_daemons(now);
         daemons = Daemons { pacemakerd_state: neighbours.pacemakerd_state, node_name: neighbours.node_name };
         match daemons.pacemakerd_state.as_deref() {
             Some("running" | "shutting_down" | "remote") => {}
@@ -107,8 +107,8 @@ pub(super) fn ask(
     Ok(Answer::Status(Box::new(Snapshot { cluster, daemons, fencing })))
 }
 
-fn query(place: CibPlace) -> Result<Element, AccessError> {
-    let mut cib = CibAccess::open_place(place, "crm_mon")?;
+fn query(place: CibLocation) -> Result<Element, AccessError> {
+    let mut cib = CibAccess::open_at(place, "crm_mon")?;
     let answer = cib.call(Command::new(Operation::Query.as_str(), 0, option::SCOPE_LOCAL), TIMEOUT)?;
     Ok(answer.data.unwrap_or_else(|| Element::new("cib")))
 }

@@ -147,7 +147,7 @@ fn stop(site: &mut Site<'_>, restart: &Restart, out: &mut Output<'_>) -> Result<
     match &restart.means {
         Means::Ban { resource, node } => {
             // What the ban means for good need not be said: it will be taken back.
-            out.hush();
+            out.set_quiet();
             let promoted = site.options.promoted_only();
             keep_off(site, resource, node, promoted, out).map(drop)
         }

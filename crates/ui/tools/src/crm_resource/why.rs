@@ -27,10 +27,10 @@ impl<'c> Checks<'c> {
         let top = cluster.outermost(id);
         let role = resource.meta.get("target-role").and_then(|role| role.parse::<Role>().ok());
         let unhealthy = match node {
-            Some(node) => status::is_too_ill(cluster, node),
+            Some(node) => status::is_banned_by_health(cluster, node),
             None => {
                 let mut nodes = cluster.nodes_considered(id).map(|(node, _)| node).peekable();
-                nodes.peek().is_some() && nodes.all(|node| status::is_too_ill(cluster, node))
+                nodes.peek().is_some() && nodes.all(|node| status::is_banned_by_health(cluster, node))
             }
         };
         Checks {

@@ -5,7 +5,7 @@ mod options;
 mod session;
 
 use cib_client::{
-    CibAccess, CibPlace, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file, shadow_file,
+    CibAccess, CibLocation, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file, shadow_file,
 };
 use crate::command_line;
 use diagnostics::{Failure, system_words};
@@ -304,7 +304,7 @@ impl Task<'_> {
 
 /// The cluster's own CIB, whatever copy is in use.
 fn open_real() -> Result<CibAccess, Failure> {
-    let opened = CibAccess::open_place(CibPlace::beneath_shadow(), PROGRAM);
+    let opened = CibAccess::open_at(CibLocation::beneath_shadow(), PROGRAM);
     opened.map_err(|error| error.failure("Could not connect to CIB"))
 }
 

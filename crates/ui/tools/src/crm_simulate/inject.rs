@@ -5,7 +5,7 @@ use dry_run::execute::{Recording, fail_count};
 use dry_run::histories::Histories;
 use super::options::Options;
 use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
-use dry_run::reporter::Telling;
+use dry_run::reporter::Reporter;
 use diagnostics::Failure;
 use output::Entry;
 use model::{ExitCode, OcfCode, OpKey};
@@ -14,35 +14,35 @@ use xml::Element;
 
 /// Changes the CIB as the options say, and says what it does.
 pub(super) fn inject(
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
     cluster: &Cluster,
     cib: &mut Element,
     options: &Options,
     recording: Recording,
 ) -> Result<(), Failure> {
     let (quorum, watchdog) = (options.quorum.as_deref(), options.watchdog.as_deref());
-    if !telling.is_quiet() {
+    if !reporter.is_quiet() {
         let entry = Entry::new("modifications").attr_opt("quorum", quorum).attr_opt("watchdog", watchdog);
-        telling.begin("Performing Requested Modifications", entry);
+        reporter.begin("Performing Requested Modifications", entry);
     }
     if let Some(quorum) = quorum {
         if model::parse_bool(quorum).is_none() {
             return Err(Failure::usage(format_args!("Invalid quorum '{quorum}': expected true or false")));
         }
-        telling.words(format_args!("Setting quorum: {quorum}"));
+        reporter.words(format_args!("Setting quorum: {quorum}"));
         status_edit::counted(cib, |cib| cib.set_attr("have-quorum", quorum));
     }
     if let Some(watchdog) = watchdog {
-        telling.words(format_args!("Setting watchdog: {watchdog}"));
+        reporter.words(format_args!("Setting watchdog: {watchdog}"));
         set_property(cib, "have-watchdog", watchdog);
     }
-    inject_nodes(telling, cib, options)?;
-    inject_tickets(telling, cib, options);
+    inject_nodes(reporter, cib, options)?;
+    inject_tickets(reporter, cib, options);
     for spec in &options.op_inject {
-        inject_operation(telling, cluster, cib, options, spec, recording)?;
+        inject_operation(reporter, cluster, cib, options, spec, recording)?;
     }
-    if !telling.is_quiet() {
-        telling.end();
+    if !reporter.is_quiet() {
+        reporter.end();
     }
     Ok(())
 }
@@ -78,7 +78,7 @@ fn change_property(config: &mut Element, name: &str, value: &str) -> bool {
     false
 }
 
-fn inject_nodes(telling: &mut Telling<'_, '_>, cib: &mut Element, options: &Options) -> Result<(), Failure> {
+fn inject_nodes(reporter: &mut Reporter<'_, '_>, cib: &mut Element, options: &Options) -> Result<(), Failure> {
     // A node that comes up is made known to the configuration, and with it every other that something happens to.
     let configure = !options.node_up.is_empty();
     let lists_of_nodes = [
@@ -93,7 +93,7 @@ fn inject_nodes(telling: &mut Telling<'_, '_>, cib: &mut Element, options: &Opti
                 Membership::Down => (format!("Taking node {node} offline"), "Offline"),
                 Membership::Lost => (format!("Failing node {node}"), "Failing"),
             };
-            telling.detail(words, || Entry::new("modify_node").attr("action", action).attr("node", node));
+            reporter.detail(words, || Entry::new("modify_node").attr("action", action).attr("node", node));
             if configure {
                 status_edit::ensure_node(cib, node);
             }
@@ -103,7 +103,7 @@ fn inject_nodes(telling: &mut Telling<'_, '_>, cib: &mut Element, options: &Opti
     Ok(())
 }
 
-fn inject_tickets(telling: &mut Telling<'_, '_>, cib: &mut Element, options: &Options) {
+fn inject_tickets(reporter: &mut Reporter<'_, '_>, cib: &mut Element, options: &Options) {
     let changes = [
         (&options.ticket_grant, "Granting", "granted", true),
         (&options.ticket_revoke, "Revoking", "granted", false),
@@ -116,7 +116,7 @@ fn inject_tickets(telling: &mut Telling<'_, '_>, cib: &mut Element, options: &Op
                 "Standby" => format!("Making ticket {ticket} standby"),
                 action => format!("{action} ticket {ticket}"),
             };
-            telling
+            reporter
                 .detail(words, || Entry::new("modify_ticket").attr("action", action).attr("ticket", ticket));
             status_edit::counted(cib, |cib| {
                 let states = cib.child_or_insert("status").child_or_insert("tickets");
@@ -155,30 +155,30 @@ impl Specification<'_> {
 }
 
 fn inject_operation(
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
     cluster: &Cluster,
     cib: &mut Element,
     options: &Options,
     spec: &str,
     recording: Recording,
 ) -> Result<(), Failure> {
-    telling.detail(format_args!("Injecting {spec} into the configuration"), || {
+    reporter.detail(format_args!("Injecting {spec} into the configuration"), || {
         Entry::new("inject_spec").attr("spec", spec)
     });
     let Specification { key, node, rc } = match Specification::parse(spec) {
         Ok(specification) => specification,
         Err(fields) => {
-            telling.error(format_args!("Invalid operation spec: {spec}.  Only found {fields} fields"));
+            reporter.error(format_args!("Invalid operation spec: {spec}.  Only found {fields} fields"));
             return Ok(());
         }
     };
     let Ok(key) = key.parse::<OpKey>() else {
-        telling
+        reporter
             .error(format_args!("Invalid operation spec: {spec}.  '{key}' does not match RESOURCE_TASK_MILLISECONDS"));
         return Ok(());
     };
     let Some(id) = cluster.resource_known_as(&key.resource) else {
-        telling.error(format_args!("Invalid resource name: {}", key.resource));
+        reporter.error(format_args!("Invalid resource name: {}", key.resource));
         return Ok(());
     };
     let agent = cluster.resource(id).agent.as_ref().map(|agent| AgentRef {
@@ -210,7 +210,7 @@ fn inject_operation(
     let agent = agent.unwrap_or_default();
     status_edit::counted(cib, |cib| {
         let state = status_edit::node_state(cib, node, None)?;
-        fail_count(telling, state, &key.resource, &result, fatal);
+        fail_count(reporter, state, &key.resource, &result, fatal);
         let (names, histories) = ((&*key.resource, &*key.resource), &mut Histories::default());
         status_edit::record_result(state, names, &agent, &result, histories)
             .map_err(|error| Failure::new(ExitCode::NOSUCH, error))

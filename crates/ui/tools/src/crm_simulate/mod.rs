@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
 use std::time::SystemTime;
-use dry_run::reporter::Telling;
+use dry_run::reporter::Reporter;
 use xml::Element;
 
 /// Runs the program; the first argument is its name.
@@ -58,15 +58,15 @@ fn work(
 ) -> Result<ExitCode, Failure> {
     let fancy = !(options.show_scores && options.quiet);
     let moment = Moment::new(options, now)?;
-    let mut telling = Telling::new(out, fancy);
+    let mut reporter = Reporter::new(out, fancy);
     let result = match &options.profile {
-        Some(folder) => profile::profile(&mut telling, folder, options, moment).map(|()| ExitCode::OK),
+        Some(folder) => profile::profile(&mut reporter, folder, options, moment).map(|()| ExitCode::OK),
         None => {
-            let telling = &mut telling;
+            let reporter = &mut reporter;
             Simulation {
                 options,
                 moment,
-                telling,
+                reporter,
                 of_planning: Vec::new(),
                 told: BTreeSet::new(),
                 ends_process,
@@ -74,7 +74,7 @@ fn work(
             .run(input)
         }
     };
-    let told = telling.finish();
+    let told = reporter.finish();
     let code = result?;
     told.map(|()| code)
 }
@@ -112,7 +112,7 @@ impl Moment {
 struct Simulation<'a, 'o, 'w> {
     options: &'a Options,
     moment: Moment,
-    telling: &'a mut Telling<'o, 'w>,
+    reporter: &'a mut Reporter<'o, 'w>,
     /// What is wrong in the configuration that only the planning has to do with.
     of_planning: Vec<ConfigIssue>,
     /// What was told that is told once.
@@ -123,7 +123,7 @@ struct Simulation<'a, 'o, 'w> {
 
 impl Simulation<'_, '_, '_> {
     fn run(&mut self, input: &mut dyn Read) -> Result<ExitCode, Failure> {
-        let mut cib = source::cib(self.options, input, self.telling)?;
+        let mut cib = source::cib(self.options, input, self.reporter)?;
         if let Some(path) = source::destination(self.options) {
             // Whether it can be written at all is better known before everything is told.
             source::write_cib(&path, &cib)?;
@@ -132,8 +132,8 @@ impl Simulation<'_, '_, '_> {
         let mut cluster = self.unpack(&cib);
         let mut printed = self.tell_current(&cluster);
         if self.options.injects() {
-            self.telling.spacer_if(printed);
-            inject::inject(self.telling, &cluster, &mut cib, self.options, recording)?;
+            self.reporter.spacer_if(printed);
+            inject::inject(self.reporter, &cluster, &mut cib, self.options, recording)?;
             printed = true;
             cluster = self.unpack(&cib);
         }
@@ -153,16 +153,16 @@ impl Simulation<'_, '_, '_> {
             }
             return Ok(ExitCode::OK);
         }
-        self.telling.spacer_if(printed);
+        self.reporter.spacer_if(printed);
         self.simulate(&cluster, schedule, cib, recording)
     }
 
     /// Reads the CIB as of the moment it is about.
     fn unpack(&mut self, cib: &Element) -> Cluster {
         if let Some(text) = &self.options.set_datetime {
-            self.telling.info(format_args!("Setting effective cluster time: {text}"));
+            self.reporter.info(format_args!("Setting effective cluster time: {text}"));
         } else if let Some(secs) = Moment::recorded(cib) {
-            self.telling.info(format_args!("Using the original execution date of: {}", date::utc(secs)));
+            self.reporter.info(format_args!("Using the original execution date of: {}", date::utc(secs)));
         }
         let (cluster, issues) = scheduler::unpack(cib, self.moment.of(cib));
         let (of_planning, of_state): (Vec<_>, Vec<_>) = issues.into_iter().partition(|issue| issue.planning);
@@ -176,25 +176,25 @@ impl Simulation<'_, '_, '_> {
         let log = Log::new(Options::NAME, self.options.common.verbose);
         for issue in issues {
             if !issue.once || self.told.insert(issue.message.clone()) {
-                log.issue(issue).into_iter().for_each(|line| self.telling.log(line));
+                log.issue(issue).into_iter().for_each(|line| self.reporter.log(line));
             }
         }
     }
 
     fn tell_current(&mut self, cluster: &Cluster) -> bool {
-        if self.telling.is_quiet() {
+        if self.reporter.is_quiet() {
             return false;
         }
-        let mut printed = self.telling.maintenance(cluster);
+        let mut printed = self.reporter.maintenance(cluster);
         let counts = Counts::of(cluster);
         if counts.disabled > 0 || counts.blocked > 0 {
-            self.telling.spacer_if(printed);
-            printed = self.telling.info(format_args!(
+            self.reporter.spacer_if(printed);
+            printed = self.reporter.info(format_args!(
                 "{} of {} resource instances DISABLED and {} BLOCKED from further action due to failure",
                 counts.disabled, counts.instances, counts.blocked
             ));
         }
-        self.telling.spacer_if(printed);
+        self.reporter.spacer_if(printed);
         self.tell_status(cluster, "Current cluster status", "cluster_status", true);
         true
     }
@@ -209,9 +209,9 @@ impl Simulation<'_, '_, '_> {
             ..Sections::default()
         };
         let show = Show { inactive: true, failure_details: true, pending, ..Show::default() };
-        self.telling.begin(title, Entry::new(element));
-        self.telling.status(cluster, sections, show);
-        self.telling.end();
+        self.reporter.begin(title, Entry::new(element));
+        self.reporter.status(cluster, sections, show);
+        self.reporter.end();
     }
 
     fn schedule(&mut self, cluster: &Cluster, printed: &mut bool) -> Result<Schedule, Failure> {
@@ -228,10 +228,10 @@ impl Simulation<'_, '_, '_> {
             (false, false) => None,
         };
         if let Some((title, element)) = list {
-            self.telling.spacer_if(*printed);
-            self.telling.begin(title, Entry::new(element));
+            self.reporter.spacer_if(*printed);
+            self.reporter.begin(title, Entry::new(element));
             self.tell_scores(&schedule.scores);
-            self.telling.end();
+            self.reporter.end();
             *printed = true;
         }
         if let Some(path) = &self.options.save_graph {
@@ -242,11 +242,11 @@ impl Simulation<'_, '_, '_> {
             let dot = schedule.to_dot(cluster, self.options.all_actions, verbose);
             source::write_drawing(path, &dot.to_string())?;
         }
-        if !self.telling.is_quiet() {
-            self.telling.spacer_if(*printed);
-            self.telling.begin("Transition Summary", Entry::new("actions"));
-            summary::tell(self.telling, cluster, &schedule);
-            self.telling.end();
+        if !self.reporter.is_quiet() {
+            self.reporter.spacer_if(*printed);
+            self.reporter.begin("Transition Summary", Entry::new("actions"));
+            summary::tell(self.reporter, cluster, &schedule);
+            self.reporter.end();
         }
         Ok(schedule)
     }
@@ -257,12 +257,12 @@ impl Simulation<'_, '_, '_> {
                 ScoreLine::Capacity { .. } | ScoreLine::Utilization { .. } => self.options.show_utilization,
                 ScoreLine::Allocation { .. } | ScoreLine::Promotion { .. } => self.options.show_scores,
                 ScoreLine::SecretsDiffer { .. } | ScoreLine::DeviceDiffers { .. } => {
-                    self.telling.info(line);
+                    self.reporter.info(line);
                     false
                 }
             };
             if wanted {
-                self.telling.item(line, || score_entry(line));
+                self.reporter.item(line, || score_entry(line));
             }
         }
     }
@@ -274,17 +274,17 @@ impl Simulation<'_, '_, '_> {
         cib: Element,
         recording: Recording,
     ) -> Result<ExitCode, Failure> {
-        let quiet = self.telling.is_quiet();
+        let quiet = self.reporter.is_quiet();
         if !quiet {
-            self.telling.begin("Executing Cluster Transition", Entry::new("transition"));
+            self.reporter.begin("Executing Cluster Transition", Entry::new("transition"));
         }
         let failures = &self.options.op_fail;
-        let (cib, sound) = execute::execute(self.telling, cluster, schedule.graph, cib, failures, recording)?;
+        let (cib, sound) = execute::execute(self.reporter, cluster, schedule.graph, cib, failures, recording)?;
         self.save_output(&cib)?;
         if !quiet {
-            self.telling.end();
+            self.reporter.end();
             let revised = self.unpack(&cib);
-            self.telling.spacer_if(true);
+            self.reporter.spacer_if(true);
             self.tell_status(&revised, "Revised Cluster Status", "revised_cluster_status", false);
         }
         Ok(if sound { ExitCode::OK } else { ExitCode::ERROR })

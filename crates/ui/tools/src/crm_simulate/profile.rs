@@ -2,7 +2,7 @@
 //! `--profile`: how long reading and scheduling take, file by file.
 
 use super::source::usable;
-use dry_run::reporter::Telling;
+use dry_run::reporter::Reporter;
 use super::{Moment, Options};
 use cib_client::{read_file, with_status};
 use diagnostics::{Failure, system_words};
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// Schedules each CIB of a folder as often as asked for, and says how much processor time that took. What is no CIB is
 /// passed over with a word about it.
 pub(super) fn profile(
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
     folder: &Path,
     options: &Options,
     moment: Moment,
@@ -26,14 +26,14 @@ pub(super) fn profile(
         return Ok(());
     }
     let scheduling = options.scheduling();
-    telling.begin("Timings", Entry::new("timings"));
+    reporter.begin("Timings", Entry::new("timings"));
     for path in files {
         let read = read_file(&path).and_then(with_status);
         let read = read.map_err(|error| Failure::new(error.exit_code(), error.place_and_problem()));
-        let cib = match read.and_then(|cib| usable(&cib, telling)) {
+        let cib = match read.and_then(|cib| usable(&cib, reporter)) {
             Ok(cib) => cib,
             Err(failure) => {
-                telling.error(failure.text.unwrap_or_default());
+                reporter.error(failure.text.unwrap_or_default());
                 continue;
             }
         };
@@ -45,11 +45,11 @@ pub(super) fn profile(
         }
         let secs = processor_time().saturating_sub(started).as_secs_f64();
         let file = path.display().to_string();
-        telling.item(format_args!("Testing {file} ... {secs:.2} secs"), || {
+        reporter.item(format_args!("Testing {file} ... {secs:.2} secs"), || {
             Entry::new("timing").attr("file", &file).attr("duration", format!("{secs:.6}"))
         });
     }
-    telling.end();
+    reporter.end();
     Ok(())
 }
 

@@ -2,10 +2,10 @@
 //! Reads the input CIB, and saves CIBs, transition graphs and DOT files.
 
 use super::options::{Options, Source};
-use dry_run::reporter::Telling;
+use dry_run::reporter::Reporter;
 use cib_client::upgrade::acceptable;
 use cib_client::{
-    CibPlace, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
+    CibLocation, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
 };
 use diagnostics::{Failure, system_words};
 use cib_client::live;
@@ -20,7 +20,7 @@ use xml::Element;
 pub(super) fn cib(
     options: &Options,
     input: &mut dyn Read,
-    telling: &mut Telling<'_, '_>,
+    reporter: &mut Reporter<'_, '_>,
 ) -> Result<Element, Failure> {
     let cib = match options.source() {
         Source::Live => {
@@ -29,7 +29,7 @@ pub(super) fn cib(
         Source::File(path) => read_file(path).map_err(unreadable)?,
         Source::Pipe => read_pipe(input).map_err(unreadable)?,
     };
-    usable(&with_status(cib).map_err(unreadable)?, telling)
+    usable(&with_status(cib).map_err(unreadable)?, reporter)
 }
 
 fn unreadable(error: DocumentError) -> Failure {
@@ -41,9 +41,9 @@ fn unreadable(error: DocumentError) -> Failure {
 }
 
 /// A CIB as the scheduler knows it: upgraded if it is of an older schema, and valid.
-pub(super) fn usable(given: &Element, telling: &mut Telling<'_, '_>) -> Result<Element, Failure> {
+pub(super) fn usable(given: &Element, reporter: &mut Reporter<'_, '_>) -> Result<Element, Failure> {
     let refused = |words: String| Failure::new(ExitCode::CONFIG, words);
-    let cib = acceptable(given, |line| telling.log(line)).map_err(|refusal| refused(refusal.to_string()))?;
+    let cib = acceptable(given, |line| reporter.log(line)).map_err(|refusal| refused(refusal.to_string()))?;
     if cib.attr("validate-with") != given.attr("validate-with") {
         // An upgrade ends at a version that the CIB was found to follow.
         return Ok(cib);
@@ -91,8 +91,8 @@ fn unwritten(what: &str, path: &Path, error: &io::Error) -> Failure {
 pub(super) fn destination(options: &Options) -> Option<PathBuf> {
     let in_place = match options.source() {
         Source::File(path) => Some(path.clone()),
-        Source::Live => match CibPlace::from_environment() {
-            Ok(CibPlace::Shadow { path, .. } | CibPlace::File(path)) => Some(path),
+        Source::Live => match CibLocation::from_environment() {
+            Ok(CibLocation::Shadow { path, .. } | CibLocation::File(path)) => Some(path),
             _ => None,
         },
         Source::Pipe => None,

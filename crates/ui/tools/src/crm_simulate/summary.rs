@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Outputs the transition summary (`scheduler::Summary`).
 
-use dry_run::reporter::Telling;
+use dry_run::reporter::Reporter;
 use output::Entry;
 use scheduler::{Cluster, Passage, ResourceChange, Schedule, Summary};
 
 /// Tells all lines.
-pub(super) fn tell(telling: &mut Telling<'_, '_>, cluster: &Cluster, schedule: &Schedule) {
+pub(super) fn tell(reporter: &mut Reporter<'_, '_>, cluster: &Cluster, schedule: &Schedule) {
     let summary = Summary::new(cluster, schedule);
     // Without a reason the line goes to the log alone.
     for change in summary.nodes.iter().filter(|change| change.reason.is_some()) {
-        telling.item(change, || {
+        reporter.item(change, || {
             let entry = Entry::new("node_action").attr("task", &change.task).attr("node", &change.node);
             entry.attr_opt("reason", change.reason.as_deref())
         });
     }
     for (line, change) in summary.resource_lines().into_iter().zip(&summary.resources) {
-        telling.item(line, || entry(change));
+        reporter.item(line, || entry(change));
     }
 }
 

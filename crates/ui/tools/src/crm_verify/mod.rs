@@ -50,12 +50,12 @@ fn work(
         save(path, &given.cib)?;
     }
     // Programs want to know everything; people, if they say so.
-    let loudness = options.common.verbose.saturating_sub(u8::from(options.quiet));
-    let tells_all = loudness > 0 || !out.is_text();
+    let verbosity = options.common.verbose.saturating_sub(u8::from(options.quiet));
+    let tells_all = verbosity > 0 || !out.is_text();
     let mut findings = Findings::default();
     check(given, now, out, &mut findings);
     out.flush()?;
-    let log = Log::new(Options::NAME, loudness);
+    let log = Log::new(Options::NAME, verbosity);
     let (of_state, issues): (Vec<_>, Vec<_>) = std::mem::take(&mut findings.issues)
         .into_iter()
         .partition(|issue| matches!(issue.about, About::State | About::Event));

@@ -4,13 +4,13 @@
 use super::report::{count, list_entry};
 use output::{Entry, Message};
 use output::{Block};
-use status::fencing::{Telling, describe, event_entry, later_success};
+use status::fencing::{EventStyle, describe, event_entry, later_success};
 use messages::fencer::{HistoryEntry, OpState};
 
 /// One line, with all details. `full`: one of all there are, not the last of its kind.
 fn line(entry: &HistoryEntry, full: bool, later: Option<&str>) -> String {
     let reason = entry.reason.as_ref().map(|reason| format!(", reason='{reason}'")).unwrap_or_default();
-    describe(entry, Telling { full, details: true }, later) + &reason
+    describe(entry, EventStyle { full, details: true }, later) + &reason
 }
 
 /// What is remembered: all of it, or only the last success.

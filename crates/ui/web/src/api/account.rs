@@ -1,36 +1,36 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Logging in and out.
 
-use super::Ask;
+use super::ApiRequest;
 use crate::app::{App, lock};
 use crate::guard::LOGINS;
-use crate::reply::{Refusal, Reply};
+use crate::reply::{ApiError, Reply};
 use crate::session::{Login, by_key, by_password};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Instant;
 
 /// Returns the logged-in user and the server's capabilities.
-pub async fn whoami(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
+pub async fn whoami(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
     let answer = json!({
-        "user": ask.visitor()?.name,
-        "read-only": app.only_shows().is_some(),
+        "user": request.visitor()?.name,
+        "read-only": app.read_only_reason().is_some(),
         "bench": app.bench.is_some(),
         "version": env!("CARGO_PKG_VERSION"),
     });
     Ok(Reply::json(answer.to_string()))
 }
 
-pub async fn log_in(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    let given = ask.object()?;
+pub async fn log_in(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let given = request.object()?;
     let word = |name: &str| given[name].as_str().unwrap_or_default().to_owned();
     // Rate-limit first, so that even a correct guess is rejected over the limit.
-    lock(&app.logins).take(ask.address, LOGINS, Instant::now())?;
+    lock(&app.logins).take(request.address, LOGINS, Instant::now())?;
     let visitor = match &app.login {
         Login::Key(key) => by_key(key, &word("key"))?,
         Login::Pam => {
             let (user, password) = (word("user"), word("password"));
-            app.think(move || by_password(&user, &password)).await??
+            app.run_blocking(move || by_password(&user, &password)).await??
         }
     };
     let answer = json!({ "user": visitor.name }).to_string();
@@ -38,8 +38,8 @@ pub async fn log_in(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     Ok(Reply { cookie: Some(cookie(&app, &token, None)), ..Reply::json(answer) })
 }
 
-pub async fn log_out(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    if let Some(token) = &ask.token {
+pub async fn log_out(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    if let Some(token) = &request.token {
         lock(&app.sessions).end(token);
     }
     Ok(Reply { cookie: Some(cookie(&app, "", Some(0))), ..Reply::json("{\"ok\":true}") })

@@ -1,38 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Saved scheduler inputs and log entries.
 
-use super::Ask;
+use super::ApiRequest;
 use crate::app::App;
-use crate::reply::{Refusal, Reply};
+use crate::reply::{ApiError, Reply};
 use hyper::StatusCode;
 use serde_json::json;
 use std::sync::Arc;
-use watch::Moments;
+use watch::SavedInputs;
 
-pub async fn moments(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    ask.visitor()?;
-    let before = ask.number("before", u64::MAX, (0, u64::MAX))?;
-    let count = usize::try_from(ask.number("count", 50, (1, 200))?).unwrap_or(50);
+pub async fn saved_inputs(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    request.visitor()?;
+    let before = request.number("before", u64::MAX, (0, u64::MAX))?;
+    let count = usize::try_from(request.number("count", 50, (1, 200))?).unwrap_or(50);
     let site = app.watch.site().clone();
-    let all = app.think(move || Moments(&site).before(before, count)).await?;
+    let all = app.run_blocking(move || SavedInputs(&site).before(before, count)).await?;
     let all: Vec<serde_json::Value> = all
         .into_iter()
-        .map(|moment| json!({ "name": moment.name, "at": moment.at_ms, "kind": moment.kind }))
+        .map(|input| json!({ "name": input.name, "at": input.at_ms, "kind": input.kind }))
         .collect();
     Ok(Reply::json(json!({ "moments": all }).to_string()))
 }
 
-pub async fn journal(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    let visitor = ask.visitor()?;
+pub async fn journal(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let visitor = request.visitor()?;
     // The log cannot be filtered by ACLs.
-    let whole = app.watch.sight();
+    let whole = app.watch.snapshot();
     if watch::is_restricted(&visitor.name) && whole.for_user(&visitor.name).cib != whole.cib {
         let why = "reading the log requires read access to the whole CIB";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, why));
+        return Err(ApiError::new(StatusCode::FORBIDDEN, why));
     }
-    let count = usize::try_from(ask.number("count", 200, (1, 1000))?).unwrap_or(200);
+    let count = usize::try_from(request.number("count", 200, (1, 1000))?).unwrap_or(200);
     let site = app.watch.site().clone();
-    let lines = app.think(move || watch::journal(&site, count)).await?;
+    let lines = app.run_blocking(move || watch::journal(&site, count)).await?;
     let lines: Vec<serde_json::Value> = lines
         .into_iter()
         .map(|line| {

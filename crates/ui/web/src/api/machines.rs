@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The power switch and the cables of a demo.
 
-use super::Ask;
+use super::ApiRequest;
 use crate::app::App;
 use crate::bench::Bench;
-use crate::reply::{Refusal, Reply};
+use crate::reply::{ApiError, Reply};
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-fn bench(app: &App) -> Result<Arc<dyn Bench>, Refusal> {
-    let none = || Refusal::new(StatusCode::NOT_FOUND, "power and network controls are available only in the demo");
+fn bench(app: &App) -> Result<Arc<dyn Bench>, ApiError> {
+    let none = || ApiError::new(StatusCode::NOT_FOUND, "power and network controls are available only in the demo");
     app.bench.clone().ok_or_else(none)
 }
 
-pub async fn look(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    ask.visitor()?;
+pub async fn list(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    request.visitor()?;
     let bench = bench(&app)?;
-    let (served_by, machines) = app.think(move || (bench.served_by(), bench.machines())).await?;
+    let (served_by, machines) = app.run_blocking(move || (bench.served_by(), bench.machines())).await?;
     let machines: Vec<Value> = machines
         .into_iter()
         .map(|machine| json!({ "node": machine.node, "power": machine.power, "cable": machine.cable }))
@@ -25,13 +25,13 @@ pub async fn look(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
     Ok(Reply::json(json!({ "served-by": served_by, "machines": machines }).to_string()))
 }
 
-pub async fn change(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    ask.visitor()?;
+pub async fn change(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    request.visitor()?;
     let bench = bench(&app)?;
-    let given = ask.object()?;
+    let given = request.object()?;
     let node = given["node"].as_str().unwrap_or_default().to_owned();
     let (power, cable) = (given["power"].as_bool(), given["cable"].as_bool());
-    let changed = app.think(move || {
+    let changed = app.run_blocking(move || {
         let known: Vec<String> = bench.machines().into_iter().map(|machine| machine.node).collect();
         if !known.contains(&node) {
             return Err(format!("unknown machine '{node}'; expected one of: {}", known.join(", ")));
@@ -39,6 +39,6 @@ pub async fn change(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
         power.map_or(Ok(()), |on| bench.set_power(&node, on))?;
         cable.map_or(Ok(()), |plugged| bench.set_cable(&node, plugged))
     });
-    changed.await?.map_err(Refusal::wrong)?;
+    changed.await?.map_err(ApiError::bad_request)?;
     Ok(Reply::json("{\"ok\":true}"))
 }

@@ -10,7 +10,7 @@ pub mod history;
 pub mod stream;
 
 use crate::app::App;
-use crate::reply::{Refusal, Reply};
+use crate::reply::{ApiError, Reply};
 use crate::session::Visitor;
 use hyper::StatusCode;
 use serde_json::Value;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 /// A parsed request.
 #[derive(Clone, Debug)]
-pub struct Ask {
+pub struct ApiRequest {
     /// The client's address.
     pub address: IpAddr,
     /// `None` without a valid session.
@@ -33,10 +33,10 @@ pub struct Ask {
     pub body: Vec<u8>,
 }
 
-impl Ask {
+impl ApiRequest {
     /// Returns the logged-in user, or 401.
-    pub fn visitor(&self) -> Result<&Visitor, Refusal> {
-        self.visitor.as_ref().ok_or_else(|| Refusal::new(StatusCode::UNAUTHORIZED, "log in first"))
+    pub fn visitor(&self) -> Result<&Visitor, ApiError> {
+        self.visitor.as_ref().ok_or_else(|| ApiError::new(StatusCode::UNAUTHORIZED, "log in first"))
     }
 
     /// A parameter that is not empty.
@@ -45,24 +45,24 @@ impl Ask {
     }
 
     /// Parses a numeric parameter with the default `usual`; 400 if it is invalid or out of range.
-    pub fn number(&self, name: &str, usual: u64, (least, most): (u64, u64)) -> Result<u64, Refusal> {
+    pub fn number(&self, name: &str, usual: u64, (least, most): (u64, u64)) -> Result<u64, ApiError> {
         let Some(text) = self.parameter(name) else { return Ok(usual) };
         let number = text.parse::<u64>().ok().filter(|number| (least..=most).contains(number));
         number.ok_or_else(|| {
-            Refusal::wrong(format!("{name} is '{text}'; expected a number from {least} to {most}"))
+            ApiError::bad_request(format!("{name} is '{text}'; expected a number from {least} to {most}"))
         })
     }
 
     /// Parses the body as a JSON object; 400 otherwise.
-    pub fn object(&self) -> Result<Value, Refusal> {
-        let wrong = |why: String| Refusal::wrong(format!("the request body is not a JSON object: {why}"));
+    pub fn object(&self) -> Result<Value, ApiError> {
+        let wrong = |why: String| ApiError::bad_request(format!("the request body is not a JSON object: {why}"));
         let value: Value = serde_json::from_slice(&self.body).map_err(|error| wrong(error.to_string()))?;
         if value.is_object() { Ok(value) } else { Err(wrong("expected {\"name\": value, ...}".into())) }
     }
 }
 
 /// The API's description.
-pub async fn describe(_: Arc<App>, _: Ask) -> Result<Reply, Refusal> {
-    let failed = |why| Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, why);
+pub async fn describe(_: Arc<App>, _: ApiRequest) -> Result<Reply, ApiError> {
+    let failed = |why| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, why);
     crate::routes::description().map(|text| Reply::json(text.to_string())).map_err(failed)
 }

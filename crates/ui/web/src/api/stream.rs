@@ -3,9 +3,9 @@
 //! (<https://html.spec.whatwg.org/multipage/server-sent-events.html>). Browsers reconnect automatically and send their
 //! last event ID.
 
-use super::Ask;
+use super::ApiRequest;
 use crate::app::{App, lock};
-use crate::reply::{Content, Refusal, Reply};
+use crate::reply::{Content, ApiError, Reply};
 use crate::session::Visitor;
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -13,14 +13,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{Sender, channel};
-use watch::{Sight, difference};
+use watch::{Snapshot, difference};
 
 /// Maximum number of concurrent streams.
 const LISTENERS_MAX: usize = 500;
 /// Keep-alive interval, for clients and proxies.
-const BEAT: Duration = Duration::from_secs(15);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 /// A client that reads nothing for this long is dropped.
-const PATIENCE: Duration = Duration::from_secs(30);
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of open streams.
 pub static LISTENERS: AtomicUsize = AtomicUsize::new(0);
@@ -41,42 +41,42 @@ impl Drop for Listener {
     }
 }
 
-pub async fn watch(app: Arc<App>, ask: Ask) -> Result<Reply, Refusal> {
-    let visitor = ask.visitor()?.clone();
+pub async fn watch(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError> {
+    let visitor = request.visitor()?.clone();
     let listener = Listener::new().ok_or_else(|| {
         let why = format!("the limit of {LISTENERS_MAX} event streams is reached: try again later");
-        Refusal::new(StatusCode::SERVICE_UNAVAILABLE, why)
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)
     })?;
-    let since = ask.last_event.clone().or_else(|| ask.parameter("since").map(str::to_owned));
+    let since = request.last_event.clone().or_else(|| request.parameter("since").map(str::to_owned));
     let (sender, pieces) = channel(4);
-    let token = ask.token.unwrap_or_default();
+    let token = request.token.unwrap_or_default();
     tokio::spawn(async move {
         // The stream ends on disconnect or logout.
         let _listener = listener;
-        let _gone = tell(&app, &visitor, &token, since, &sender).await;
+        let _gone = send_events(&app, &visitor, &token, since, &sender).await;
     });
-    Ok(Reply { content: Content::Going(pieces), ..Reply::whole("text/event-stream", "") })
+    Ok(Reply { content: Content::Stream(pieces), ..Reply::whole("text/event-stream", "") })
 }
 
 /// Sends the full state, or the changes after `since`, and then each further change.
-async fn tell(
+async fn send_events(
     app: &App,
     visitor: &Visitor,
     token: &str,
     since: Option<String>,
     to: &Sender<Bytes>,
 ) -> Option<()> {
-    let mut sights = app.watch.subscribe();
+    let mut snapshots = app.watch.subscribe();
     let restricted = watch::is_restricted(&visitor.name);
     // Unrestricted users share the change log; others need a diff of their own view.
     let mut seen = None;
     let mut last = since.filter(|_| !restricted);
     loop {
-        let sight = Arc::clone(&sights.borrow_and_update());
-        let now = app.watch.revision(sight.number);
+        let snapshot = Arc::clone(&snapshots.borrow_and_update());
+        let now = app.watch.revision(snapshot.number);
         if restricted {
-            let own = app.sight(visitor, None).await.ok()?;
-            tell_own(&now, seen.as_deref(), &own, to).await?;
+            let own = app.snapshot(visitor, None).await.ok()?;
+            send_filtered(&now, seen.as_deref(), &own, to).await?;
             seen = Some(own);
         } else {
             match last.as_deref().and_then(|revision| app.watch.since(revision)) {
@@ -87,12 +87,12 @@ async fn tell(
                     }
                 }
                 None => {
-                    send(to, whole(app, &now, &sight)).await?;
+                    send(to, whole(app, &now, &snapshot)).await?;
                     last = Some(now);
                 }
             }
         }
-        while tokio::time::timeout(BEAT, sights.changed()).await.map(Result::ok).unwrap_or(None).is_none() {
+        while tokio::time::timeout(KEEPALIVE_INTERVAL, snapshots.changed()).await.map(Result::ok).unwrap_or(None).is_none() {
             send(to, Bytes::from_static(b": still here\n\n")).await?;
         }
         lock(&app.sessions).visitor(token, Instant::now())?;
@@ -100,15 +100,15 @@ async fn tell(
 }
 
 /// Returns the full state event. It can be large, so new streams share one copy.
-fn whole(app: &App, revision: &str, sight: &Sight) -> Bytes {
+fn whole(app: &App, revision: &str, snapshot: &Snapshot) -> Bytes {
     let mut last = lock(&app.whole);
     if last.0 != revision {
-        *last = (revision.to_owned(), event("state", revision, &sight.to_json(revision)));
+        *last = (revision.to_owned(), event("state", revision, &snapshot.to_json(revision)));
     }
     last.1.clone()
 }
 
-async fn tell_own(revision: &str, before: Option<&Sight>, now: &Sight, to: &Sender<Bytes>) -> Option<()> {
+async fn send_filtered(revision: &str, before: Option<&Snapshot>, now: &Snapshot, to: &Sender<Bytes>) -> Option<()> {
     match before {
         None => send(to, event("state", revision, &now.to_json(revision))).await,
         Some(before) if before.pieces() == now.pieces() && before.trouble == now.trouble => Some(()),
@@ -127,5 +127,5 @@ fn event(kind: &str, revision: &str, data: &str) -> Bytes {
 }
 
 async fn send(to: &Sender<Bytes>, piece: Bytes) -> Option<()> {
-    tokio::time::timeout(PATIENCE, to.send(piece)).await.ok()?.ok()
+    tokio::time::timeout(SEND_TIMEOUT, to.send(piece)).await.ok()?.ok()
 }

@@ -6,7 +6,7 @@ use model::Score;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
-use watch::Sight;
+use watch::Snapshot;
 use xml::Element;
 
 /// Node states: the status field and the exporter's label.
@@ -37,12 +37,12 @@ fn score(text: &str) -> f64 {
     }
 }
 
-pub fn families(sight: &Sight) -> Vec<Family> {
+pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     let up = Family::gauge("systole_cluster_up", "Whether the cluster is reachable")
-        .with(&[], flag(sight.cib.is_some()));
-    let Some(cib) = &sight.cib else { return vec![up] };
+        .with(&[], flag(snapshot.cib.is_some()));
+    let Some(cib) = &snapshot.cib else { return vec![up] };
     let pieces = |section: &'static str| {
-        let of_section = sight.pieces().iter().filter(move |((known, _), _)| known == section);
+        let of_section = snapshot.pieces().iter().filter(move |((known, _), _)| known == section);
         of_section.filter_map(|(_, piece)| serde_json::from_str::<Value>(piece).ok())
     };
     let mut nodes =
@@ -63,7 +63,7 @@ pub fn families(sight: &Sight) -> Vec<Family> {
         pieces(section).for_each(|piece| add_resources(&mut resources, &piece));
     }
     let summary = |name: &str| {
-        let piece = sight.pieces().get(&("summary".to_owned(), name.to_owned()));
+        let piece = snapshot.pieces().get(&("summary".to_owned(), name.to_owned()));
         piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
     };
     let fencing = summary("cluster_options")["stonith-enabled"] == true;
@@ -79,7 +79,7 @@ pub fn families(sight: &Sight) -> Vec<Family> {
         let help = "Time of the last configuration change, in seconds since the epoch";
         all.push(Family::gauge("ha_cluster_pacemaker_config_last_change", help).with(&[], at));
     }
-    all.extend(ours(sight, cib));
+    all.extend(ours(snapshot, cib));
     all
 }
 
@@ -133,9 +133,9 @@ fn written(text: &str) -> Option<f64> {
 }
 
 /// Returns fail counts and Systole's own metrics, which need the unpacked cluster.
-fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
+fn ours(snapshot: &Snapshot, cib: &Element) -> Vec<Family> {
     let begun = Instant::now();
-    let Ok(status) = status::json::status(cib, sight.taken, None, None) else { return Vec::new() };
+    let Ok(status) = status::json::status(cib, snapshot.taken, None, None) else { return Vec::new() };
     let unpacked = begun.elapsed();
     let planned = watch::planning_time(&status.cluster);
     // promtool reserves `_count` for histograms unless the metric is untyped; the name predates that rule.
@@ -176,12 +176,12 @@ fn ours(sight: &Sight, cib: &Element) -> Vec<Family> {
         Family::gauge("systole_quorate", "Whether the queried partition has quorum")
             .with(&[], flag(quorate)),
     );
-    all.extend(fencing(sight));
+    all.extend(fencing(snapshot));
     all
 }
 
-fn fencing(sight: &Sight) -> Vec<Family> {
-    let Some(history) = &sight.fencing else { return Vec::new() };
+fn fencing(snapshot: &Snapshot) -> Vec<Family> {
+    let Some(history) = &snapshot.fencing else { return Vec::new() };
     let mut count: BTreeMap<(&str, &str), (f64, f64)> = BTreeMap::new();
     for entry in history {
         use messages::fencer::OpState;

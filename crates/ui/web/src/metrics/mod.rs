@@ -10,7 +10,7 @@ mod outside;
 pub use outside::Outside;
 
 use std::fmt::Write as _;
-use watch::Sight;
+use watch::Snapshot;
 
 /// A metric with its values.
 #[derive(Debug, Default)]
@@ -40,8 +40,8 @@ impl Family {
 }
 
 /// Renders all metrics.
-pub fn text(sight: &Sight, outside: &Outside, listeners: usize) -> String {
-    let mut families = cluster::families(sight);
+pub fn text(snapshot: &Snapshot, outside: &Outside, listeners: usize) -> String {
+    let mut families = cluster::families(snapshot);
     families.extend(outside.families());
     families.push(
         Family::gauge("systole_watchers", "Number of open event streams")
@@ -100,7 +100,7 @@ mod tests {
     fn promtool_finds_nothing_wrong() {
         let mut cib = xml::parse(include_str!("../../../../../docs/example.xml")).unwrap();
         cib.set_attr("cib-last-written", "Tue Nov 14 22:13:20 2023");
-        let sight = Sight::of(cib, model::WallTime::from_secs(1_700_000_000), None, Some(Vec::new()));
+        let snapshot = Snapshot::of(cib, model::WallTime::from_secs(1_700_000_000), None, Some(Vec::new()));
         let dump = "Header version     : 2.1\nTimeout (watchdog) : 5\nTimeout (msgwait)  : 10\n";
         let outside = Outside {
             quorum: corosync::tests::QUORUM.into(),
@@ -109,7 +109,7 @@ mod tests {
             drbd: drbd::tests::STATUS.into(),
             split_brains: vec!["drbd-split-brain-detected-data-0".into()],
         };
-        let text = text(&sight, &outside, 3);
+        let text = text(&snapshot, &outside, 3);
         // All that the manual names are there.
         let manual = include_str!("../../../../../docs/metrics.md").split('`');
         for name in manual.filter(|word| word.starts_with("ha_cluster_") && !word.ends_with("exporter")) {
@@ -133,7 +133,7 @@ mod tests {
         };
         child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        let said = [output.stdout, output.stderr].concat();
-        assert!(output.status.success() && said.is_empty(), "{}\n{text}", String::from_utf8_lossy(&said));
+        let output = [output.stdout, output.stderr].concat();
+        assert!(output.status.success() && output.is_empty(), "{}\n{text}", String::from_utf8_lossy(&output));
     }
 }

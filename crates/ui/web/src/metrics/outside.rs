@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// A command is killed after this time.
-const PATIENCE: Duration = Duration::from_secs(3);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(3);
 /// The directory in which ClusterLabs' DRBD hook records split brains.
 const SPLIT_BRAINS: &str = "/run/drbd/splitbrain";
 
@@ -24,7 +24,7 @@ pub struct Outside {
 
 impl Outside {
     /// Runs the installed tools.
-    pub fn ask() -> Outside {
+    pub fn collect() -> Outside {
         let on_it = |device: String| {
             let dump = run("sbd", &["-d", &device, "dump"]).filter(|(works, _)| *works);
             (device, dump.map(|(_, text)| text))
@@ -83,7 +83,7 @@ fn run(program: &str, arguments: &[&str]) -> Option<(bool, String)> {
         if let Some(status) = child.try_wait().ok()? {
             break status;
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > COMMAND_TIMEOUT {
             child.kill().ok()?;
             child.wait().ok()?;
             return None;

@@ -37,7 +37,7 @@ pub(super) fn fence(
     if let Some(why) = rehearse::why_not_for_real(cib, now, node) {
         return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
     }
-    let local = live::ask_neighbours(now).node_name;
+    let local = live::query_daemons(now).node_name;
     if local.is_some_and(|local| local.eq_ignore_ascii_case(node)) {
         return Err(Failure::new(ExitCode::UNSAFE, format_args!("{node} is the local node; run this command on another node")));
     }
