@@ -167,7 +167,9 @@ impl Facts<'_> {
     fn troubles(&self) -> Vec<Value> {
         let mut all = Vec::new();
         let mut add = |tone: Tone, title: String, text: &str, action: Option<&str>| {
-            all.push(json!({ "tone": tone.as_str(), "title": title, "text": text, "deed": action }));
+            let tone = tone.as_str();
+// `deed` is a released alias of `action`.
+all.push(json!({ "tone": tone, "title": title, "text": text, "action": action, "deed": action }));
         };
         let are = |names: &[&str]| if names.len() > 1 { "are" } else { "is" };
         let names = |names: &[&str]| list(names.iter().copied());
@@ -274,6 +276,15 @@ mod tests {
             ("summary", "current_dc", json!({"present": true, "with_quorum": true})),
         ]));
         status.pieces
+    }
+
+    #[test]
+    fn a_suggested_action_is_sent_under_both_names() {
+        let options = json!({"maintenance-mode": true});
+        let status = AnnotatedStatus::new(pieces(&[("summary", "cluster_options", options)]));
+        let trouble = piece(&status.pieces, "trouble", "0");
+        assert_eq!(trouble["action"], "ready-all");
+        assert_eq!(trouble["deed"], "ready-all");
     }
 
     #[test]

@@ -63,7 +63,8 @@ const LINT: &str = report!(
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
 const ACTION: &str =
-    "{deed: text, resource?: text|null, node?: text|null, command?: text, text?: text, configuration?: text}";
+    "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
+    command?: text, text?: text, configuration?: text}";
 
 macro_rules! route {
     ($method:ident $path:literal $about:literal, $takes:expr, $body:expr, $gives:expr, $login:literal, $handler:path) => {

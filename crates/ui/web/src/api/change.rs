@@ -11,10 +11,15 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use watch::Action;
 
+/// Returns the `action` field, or else its released alias `deed`.
+fn action_name(body: &Value) -> &str {
+    body["action"].as_str().or(body["deed"].as_str()).unwrap_or_default()
+}
+
 /// Parses the action in a request body.
 fn parse_action(app: &App, given: &Value) -> Result<Action, ApiError> {
     let word = |name: &str| given[name].as_str();
-    match word("deed").unwrap_or_default() {
+    match action_name(given) {
         "edit" => {
             let text =
                 word("text").ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?;
@@ -86,4 +91,17 @@ pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
     let ok = outcome.code == Some(0);
     let answer = json!({ "command": command, "ok": ok, "code": outcome.code, "said": outcome.output });
     Ok(Reply::json(answer.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn deed_is_an_alias_of_action() {
+        assert_eq!(action_name(&json!({"action": "ban"})), "ban");
+        assert_eq!(action_name(&json!({"deed": "ban"})), "ban");
+        assert_eq!(action_name(&json!({"action": "ban", "deed": "move"})), "ban");
+        assert_eq!(action_name(&json!({})), "");
+    }
 }
