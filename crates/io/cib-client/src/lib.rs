@@ -3,6 +3,23 @@
 //!
 //! The environment selects the location ([`CibLocation`]) and the ACL user (`CIB_user`). On files, the CIB manager's
 //! operations run in-process. [`CibAccess`] sends raw commands; [`CibSession`] wraps the common ones.
+//!
+//! ```
+//! use cib_client::CibSession;
+//! use xml::Element;
+//!
+//! let text = "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration>
+//!     <crm_config/><nodes><node id='1' uname='n1'/></nodes><resources/><constraints/>
+//!     </configuration><status/></cib>";
+//! let directory = tempfile::tempdir().unwrap();
+//! let path = directory.path().join("example.xml");
+//! std::fs::write(&path, text).unwrap();
+//!
+//! // `CibSession::open` would select the CIB from the environment instead.
+//! let mut session = CibSession::open_file(&path).unwrap();
+//! session.modify("nodes", Element::new("node").with_attr("id", "1").with_attr("description", "rack 4")).unwrap();
+//! assert!(std::fs::read_to_string(&path).unwrap().contains("rack 4"));
+//! ```
 
 mod document;
 pub mod filtered;

@@ -3,6 +3,20 @@
 //!
 //! A [`View`] selects parts of an unpacked cluster. Each section has a module that renders it twice: into an
 //! [`Outline`] for text and HTML, and into report entries for XML and JSON.
+//!
+//! ```
+//! use status::{Sections, Show};
+//!
+//! let text = "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration>
+//!     <crm_config/><nodes><node id='1' uname='n1'/></nodes><resources/><constraints/>
+//!     </configuration><status/></cib>";
+//! let (cluster, _issues) = scheduler::unpack(&xml::parse(text).unwrap(), model::WallTime::from_secs(0));
+//! let sections = Sections { nodes: true, ..Sections::default() };
+//! let printed = status::rendered(true, false, |lists| {
+//!     status::print_status(lists, &cluster, sections, Show::default());
+//! });
+//! assert!(printed.contains("Node List:") && printed.contains("n1"));
+//! ```
 
 mod attributes;
 mod bans;
