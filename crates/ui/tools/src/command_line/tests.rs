@@ -109,7 +109,7 @@ fn wrong_calls_are_refused_in_pacemakers_words() {
     let number = "expected -n, --number=NUMBER: A number";
     assert_eq!(refused(&["-qn"]), refusal("Missing argument for -n", number));
     assert_eq!(refused(&["-q", "--number"]), refusal("Missing argument for --number", number));
-    let number = "expected a whole number for -n, --number=NUMBER: A number";
+    let number = "expected an integer for -n, --number=NUMBER: A number";
     assert_eq!(refused(&["-n", "x"]), refusal("Cannot parse integer value \u{201c}x\u{201d} for -n", number));
     assert_eq!(
         refused(&["--number=99999999999"]),
@@ -121,7 +121,7 @@ fn wrong_calls_are_refused_in_pacemakers_words() {
     let (code, err) = refused(&["--output-to=/nonexistent/x"]);
     assert_eq!((code, err.ends_with("/nonexistent/x: No such file or directory\n")), (1, true), "{err}");
     let (code, _, err) = tell(&["stray", "words"]);
-    assert_eq!((code, err.as_str()), (0, "crm_tell: ignored, as no option: stray words\n"));
+    assert_eq!((code, err.as_str()), (0, "crm_tell: ignoring non-option arguments: stray words\n"));
     let (code, _, err) = tell(&["--output-as=xml", "stray", "words"]);
     assert_eq!((code, err.as_str()), (0, ""), "a report stays one, also for who reads both streams");
 }
@@ -135,7 +135,7 @@ fn output_goes_where_it_is_sent() {
     assert_eq!(std::fs::read_to_string(&file).unwrap(), "None None \n");
     assert_eq!(tell(&["-q", "--output-to=-"]).1, "None None \n");
     let (code, _, err) = tell(&["-q", "--output-to=/dev/full"]);
-    assert_eq!((code, err.contains("cannot print")), (74, true), "{err}");
+    assert_eq!((code, err.contains("cannot write output")), (74, true), "{err}");
 }
 
 #[test]
