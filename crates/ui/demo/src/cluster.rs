@@ -304,8 +304,8 @@ impl Machines {
         for node in &self.nodes {
             text.push_str(&format!("{node})\n"));
             for (name, value) in self.environment(node) {
-                let value = value.to_string_lossy().replace('\'', "'\\''");
-                text.push_str(&format!("    export {name}='{value}'\n"));
+                let value = shell_quoting::single_quote(&value.to_string_lossy());
+                text.push_str(&format!("    export {name}={value}\n"));
             }
             text.push_str("    ;;\n");
         }

@@ -19,14 +19,7 @@ const NODES_TOLD: usize = 4;
 pub(super) const NO_DEVICE: &str =
     "fencing is enabled and no fence device is configured, so nothing is started, stopped or moved";
 
-/// A word as a shell takes it for one.
-pub(crate) fn shell_word(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_./:=@%+,-".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', "'\\''"))
-}
+pub(crate) use shell_quoting::quote as shell_word;
 
 /// How the constraints begin by which DRBD keeps others from being promoted until their data are up to date.
 const OF_DRBD: &str = "drbd-fence-by-handler-";
