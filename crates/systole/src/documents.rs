@@ -5,11 +5,11 @@ use crate::programs::{self, Program};
 use crate::{manual, pager};
 use clap::{Arg, Command};
 use clap_complete::Shell;
+use diagnostics::names;
 use model::ExitCode;
+use output::terminal;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
-use diagnostics::names;
-use output::terminal;
 
 /// The program of all others.
 const ALL: &str = "systole";

@@ -9,13 +9,13 @@ mod manual;
 mod pager;
 mod programs;
 
+use diagnostics::names;
 use model::ExitCode;
+use output::{fold, terminal};
 use programs::Program;
 use std::ffi::{OsStr, OsString};
 use std::io::{self, Write};
 use std::path::Path;
-use diagnostics::names;
-use output::{fold, terminal};
 
 #[global_allocator]
 static ALLOCATOR: sys::Allocator = sys::Allocator::new();

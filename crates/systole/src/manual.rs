@@ -6,8 +6,8 @@
 
 use clap::Command;
 use clap::builder::Resettable;
-use std::io;
 use output::fold::wrapped;
+use std::io;
 
 /// However wide a terminal is, longer lines are hard to read.
 const WIDTH_MAX: usize = 100;

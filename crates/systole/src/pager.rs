@@ -4,11 +4,11 @@
 //! Decides: which program that is: `MANPAGER`, `PAGER`, `less` or `more`. Given: the text. Leaves to others: whether there is
 //! anybody to read it.
 
+use output::terminal;
 use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use output::terminal;
 
 /// What is there where nobody has chosen.
 const USUAL: [&str; 2] = ["less", "more"];

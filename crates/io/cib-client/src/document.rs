@@ -132,9 +132,7 @@ fn bounded(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > BYTES_MAX {
-        return Err(io::Error::other(format!(
-            "exceeds the limit of {BYTES_MAX} bytes"
-        )));
+        return Err(io::Error::other(format!("exceeds the limit of {BYTES_MAX} bytes")));
     }
     Ok(bytes)
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Scheduling with a CIB that ACLs have filtered.
 //!
-//! The history's digests cover parameters that the user may not read, so to that user every such resource looks changed and
-//! due for a restart that never comes. Tools that schedule assume instead that resources run as they are configured.
+//! The history's digests cover parameters that the user may not read, so to that user every such resource looks changed
+//! and due for a restart that never comes. Tools that schedule assume instead that resources run as they are
+//! configured.
 
 use crate::upgrade::acceptable;
 use crate::{CibAccess, acl_facts};

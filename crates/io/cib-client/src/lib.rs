@@ -24,27 +24,27 @@
 mod document;
 pub mod filtered;
 pub mod live;
+mod location;
 mod node_level;
 mod remote_cib;
-pub mod upgrade;
-mod location;
 mod session;
+pub mod upgrade;
 mod write;
 
 pub use document::{
     DocumentError, read_bytes_or_stdin, read_file, read_file_or_stdin, read_pipe, with_status,
 };
-pub use node_level::node_level;
-pub use remote_cib::{RemoteError, RemoteCib};
 pub use location::{CibLocation, ShadowNameError, make_shadow_folder, shadow_file};
+pub use node_level::node_level;
+pub use remote_cib::{RemoteCib, RemoteError};
 pub use session::{CibSession, Refused};
 pub use write::{WriteError, bytes_for, bytes_of, replace_file};
 
-use diagnostics::Failure;
-use diagnostics::log::{Level, Log, Source};
 use ::cib::acl;
 use ::cib::upgrade::Event;
 use ::cib::{CallOptions, Context, Operation, Refusal, Request, perform, query, schema};
+use diagnostics::Failure;
+use diagnostics::log::{Level, Log, Source};
 use messages::cib::{self, CibMessageError, Command, Reply, option};
 use model::{ExitCode, LegacyRc, WallTime};
 use std::io::Write;
@@ -275,8 +275,7 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
         let mut request = request.with(CallOptions::NO_MTIME);
         // pcs upgrades a file, and then writes the syntax of its own Pacemaker into it.
         if request.operation == Operation::Upgrade {
-            request.schema_max =
-                Some(schema::SchemaVersion::newest(node_level()).to_string());
+            request.schema_max = Some(schema::SchemaVersion::newest(node_level()).to_string());
         }
         let dry = request.options.has(CallOptions::DRY_RUN);
         if matches!(request.operation, Operation::Primary) {

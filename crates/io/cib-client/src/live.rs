@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! One-shot queries of the CIB manager, the controller and pacemakerd.
 
-use crate::{AccessError, CibAccess, CibLocation};
-use diagnostics::Failure;
 use crate::filtered;
+use crate::{AccessError, CibAccess, CibLocation};
 use ::cib::Operation;
+use diagnostics::Failure;
 use messages::cib::{Command, option};
 use messages::controller::{Envelope, References};
 use model::{CompatLevel, ExitCode, LegacyRc, WallTime};

@@ -65,7 +65,9 @@ impl RemoteError {
             RemoteError::Refused(..) | RemoteError::Message(_) => ExitCode::PROTOCOL,
             RemoteError::Timeout(..) => ExitCode::TIMEOUT,
             RemoteError::Password(_) | RemoteError::System(_) => ExitCode::OSERR,
-            RemoteError::Connect(..) | RemoteError::Handshake(..) | RemoteError::Lost(..) => ExitCode::DISCONNECT,
+            RemoteError::Connect(..) | RemoteError::Handshake(..) | RemoteError::Lost(..) => {
+                ExitCode::DISCONNECT
+            }
         }
     }
 
@@ -111,7 +113,8 @@ impl Endpoint {
     async fn connect(&self, password: &str) -> Result<Connection, RemoteError> {
         let refused = |why: String| RemoteError::Connect(self.name(), why);
         let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect((self.server.as_str(), self.port))).await;
-        let stream = stream.map_err(|_| refused(format!("timed out after {} s", CONNECT_TIMEOUT.as_secs())))?;
+        let stream =
+            stream.map_err(|_| refused(format!("timed out after {} s", CONNECT_TIMEOUT.as_secs())))?;
         let stream = stream.map_err(|error| refused(error.to_string()))?;
         let mut connection = self.handshake(stream).await?;
         let login = Element::new("cib_command")

@@ -2,8 +2,8 @@
 //! Common CIB queries and updates on top of [`CibAccess`], with errors mapped to messages and exit codes.
 
 use super::{AccessError, CibAccess};
-use diagnostics::Failure;
 use ::cib::Operation;
+use diagnostics::Failure;
 use messages::cib::{Command, option};
 use model::{ExitCode, StandardRc};
 use std::time::Duration;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! In-memory upgrade of a CIB to the current schema, for clients that schedule or display it.
 
-use diagnostics::log::{Log, Source};
 use ::cib::schema;
 use ::cib::upgrade::{self, Event, Severity, Unacceptable};
+use diagnostics::log::{Log, Source};
 use model::CompatLevel;
 use xml::Element;
 

@@ -2,9 +2,9 @@
 //! Crash-safe writing of CIB files.
 
 use super::here_and_now;
-use diagnostics::system_words;
 use ::cib::last_written;
 use ::cib::store::{Owner, Store, StoreError};
+use diagnostics::system_words;
 use model::CompatLevel;
 use nix::unistd::geteuid;
 use std::fs::{self, File, OpenOptions};
@@ -18,10 +18,7 @@ use xml::Element;
 pub enum WriteError {
     /// Writing a standalone file failed.
     #[error("Could not write CIB to {}: {}", path.display(), system_words(source))]
-    File {
-        path: PathBuf,
-        source: io::Error,
-    },
+    File { path: PathBuf, source: io::Error },
     /// Writing to the CIB manager's directory failed.
     #[error("Could not write CIB: {0}")]
     Store(#[from] StoreError),
@@ -90,7 +87,9 @@ pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
     };
     let written = old.set_len(0).and_then(|()| old.write_all(content)).and_then(|()| old.sync_all());
     written.map_err(|error| match copied {
-        true => io::Error::other(format!("{}; a complete copy is in {}", system_words(&error), copy.display())),
+        true => {
+            io::Error::other(format!("{}; a complete copy is in {}", system_words(&error), copy.display()))
+        }
         false => error,
     })?;
     if copied { fs::remove_file(&copy) } else { Ok(()) }

@@ -150,9 +150,9 @@ impl Log {
         let mark = " ".repeat(before) + "^";
         let reason =
             format!("Entity: line {}: parser error : {}", error.at.line, libxml_message(text, &error.kind));
-let source = Source { file: "xml_display", function: "pcmk__log_xmllib_err" };
-let line = |part| self.line(Level::Error, source, format_args!("XML Error: {part}"));
-[reason, shown, mark].into_iter().filter_map(line).collect()
+        let source = Source { file: "xml_display", function: "pcmk__log_xmllib_err" };
+        let line = |part| self.line(Level::Error, source, format_args!("XML Error: {part}"));
+        [reason, shown, mark].into_iter().filter_map(line).collect()
     }
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! "Did you mean" suggestions for mistyped names.
 
-use strsim::osa_distance;
 use std::fmt::Display;
+use strsim::osa_distance;
 
 /// Maximum number of suggestions.
 const PROPOSED: usize = 3;
@@ -39,11 +39,14 @@ fn near<'a>(name: &str, known: &[&'a str]) -> Vec<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{osa_distance, near};
+    use super::{near, osa_distance};
 
     #[test]
     fn near_names_are_found() {
-        assert_eq!((osa_distance("strat", "start"), osa_distance("db", "dbb"), osa_distance("", "ab")), (1, 1, 2));
+        assert_eq!(
+            (osa_distance("strat", "start"), osa_distance("db", "dbb"), osa_distance("", "ab")),
+            (1, 1, 2)
+        );
         assert_eq!(near("dbb", &["db", "web", "disk"]), ["db"]);
         assert_eq!(near("Postgres", &["postgres-ha", "web"]), ["postgres-ha"]);
         assert!(near("x", &["database", "web"]).is_empty());

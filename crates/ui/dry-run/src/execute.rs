@@ -2,13 +2,13 @@
 //! Walks a transition graph and records each action's simulated result, including injected failures, in the CIB.
 
 use super::histories::Histories;
-use super::status_edit::{self, AgentRef, Membership, OperationResult};
 use super::reporter::Reporter;
+use super::status_edit::{self, AgentRef, Membership, OperationResult};
 use diagnostics::Failure;
-use output::Entry;
 use graph::walk::{Ending, Limits, Next, Outcome, Output, Walk};
 use graph::{Action, ActionKind, TransitionGraph};
 use model::{FeatureSet, Instant, Interval, OcfCode, Score, WallTime};
+use output::Entry;
 use scheduler::Cluster;
 use std::collections::HashSet;
 use xml::Element;
@@ -260,4 +260,3 @@ pub fn fail_count(
         status_edit::set_attribute(state, &name, &value);
     }
 }
-

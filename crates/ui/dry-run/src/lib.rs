@@ -44,4 +44,3 @@ pub fn executed(
     let (cib, sound) = execute::execute(&mut reporter, cluster, graph, cib, &[], recording).ok()?;
     sound.then_some(cib)
 }
-

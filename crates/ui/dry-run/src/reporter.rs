@@ -2,10 +2,10 @@
 //! Output of a simulation: lists printed as it runs, or one structured report at the end.
 
 use diagnostics::Failure;
+use output::Lists;
 use output::{Entry, Output};
-use output::{Lists};
-use status::{Sections, Show, View};
 use scheduler::Cluster;
+use status::{Sections, Show, View};
 use std::fmt::Display;
 
 /// The destination of a simulation's output.

@@ -210,8 +210,8 @@ pub enum HistoryError {
     NoProvider { resource: String },
 }
 
-/// Records a result in the history of a resource on a node: the one under `name` or `history_name` if that is there once,
-/// else a new one under the latter.
+/// Records a result in the history of a resource on a node: the one under `name` or `history_name` if that is there
+/// once, else a new one under the latter.
 pub fn record_result(
     state: &mut Element,
     (name, history_name): (&str, &str),

@@ -2,9 +2,9 @@
 //! The replay's progress bar, drawn on the standard error if that is a terminal.
 
 use crate::report::grouped;
+use output::terminal;
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
-use output::terminal;
 
 /// The bar's width in columns; with its text, it fits the narrowest supported terminal.
 const WIDTH: usize = 20;

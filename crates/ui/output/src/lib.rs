@@ -8,23 +8,23 @@ pub mod date;
 mod entry;
 pub mod fold;
 mod html;
+mod json;
 mod lists;
 pub mod outline;
 pub mod request;
 mod style;
 pub mod terminal;
-mod json;
 mod xml_form;
 
 pub use entry::Entry;
 pub use html::{Block, Page};
+pub use json::value;
 pub use lists::Lists;
 pub use outline::Outline;
 pub use style::{EDITING_TOOLS, Style, style};
-pub use json::value;
 
-use diagnostics::Failure;
 use crate::terminal::printed;
+use diagnostics::Failure;
 use model::ExitCode;
 use std::fmt::Display;
 use std::io::Write;

@@ -18,7 +18,8 @@ pub struct Style {
 impl Style {
     /// Wraps text to the terminal width. Commands stay on one line so that they can be copied.
     pub fn fit(self, text: String) -> String {
-        let is_command = |line: &str| EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")));
+        let is_command =
+            |line: &str| EDITING_TOOLS.iter().any(|program| line.contains(&format!("{program} ")));
         match self.columns {
             Some(columns) => fold::hanging(&text, columns, is_command),
             None => text,

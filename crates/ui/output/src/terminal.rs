@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Terminal width, colour support, and handling of a closed output pipe.
 
-use diagnostics::system_words;
 use crate::fold::wrapped;
+use diagnostics::system_words;
 use model::ExitCode;
 use std::cell::Cell;
 use std::io::{self, BufWriter, IsTerminal, Write};

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain`: a resource's placement, its pending actions, and changes that would move it.
 
+use super::effective_time;
 use super::overview;
 use super::sandbox::Sandbox;
-use super::effective_time;
-use status::find::{base_name, find_all, in_order};
-use diagnostics::Failure;
-use diagnostics::names::unknown;
-use output::{Entry, Message, Output, Style};
 use advice::explain::{
     self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, Term, Verdict, Wish,
 };
+use diagnostics::Failure;
+use diagnostics::names::unknown;
 use model::{ExitCode, Score};
+use output::{Entry, Message, Output, Style};
 use scheduler::{Cluster, ResourceId, Variant};
+use status::find::{base_name, find_all, in_order};
 use std::fmt::Write as _;
 use xml::Element;
 
@@ -56,7 +56,12 @@ pub struct Query<'a> {
 }
 
 /// Writes the explanation for a [usable](crate::usable) CIB. Fails if the resource, node or action is unknown.
-pub fn report(cib: &Element, query: &Query<'_>, style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+pub fn report(
+    cib: &Element,
+    query: &Query<'_>,
+    style: Style,
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
     let now = effective_time(cib);
     let (cluster, _) = scheduler::unpack_with_reasons(cib, now);
     let schedule = scheduler::schedule(&cluster, &scheduler::Options::default());
@@ -329,7 +334,8 @@ impl Report {
     }
 
     fn write_search(&self, text: &mut String, search: &Search) {
-        let _ = writeln!(text, "\n{}", self.style.heading("What would move it (each change tested separately)"));
+        let _ =
+            writeln!(text, "\n{}", self.style.heading("What would move it (each change tested separately)"));
         if search.changes.is_empty() {
             let _ = writeln!(text, "  none of the tested changes");
         }

@@ -16,7 +16,9 @@ pub fn explain(cib: &Element, resource: Option<&str>, node: Option<&str>, tries:
     arguments.extend(node.map(|node| format!("--on={node}")));
     arguments.extend(resource.into_iter().flat_map(|name| ["--".to_owned(), name.to_owned()]));
     let query = Query { resource, node, action: None, tries };
-    render("explain", &arguments, |out| crate::explain::report(&usable(cib, out)?, &query, Style::default(), out))
+    render("explain", &arguments, |out| {
+        crate::explain::report(&usable(cib, out)?, &query, Style::default(), out)
+    })
 }
 
 /// Returns the report of `systole plan`. `new` is a CIB, a configuration section or a patchset.
@@ -31,7 +33,11 @@ pub fn lint(cib: &Element) -> String {
 }
 
 /// Captures a report. `arguments` only fill its `request` field, which holds the equivalent command line.
-fn render(program: &str, arguments: &[String], report: impl FnOnce(&mut Output<'_>) -> Result<ExitCode, Failure>) -> String {
+fn render(
+    program: &str,
+    arguments: &[String],
+    report: impl FnOnce(&mut Output<'_>) -> Result<ExitCode, Failure>,
+) -> String {
     let mut command = vec![OsString::from(program), "--output-as=json".into()];
     command.extend(arguments.iter().map(OsString::from));
     let (mut json, mut log) = (Vec::new(), std::io::sink());

@@ -53,4 +53,3 @@ pub fn usable(cib: &Element, out: &mut Output<'_>) -> Result<Element, Failure> {
         None => Ok(cib),
     }
 }
-

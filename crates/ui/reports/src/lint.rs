@@ -2,10 +2,10 @@
 //! The report of `systole lint`, with file positions and exit codes. The rules are in `advice::lint`.
 
 use super::{Document, agents, effective_time, usable};
-use diagnostics::Failure;
-use output::{Entry, Message, Output, Style};
 use advice::lint::{self, Finding, Rule, Severity};
+use diagnostics::Failure;
 use model::ExitCode;
+use output::{Entry, Message, Output, Style};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::Path;
@@ -18,7 +18,13 @@ const DANGERS: ExitCode = ExitCode::new(2);
 
 /// Writes the findings of all rules not in `ignore`, and returns the exit code for the most severe one.
 /// `file` names the document in the report. Fails if the CIB is invalid.
-pub fn report(document: &Document, file: Option<&Path>, ignore: &[String], style: Style, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+pub fn report(
+    document: &Document,
+    file: Option<&Path>,
+    ignore: &[String],
+    style: Style,
+    out: &mut Output<'_>,
+) -> Result<ExitCode, Failure> {
     let ignored: BTreeSet<String> = ignore.iter().cloned().collect();
     let cib = usable(&document.tree, out)?;
     let advice = agents::advice(lint::agents(&cib));
@@ -173,10 +179,10 @@ fn plural(count: usize) -> &'static str {
 
 /// The description of a rule.
 pub struct Description {
-pub rule: &'static Rule,
-/// Prints one line only, as in `--list`.
-pub brief: bool,
-pub style: Style,
+    pub rule: &'static Rule,
+    /// Prints one line only, as in `--list`.
+    pub brief: bool,
+    pub style: Style,
 }
 
 impl Message for Description {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
-use output::{Entry, Message, Style};
 use ::advice::explain::{Fortune, Item, Overview, Place};
+use output::{Entry, Message, Style};
 use std::fmt::Write as _;
 
 pub(super) struct Report {

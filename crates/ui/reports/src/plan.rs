@@ -2,12 +2,12 @@
 //! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
 use super::{effective_time, usable};
-use dry_run::executed;
-use diagnostics::Failure;
-use output::{Entry, Message, Output, Style};
 use advice::plan::{self, Fate, Fenced, Outcome, Plan};
 use cib::patch;
+use diagnostics::Failure;
+use dry_run::executed;
 use model::ExitCode;
+use output::{Entry, Message, Output, Style};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use xml::{Element, Escaping};
@@ -44,8 +44,9 @@ pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -
 pub fn changed(old: &Element, new: Element) -> Result<Element, Failure> {
     if matches!(new.name(), "patch" | "diff") {
         let applied = patch::apply_unversioned(old, &new, Escaping::Modern);
-        let refused =
-            |error| Failure::new(ExitCode::CONFIG, format_args!("the patchset does not apply to OLD: {error}"));
+        let refused = |error| {
+            Failure::new(ExitCode::CONFIG, format_args!("the patchset does not apply to OLD: {error}"))
+        };
         return applied.map(|applied| applied.cib).map_err(refused);
     }
     let what = "expected <cib>, <configuration> or <diff>";
@@ -83,10 +84,7 @@ impl Report {
 
     fn write_causes(&self, text: &mut String, causes: &[String]) {
         if causes.is_empty() {
-            let _ = writeln!(
-                text,
-                "                  because of several differences combined"
-            );
+            let _ = writeln!(text, "                  because of several differences combined");
         }
         for cause in causes {
             let _ = writeln!(text, "                  because of {cause}");
@@ -132,7 +130,11 @@ impl Report {
         if due > 0 {
             words.push(format!("{due} already pending"));
         }
-        if words.is_empty() { "no resources are running, and no actions are needed".to_owned() } else { words.join(", ") }
+        if words.is_empty() {
+            "no resources are running, and no actions are needed".to_owned()
+        } else {
+            words.join(", ")
+        }
     }
 }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Tests suggested commands by running the real tools, as child processes, on a temporary copy of the CIB.
 
-use output::EDITING_TOOLS;
 use cib_client::{read_file, replace_file};
+use output::EDITING_TOOLS;
 use std::ffi::OsStr;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
@@ -39,4 +39,3 @@ impl Sandbox {
         call.status().ok()?.success().then(|| read_file(&file).ok())?
     }
 }
-

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The node attributes section. Internal attributes are hidden; ping attributes are compared with their expected value.
 
-use output::outline::{Outline, Span, span};
 use super::{Medium, View, nodes};
 use output::Entry;
+use output::outline::{Outline, Span, span};
 use scheduler::{Node, NodeId};
 use std::collections::BTreeMap;
 

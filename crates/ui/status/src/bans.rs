@@ -3,10 +3,10 @@
 
 use super::View;
 use super::nodes::display_name;
-use output::outline::Outline;
 use super::resources::printable_id;
-use output::Entry;
 use model::{Role, Score};
+use output::Entry;
+use output::outline::Outline;
 use scheduler::{Location, NodeId};
 
 /// A constraint, the banned node and the score.

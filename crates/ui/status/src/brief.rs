@@ -2,9 +2,9 @@
 //! Brief output: resource counts by agent and node.
 
 use super::View;
-use output::outline::Outline;
 use super::primitive::agent_name;
 use super::resources::printable_id;
+use output::outline::Outline;
 use scheduler::{NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 

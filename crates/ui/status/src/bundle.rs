@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Bundle status: one line per replica, or one per replica member if those are requested.
 
-use output::outline::Outline;
 use super::primitive;
 use super::resources::{self, is_elsewhere, printable_id, unmanaged_word};
 use super::{Medium, Show, View};
 use output::Entry;
+use output::outline::Outline;
 use scheduler::{Replica, Resource, ResourceId};
 
 /// A replica with visible members.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Clone status: flags, the instances that need their own line, and node lists by role for the rest.
 
-use output::outline::Outline;
 use super::resources::{self, active_on, is_active, is_disabled, is_elsewhere, unmanaged_word};
 use super::{View, failures};
-use output::Entry;
 use model::Role;
+use output::Entry;
+use output::outline::Outline;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 

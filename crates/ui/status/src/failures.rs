@@ -2,10 +2,10 @@
 //! Failed operations.
 
 use super::View;
-use output::outline::Outline;
-use output::date;
-use output::Entry;
 use model::{ExecStatus, Interval, OcfCode, OpKey};
+use output::Entry;
+use output::date;
+use output::outline::Outline;
 use scheduler::{Cluster, FailedOperation, NodeId, ResourceId, Variant};
 use xml::Element;
 

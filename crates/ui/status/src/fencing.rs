@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencing history sections: ordering, reduction and formatting.
 
-use output::outline::Outline;
 use super::{Sections, View};
-use output::date;
-use output::Entry;
 use messages::fencer::{HistoryEntry, OpState};
 use model::ExitCode;
+use output::Entry;
+use output::date;
+use output::outline::Outline;
 use std::cmp::Reverse;
 
 /// The sorted fencing history, or the error from querying it.
@@ -167,7 +167,12 @@ fn render_failure(out: &mut Outline, spacer: bool, code: ExitCode) -> bool {
 }
 
 /// Fencing that failed.
-pub(super) fn render_failed(out: &mut Outline, view: View<'_>, spacer: bool, failure_told: &mut bool) -> bool {
+pub(super) fn render_failed(
+    out: &mut Outline,
+    view: View<'_>,
+    spacer: bool,
+    failure_told: &mut bool,
+) -> bool {
     let Some(FencingHistory(answer)) = view.fencing.filter(|_| view.sections.fencing_failed) else {
         return false;
     };

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Group status: flags, then the members.
 
-use output::outline::Outline;
 use super::resources::{self, is_active, is_disabled, unmanaged_word};
 use super::{Only, Show, View, brief};
 use output::Entry;
+use output::outline::Outline;
 use scheduler::ResourceId;
 
 pub(super) fn render(out: &mut Outline, view: View<'_>, id: ResourceId) -> bool {

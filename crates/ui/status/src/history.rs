@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The operation history and fail count sections.
 
-use output::outline::Outline;
 use super::resources::printable_id;
 use super::{Show, View, nodes};
-use output::date;
-use output::Entry;
 use model::{Interval, OcfCode};
+use output::Entry;
+use output::date;
+use output::outline::Outline;
 use scheduler::{NodeId, ResourceId, Variant};
 use std::collections::BTreeMap;
 use xml::Element;

@@ -71,4 +71,3 @@ fn place(section: &str, entry: &Entry) -> Option<(String, String)> {
         _ => named(entry.name(), "id"),
     }
 }
-

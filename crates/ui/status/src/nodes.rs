@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The list of nodes.
 
-use output::outline::{Outline, Span, span};
 use super::{Medium, Show, View, brief, primitive, summary};
-use output::Entry;
 use model::Score;
+use output::Entry;
+use output::outline::{Outline, Span, span};
 use scheduler::{Cluster, Node, NodeId, NodeKind, ResourceId};
 
 /// A node's name; if details are wanted, with the node a guest is on, and with its id.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Primitive status: agent, role, location and flags.
 
-use output::outline::{Outline, Span};
 use super::resources::{description, is_active, printable_id, unmanaged_word};
 use super::{Show, View, failures};
-use output::Entry;
 use model::{Role, parse_bool};
+use output::Entry;
+use output::outline::{Outline, Span};
 use scheduler::{Cluster, NodeId, Resource, ResourceId};
 
 /// Started instances of promotable clones are shown as unpromoted.

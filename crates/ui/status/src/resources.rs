@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The resources section: selects the resources to list, and dispatches on their variant.
 
-use output::outline::Outline;
 use super::{View, brief, bundle, clone, group, primitive};
-use output::Entry;
 use model::Role;
+use output::Entry;
+use output::outline::Outline;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
 use std::collections::BTreeSet;
 

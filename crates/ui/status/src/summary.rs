@@ -2,11 +2,11 @@
 //! The cluster summary: stack, DC, timestamps, counts and options.
 
 use super::nodes::display_name;
-use output::outline::{Outline, Span, span};
 use super::{Counts, Medium, View};
+use output::Entry;
 use output::Lists;
 use output::date;
-use output::Entry;
+use output::outline::{Outline, Span, span};
 use scheduler::{Cluster, Node, NodeKind, QuorumPolicy};
 
 /// Daemon state that is not in the CIB.

@@ -2,10 +2,10 @@
 //! The tickets section.
 
 use super::View;
-use output::outline::Outline;
-use output::date;
-use output::Entry;
 use model::table_order;
+use output::Entry;
+use output::date;
+use output::outline::Outline;
 use scheduler::{Cluster, Ticket};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -14,8 +14,8 @@ fn status(ticket: &Ticket) -> &'static str {
     if ticket.granted { "granted" } else { "revoked" }
 }
 
-/// The tickets in the order of Pacemaker's table, in which those with a state come first and then those that constraints
-/// name.
+/// The tickets in the order of Pacemaker's table, in which those with a state come first and then those that
+/// constraints name.
 fn shown(cluster: &Cluster) -> impl Iterator<Item = (&str, &Ticket)> {
     let states = states(cluster).filter_map(Element::id);
     let constraints = cluster.cib.descend(&["configuration", "constraints"]);

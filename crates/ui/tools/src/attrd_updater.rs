@@ -3,11 +3,11 @@
 
 use crate::attributes;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
 use clap::Parser;
+use diagnostics::Failure;
 use messages::attrd::{Body, INSTANCE_ATTRIBUTES, QueryReply, SyncPoint, UTILIZATION, Update, UpdateKind};
 use model::ExitCode;
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use xml::Element;
 

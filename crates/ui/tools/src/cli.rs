@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The command-line framework (shared options, help, output formats), for commands that live in other crates.
 
-pub use output::{Style, style};
 pub use crate::command_line::{CommonOptions, Tool, documentation, main, run};
 pub use diagnostics::{Failure, system_words};
 pub use output::{Entry, Message, Output};
+pub use output::{Style, style};

@@ -3,17 +3,17 @@
 //!
 //! Each controller publishes its node's limits as node attributes, so one node can check for all.
 
-use cib_client::upgrade::acceptable;
-use cib_client::CibAccess;
 use crate::command_line::{self, CommonOptions, Tool};
-use diagnostics::Failure;
-use cib_client::live;
-use output::{Entry, Message, Output};
 use ::cib::Operation;
+use cib_client::CibAccess;
+use cib_client::live;
+use cib_client::upgrade::acceptable;
 use clap::Parser;
 use compat::{Host, Neighbour, Severity};
+use diagnostics::Failure;
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -101,8 +101,7 @@ fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode
 }
 
 fn set_level(level: CompatLevel) -> Result<(), Failure> {
-    let failed =
-        |error: cib_client::AccessError| error.failure("Could not raise the compatibility level");
+    let failed = |error: cib_client::AccessError| error.failure("Could not raise the compatibility level");
     let root = Element::new("cib").with_attr("crm_feature_set", level.feature_set());
     let mut cib = CibAccess::open("systole").map_err(failed)?;
     let answer = cib.call(Command::new(Operation::Modify.as_str(), 0, option::NONE).data(root), CIB_TIMEOUT);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_diff`: creates and applies CIB patchsets.
 
-use cib_client::{DocumentError, read_file_or_stdin, read_pipe};
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
-use diagnostics::Failure;
-use output::Output;
 use ::cib::patch::{self, AttributeOrder, PatchError};
+use cib_client::{DocumentError, read_file_or_stdin, read_pipe};
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
+use output::Output;
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};

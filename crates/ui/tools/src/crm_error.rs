@@ -2,10 +2,10 @@
 //! `crm_error`: names and descriptions of legacy, standard and exit codes.
 
 use crate::command_line::{self, CommonOptions, Order, Tool};
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
 use clap::Parser;
+use diagnostics::Failure;
 use model::{ExitCode, LegacyRc, StandardRc};
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::num::IntErrorKind;
 

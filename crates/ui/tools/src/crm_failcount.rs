@@ -4,11 +4,11 @@
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, transient_attributes, with_surroundings};
 use crate::crm_resource;
-use diagnostics::Failure;
 use crate::node_attribute;
-use output::{Entry, Message, Output};
 use clap::Parser;
+use diagnostics::Failure;
 use model::{ExitCode, Interval, Score, WallTime, lenient};
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::time::SystemTime;
 

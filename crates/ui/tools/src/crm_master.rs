@@ -3,11 +3,11 @@
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::crm_attribute::{Surroundings, perform};
-use diagnostics::Failure;
 use crate::node_attribute::{self, NodeAttributeOptions};
-use output::Output;
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
+use output::Output;
 use std::ffi::OsString;
 
 /// crm_master - Query, update, or delete a resource's promotion score

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crm_rule`: checks whether rules are in effect at a given time.
 
-use cib_client::{AccessError, CibAccess};
 use crate::command_line::{self, CommonOptions, Group, Tool};
-use diagnostics::Failure;
 use crate::iso8601::said_by;
-use diagnostics::log::{Level, Log, Source};
-use output::{Entry, Message, Output};
+use cib_client::{AccessError, CibAccess};
 use clap::Parser;
+use diagnostics::Failure;
+use diagnostics::log::{Level, Log, Source};
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
+use output::{Entry, Message, Output};
 use rules::{Checked, Checker, DateTime, Verdict};
 use std::ffi::OsString;
 use std::io::{self, Read};

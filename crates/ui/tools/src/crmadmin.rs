@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `crmadmin`: queries the controller state, pacemakerd, the DC and the node list.
 
-use cib_client::CibSession;
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
 use crate::controller::Controller;
-use output::date;
-use diagnostics::Failure;
+use cib_client::CibSession;
 use cib_client::live;
-use output::{Entry, Message, Output};
-use status::{friendly_state};
 use clap::Parser;
+use diagnostics::Failure;
 use messages::controller::Envelope;
 use messages::pacemakerd::PingResponse;
 use model::{ExitCode, Interval, LegacyRc, StandardRc, WallTime, lenient};
+use output::date;
+use output::{Entry, Message, Output};
+use status::friendly_state;
 use std::ffi::OsString;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use xml::{Element, XPath};

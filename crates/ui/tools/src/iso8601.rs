@@ -2,11 +2,11 @@
 //! `iso8601`: parses and prints dates, durations and periods.
 
 use crate::command_line::{self, CommonOptions, Group, Order, Tool};
+use clap::Parser;
 use diagnostics::Failure;
 use diagnostics::log::{Level, Log, Source};
-use output::{Entry, Message, Output};
-use clap::Parser;
 use model::{Duration, ExitCode};
+use output::{Entry, Message, Output};
 use rules::{DateForm, DateTime, Period, TimeError};
 use std::ffi::OsString;
 

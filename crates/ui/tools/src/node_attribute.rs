@@ -5,8 +5,8 @@
 use crate::command_line::{self, Group, Order, Tool};
 use crate::crm_attribute::{Command, Request, Surroundings, with_surroundings};
 use diagnostics::Failure;
-use output::Output;
 use model::ExitCode;
+use output::Output;
 use std::ffi::OsString;
 
 /// The groups of their options.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The output of `--list-options`.
 
-use output::{Entry, Message};
 use agents::option_list::{Dialect, Heading, option_list};
 use model::CompatLevel;
 use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES};
+use output::{Entry, Message};
 use std::fmt::Write;
 use xml::Element;
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `systole validate`: validates CIB files against the schema and reports errors with their positions.
 
-use cib_client::{DocumentError, read_bytes_or_stdin};
 use crate::command_line::{self, CommonOptions, Tool};
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
 use ::cib::schema::{self, Claim, Issue, SchemaVersion};
+use cib_client::{DocumentError, read_bytes_or_stdin};
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -195,10 +195,7 @@ impl Message for Checked {
         }
         match (self.verdict, self.schema.as_str()) {
             (Verdict::Valid, "none") => {
-                text += &format!(
-                    "{}: not validated (validate-with=\"none\")\n",
-                    self.file
-                );
+                text += &format!("{}: not validated (validate-with=\"none\")\n", self.file);
             }
             (Verdict::Valid, schema) => text += &format!("{}: valid ({schema})\n", self.file),
             _ => {}

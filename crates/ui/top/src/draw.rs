@@ -122,11 +122,7 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
     for (index, row) in shown.iter().enumerate() {
         let is_node = matches!(row.about, About::Node { .. });
         if last != Some(is_node) {
-            let title = if is_node {
-                ("NODE", "STATE", "RESOURCES")
-            } else {
-                ("RESOURCE", "STATE", "TYPE")
-            };
+            let title = if is_node { ("NODE", "STATE", "RESOURCES") } else { ("RESOURCE", "STATE", "TYPE") };
             let text = format!("   {} {} {}", fit(title.0, name), fit(title.1, words), fit(title.2, more));
             lines.push((None, Line::styled(text, Style::new().add_modifier(Modifier::UNDERLINED))));
             last = Some(is_node);
@@ -141,11 +137,7 @@ fn draw_list(screen: &mut Screen, frame: &mut Frame<'_>, area: Rect) {
         lines.push((Some(index), line.style(Style::new().add_modifier(chosen))));
     }
     if shown.is_empty() {
-        let text = if screen.search.is_empty() {
-            "   No data yet."
-        } else {
-            "   No matches."
-        };
+        let text = if screen.search.is_empty() { "   No data yet." } else { "   No matches." };
         lines.push((None, Line::from(text)));
     }
     screen.room = usize::from(area.height).max(1);
@@ -220,7 +212,9 @@ mod tests {
         assert!(press(&mut screen, KeyCode::Char('m')).is_none());
         assert!(drawn(&mut screen).contains("Move mail to"));
         press(&mut screen, KeyCode::Down);
-        let Some(Request::Plan(number, action)) = press(&mut screen, KeyCode::Enter) else { panic!("no plan") };
+        let Some(Request::Plan(number, action)) = press(&mut screen, KeyCode::Enter) else {
+            panic!("no plan")
+        };
         assert_eq!(action.line(), "crm_resource --resource=mail --move --node=node2");
         screen.answer(number + 1, Ok("late".into()));
         screen.answer(number, Ok("MOVED mail".into()));
@@ -237,7 +231,9 @@ mod tests {
     fn what_cannot_be_done_is_not_offered() {
         let mut screen = screen(EXAMPLE);
         press(&mut screen, KeyCode::End);
-        let Some(Request::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else { panic!("no plan") };
+        let Some(Request::Plan(number, _)) = press(&mut screen, KeyCode::Char('s')) else {
+            panic!("no plan")
+        };
         screen.answer(number, Err("denied".into()));
         assert!(press(&mut screen, KeyCode::Char('y')).is_none());
         assert!(drawn(&mut screen).contains("Request failed"));

@@ -9,7 +9,7 @@ mod screen;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use model::ExitCode;
 use ratatui::crossterm::event::{self, Event, KeyEventKind};
-use screen::{Screen, Request};
+use screen::{Request, Screen};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
@@ -112,11 +112,14 @@ fn spawn_request(watch: &Arc<Watch>, request: Request, answers: Sender<(u64, Res
             Request::Why(number, resource) => {
                 (number, cib.and_then(|cib| watch::explain_text(site, cib, &resource)))
             }
-            Request::Plan(number, action) => (number, cib.and_then(|cib| watch::plan_text(site, cib, &action))),
+            Request::Plan(number, action) => {
+                (number, cib.and_then(|cib| watch::plan_text(site, cib, &action)))
+            }
             Request::Do(number, action) => {
                 let place = watch.place().ok_or_else(|| "The cluster is not reachable.".to_owned());
                 let done = place.and_then(|place| {
-                    watch::perform(site, place, &action, &RunAs::CurrentUser).map_err(|error| error.to_string())
+                    watch::perform(site, place, &action, &RunAs::CurrentUser)
+                        .map_err(|error| error.to_string())
                 });
                 let done = done.and_then(|outcome| match outcome.code {
                     Some(0) => Ok(format!("Done: {}\n{}", action.line(), outcome.output)),

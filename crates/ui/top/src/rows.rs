@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 use std::collections::BTreeMap;
-use watch::{Snapshot, RESOURCE_SECTIONS, Tone, nodes_of, primitives};
+use watch::{RESOURCE_SECTIONS, Snapshot, Tone, nodes_of, primitives};
 
 /// The subject of a row.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,8 +78,10 @@ pub fn head(snapshot: &Snapshot) -> Head {
 
 /// Returns all rows, nodes first, in natural order.
 pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
-    let mut things: Vec<(&str, Value)> =
-        RESOURCE_SECTIONS.iter().flat_map(|kind| pieces(snapshot, kind).map(move |piece| (*kind, piece))).collect();
+    let mut things: Vec<(&str, Value)> = RESOURCE_SECTIONS
+        .iter()
+        .flat_map(|kind| pieces(snapshot, kind).map(move |piece| (*kind, piece)))
+        .collect();
     things.sort_by(|(_, a), (_, b)| {
         let bad = |piece: &Value| word(piece, "tone") != "bad";
         let device = |piece: &Value| word(piece, "resource_agent").starts_with("stonith:");

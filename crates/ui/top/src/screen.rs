@@ -91,7 +91,8 @@ impl Screen {
 
     /// Shows the reply to request `number`, unless it is stale.
     pub fn answer(&mut self, number: u64, answer: Result<String, String>) {
-        let Some(Dialog::Text { text, title, action, .. }) = self.dialog.as_mut().filter(|_| number == self.number)
+        let Some(Dialog::Text { text, title, action, .. }) =
+            self.dialog.as_mut().filter(|_| number == self.number)
         else {
             return;
         };
@@ -194,7 +195,8 @@ impl Screen {
             }
             KeyCode::Esc => self.search.clear(),
             KeyCode::Char('?' | 'h') | KeyCode::F(1) => {
-                self.dialog = Some(Dialog::Text { title: "Keys".into(), text: KEYS.into(), from: 0, action: None });
+                self.dialog =
+                    Some(Dialog::Text { title: "Keys".into(), text: KEYS.into(), from: 0, action: None });
             }
             code => return self.press_on(code, &row?),
         }

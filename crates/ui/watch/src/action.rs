@@ -131,10 +131,7 @@ impl Action {
         let named = KINDS.iter().find(|known| known.name == kind && !known.argv.is_empty());
         let Some(kind) = named else {
             let known: Vec<&str> = KINDS.iter().map(|kind| kind.name).collect();
-            return Err(format!(
-                "unknown action '{kind}'; expected one of: {}",
-                known.join(", ")
-            ));
+            return Err(format!("unknown action '{kind}'; expected one of: {}", known.join(", ")));
         };
         let given = |name: Option<&str>| name.is_some_and(|name| !name.is_empty());
         let (has_resource, has_node) = (given(resource), given(node));

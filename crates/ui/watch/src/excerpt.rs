@@ -54,7 +54,8 @@ impl ResourceIndex {
                 let primitives = || resource.descendants().filter(|element| element.name() == "primitive");
                 self.of_primitive
                     .extend(primitives().filter_map(|one| Some((Arc::from(one.id()?), position))));
-                if resource.name() == "template" || primitives().any(|one| one.attr("class") == Some("stonith"))
+                if resource.name() == "template"
+                    || primitives().any(|one| one.attr("class") == Some("stonith"))
                 {
                     self.common.insert(position);
                 }

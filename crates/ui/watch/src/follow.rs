@@ -52,8 +52,8 @@ impl Follower {
         self.last.as_ref().is_some_and(same)
     }
 
-    /// Returns an incrementally updated snapshot if possible. Starts a full update when one is due; [`Follower::full_update`]
-    /// returns its result.
+    /// Returns an incrementally updated snapshot if possible. Starts a full update when one is due;
+    /// [`Follower::full_update`] returns its result.
     pub fn update(&mut self, cib: &Element, fencing: &Fencing, now: WallTime) -> Option<Snapshot> {
         let is_known = self.knows(cib, fencing);
         let quick =

@@ -152,7 +152,10 @@ fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
     output.take(OUTPUT_BYTES_MAX).read_to_end(&mut text)?;
     let mut output = String::from_utf8_lossy(&text).into_owned();
     if code.is_none() {
-        output.push_str(&format!("\nThe command timed out after {} s and was killed.", COMMAND_TIMEOUT.as_secs()));
+        output.push_str(&format!(
+            "\nThe command timed out after {} s and was killed.",
+            COMMAND_TIMEOUT.as_secs()
+        ));
     }
     Ok(Outcome { code, output })
 }

@@ -53,9 +53,7 @@ impl SavedInputs<'_> {
     /// Reads an input. Fails if the name is invalid, or the file is missing, too large or malformed.
     pub fn open(&self, name: &str) -> Result<Element, String> {
         let path = self.path(name).ok_or_else(|| {
-            format!(
-                "'{name}' is not a saved scheduler input; expected a name such as 0.pe-input-7"
-            )
+            format!("'{name}' is not a saved scheduler input; expected a name such as 0.pe-input-7")
         })?;
         let gone = |error: std::io::Error| format!("could not open scheduler input '{name}': {error}");
         let file = std::fs::File::open(path).map_err(gone)?;
@@ -106,8 +104,7 @@ mod tests {
         }
         let site = Site { places: vec![place], program: PathBuf::new() };
         let inputs = SavedInputs(&site);
-        let mut names: Vec<String> =
-            inputs.before(u64::MAX, 9).into_iter().map(|input| input.name).collect();
+        let mut names: Vec<String> = inputs.before(u64::MAX, 9).into_iter().map(|input| input.name).collect();
         names.sort();
         assert_eq!(names, ["0.pe-input-1", "0.pe-warn-2"]);
         assert_eq!(inputs.before(u64::MAX, 1).len(), 1);

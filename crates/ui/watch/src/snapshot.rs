@@ -4,7 +4,7 @@
 
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
-use crate::verdict::{Pieces, AnnotatedStatus};
+use crate::verdict::{AnnotatedStatus, Pieces};
 use model::WallTime;
 use scheduler::Cluster;
 use std::sync::Arc;
@@ -78,7 +78,12 @@ impl Snapshot {
             Ok(seen) if seen == *cib => self.clone(),
             Ok(seen) => {
                 let snapshot = Snapshot::of(framed(seen, cib), self.taken, None, self.fencing.clone());
-                Snapshot { number: self.number, place: self.place, is_pacemaker: self.is_pacemaker, ..snapshot }
+                Snapshot {
+                    number: self.number,
+                    place: self.place,
+                    is_pacemaker: self.is_pacemaker,
+                    ..snapshot
+                }
             }
             Err(why) => Snapshot {
                 number: self.number,

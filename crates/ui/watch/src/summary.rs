@@ -213,7 +213,10 @@ mod tests {
             format!("{}: {words}", tone.as_str())
         };
         let (up, down) = (one("a", "Started", &["n1"]), one("b", "Stopped", &[]));
-        assert_eq!(says("group", group(vec![up.clone(), one("b", "Started", &["n1"])])), "good: running on n1");
+        assert_eq!(
+            says("group", group(vec![up.clone(), one("b", "Started", &["n1"])])),
+            "good: running on n1"
+        );
         assert_eq!(says("group", group(vec![up.clone(), down.clone()])), "bad: b not running");
         assert_eq!(says("clone", group(vec![up, down.clone()])), "good: running on n1");
         assert_eq!(says("clone", group(vec![down])), "bad: not running");

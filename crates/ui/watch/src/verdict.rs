@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Overall cluster health: a one-line verdict and a list of cluster-wide problems, most severe first.
 
-use crate::summary::{Tone, list, node, primitive, collective};
+use crate::summary::{Tone, collective, list, node, primitive};
 use serde_json::{Value, json};
+use status::json::Piece;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use status::json::Piece;
 
 /// Status elements as single-line JSON, by section and name.
 pub type Pieces = BTreeMap<Key, Arc<str>>;
@@ -168,8 +168,8 @@ impl Facts<'_> {
         let mut all = Vec::new();
         let mut add = |tone: Tone, title: String, text: &str, action: Option<&str>| {
             let tone = tone.as_str();
-// `deed` is a released alias of `action`.
-all.push(json!({ "tone": tone, "title": title, "text": text, "action": action, "deed": action }));
+            // `deed` is a released alias of `action`.
+            all.push(json!({ "tone": tone, "title": title, "text": text, "action": action, "deed": action }));
         };
         let are = |names: &[&str]| if names.len() > 1 { "are" } else { "is" };
         let names = |names: &[&str]| list(names.iter().copied());
@@ -196,7 +196,12 @@ all.push(json!({ "tone": tone, "title": title, "text": text, "action": action, "
             add(Tone::Warn, "The cluster is in maintenance mode".into(), text, Some("ready-all"));
         }
         if options["stop-all-resources"] == true {
-            add(Tone::Warn, "All resources are stopped".into(), "The option stop-all-resources is set.", None);
+            add(
+                Tone::Warn,
+                "All resources are stopped".into(),
+                "The option stop-all-resources is set.",
+                None,
+            );
         }
         if options["stonith-enabled"] == false && self.nodes > 1 {
             let text = "If a node is lost, its resources may run twice and corrupt their data.";

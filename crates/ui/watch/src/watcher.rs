@@ -2,11 +2,11 @@
 //! Subscribes to the CIB manager and the fencer, and publishes snapshots. One thread and one connection per daemon
 //! serve all viewers.
 
+use crate::changes::{ChangeLog, difference};
 use crate::fencing;
 use crate::follow::Follower;
-use crate::changes::{ChangeLog, difference};
-use crate::snapshot::Snapshot;
 use crate::site::{Place, Site};
+use crate::snapshot::Snapshot;
 use ipc::Client;
 use messages::cib::{self, Notification, Reply};
 use model::WallTime;
@@ -49,15 +49,15 @@ impl Watch {
     /// Starts the watcher thread, which runs until the process exits.
     pub fn start(site: Site) -> std::io::Result<Arc<Watch>> {
         let run_id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        let first = Snapshot { trouble: Some("Waiting for the cluster to respond".into()), ..Snapshot::default() };
+        let first =
+            Snapshot { trouble: Some("Waiting for the cluster to respond".into()), ..Snapshot::default() };
         let (snapshots, _) = channel(Arc::new(first));
         let change_log = Mutex::default();
-        let watch = Arc::new(Watch { site, snapshots, change_log, run_id: u64::try_from(run_id).unwrap_or(0) });
+        let watch =
+            Arc::new(Watch { site, snapshots, change_log, run_id: u64::try_from(run_id).unwrap_or(0) });
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let watcher = Arc::clone(&watch);
-        std::thread::Builder::new()
-            .name("watch".into())
-            .spawn(move || runtime.block_on(watcher.run()))?;
+        std::thread::Builder::new().name("watch".into()).spawn(move || runtime.block_on(watcher.run()))?;
         Ok(watch)
     }
 
@@ -141,8 +141,12 @@ impl Watch {
             });
             match read.map(|bytes| bytes.map(|bytes| xml::parse_bytes(&bytes))) {
                 Ok(None) => {}
-                Ok(Some(Ok(cib))) => self.publish(Snapshot { place: index, ..Snapshot::of(cib, now(), None, None) }),
-                Ok(Some(Err(error))) => return Disconnect::Lost(format!("{} is not a CIB: {error}", file.display())),
+                Ok(Some(Ok(cib))) => {
+                    self.publish(Snapshot { place: index, ..Snapshot::of(cib, now(), None, None) })
+                }
+                Ok(Some(Err(error))) => {
+                    return Disconnect::Lost(format!("{} is not a CIB: {error}", file.display()));
+                }
                 Err(error) => return Disconnect::Lost(format!("{} cannot be read: {error}", file.display())),
             }
             sleep(RETRY).await;

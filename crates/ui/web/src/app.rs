@@ -85,9 +85,7 @@ impl App {
     /// Returns the reason why changes are rejected, if they are.
     pub fn read_only_reason(&self) -> Option<&'static str> {
         if self.read_only {
-            return Some(
-                "this server is read-only: use the command line, or restart it without --read-only",
-            );
+            return Some("this server is read-only: use the command line, or restart it without --read-only");
         }
         (self.watch.snapshot().is_pacemaker && !self.changes_pacemaker).then_some(
             "Pacemaker runs this cluster, and its actions may differ from the preview: use the \

@@ -25,10 +25,7 @@ enum LoginMethod {
 }
 
 #[derive(Parser)]
-#[command(
-    name = "systole web",
-    about = "Web interface: cluster status, explanations and change previews"
-)]
+#[command(name = "systole web", about = "Web interface: cluster status, explanations and change previews")]
 #[command(
     after_help = "When the server runs as root, members of the group haclient and root log in with their local \
      passwords. Changes run with the user's own permissions, subject to the CIB's ACLs. Otherwise \

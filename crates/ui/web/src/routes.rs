@@ -29,7 +29,8 @@ pub struct Route {
     pub handler: fn(Arc<App>, ApiRequest) -> ReplyFuture,
 }
 
-const AT: (&str, bool, &str) = ("at", false, "Name of a saved scheduler input from /api/v1/moments; default: the live CIB");
+const AT: (&str, bool, &str) =
+    ("at", false, "Name of a saved scheduler input from /api/v1/moments; default: the live CIB");
 const STATE: &str =
     "{revision: text, taken: number, configuration: text, trouble: text|null, state: {*: {*: any}}}";
 const DONE: &str = "{error?: text, ok?: flag}";
@@ -62,8 +63,7 @@ const LINT: &str = report!(
     "lint?: {dangers: number, warnings: number, notices: number, finding?: [{rule: text, name: text, severity: text, \
      element: text, id?: text, text: text, consequence: text, remedy: text}]}"
 );
-const ACTION: &str =
-    "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
+const ACTION: &str = "{action?: text, deed?: text, resource?: text|null, node?: text|null, \
     command?: text, text?: text, configuration?: text}";
 
 macro_rules! route {

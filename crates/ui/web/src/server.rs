@@ -6,7 +6,7 @@ use crate::api::account::cookie_name;
 use crate::app::{App, lock};
 use crate::guard::{REQUESTS, check_origin};
 use crate::page;
-use crate::reply::{Content, ApiError, Reply};
+use crate::reply::{ApiError, Content, Reply};
 use crate::routes::{Route, routes};
 use hyper::body::{Body, Incoming};
 use hyper::header::COOKIE;
@@ -156,12 +156,8 @@ fn prepare(stream: &TcpStream) {
 
 /// Reads a body of at most `most` bytes, with a timeout.
 async fn read(mut body: Incoming, most: usize) -> Result<Vec<u8>, ApiError> {
-    let too_large = || {
-        ApiError::new(
-            StatusCode::PAYLOAD_TOO_LARGE,
-            format!("the request body exceeds {most} bytes"),
-        )
-    };
+    let too_large =
+        || ApiError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the request body exceeds {most} bytes"));
     if body.size_hint().lower() > most as u64 {
         return Err(too_large());
     }
@@ -194,7 +190,9 @@ fn parameters(query: &str) -> Result<BTreeMap<String, String>, ApiError> {
         .map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let wrong = || {
-                ApiError::bad_request(format!("invalid query parameter '{pair}': expected percent-encoded UTF-8"))
+                ApiError::bad_request(format!(
+                    "invalid query parameter '{pair}': expected percent-encoded UTF-8"
+                ))
             };
             Ok((unescaped(name).ok_or_else(wrong)?, unescaped(value).ok_or_else(wrong)?))
         })

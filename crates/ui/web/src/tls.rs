@@ -36,9 +36,7 @@ pub fn acceptor(certificate: &Path, key: &Path, names: Vec<String>) -> Result<Tl
     let config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .and_then(|config| config.with_no_client_auth().with_single_cert(chain, private))
-        .map_err(|error| {
-            format!("{} and {} do not match: {error}", certificate.display(), key.display())
-        })?;
+        .map_err(|error| format!("{} and {} do not match: {error}", certificate.display(), key.display()))?;
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 

@@ -2,12 +2,12 @@
 //! Command line of `systole explain`. The report itself is in [`reports::explain`].
 
 use super::read_cib;
-use reports::explain::{self, Query};
 use crate::command_line::{self, CommonOptions, Tool};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
+use reports::explain::{self, Query};
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -95,8 +95,12 @@ pub fn command() -> clap::Command {
 
 fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cib = read_cib(options.xml_file.as_deref(), stdin, out)?;
-let query = Query { resource: options.resource.as_deref(), node: options.on.as_deref(), action: options.action.as_deref(), tries: options.tries };
+    let query = Query {
+        resource: options.resource.as_deref(),
+        node: options.on.as_deref(),
+        action: options.action.as_deref(),
+        tries: options.tries,
+    };
     let style = style(out, options.common.is_to_file());
-explain::report(&cib, &query, style, out)
+    explain::report(&cib, &query, style, out)
 }
-

@@ -2,13 +2,13 @@
 //! Command line of `systole lint`. The report itself is in [`reports::lint`].
 
 use super::document;
-use ::advice::lint::{self, Rule};
-use reports::lint::Description;
 use crate::command_line::{self, CommonOptions, Tool};
+use ::advice::lint::{self, Rule};
 use clap::Parser;
 use diagnostics::Failure;
 use model::ExitCode;
 use output::{Output, style};
+use reports::lint::Description;
 use std::ffi::OsString;
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -110,4 +110,3 @@ fn known(name: &str) -> Result<&'static Rule, Failure> {
     let unknown = || Failure::usage(format_args!("unknown rule '{name}' (--list shows all rules)"));
     lint::rule(name).ok_or_else(unknown)
 }
-

@@ -7,15 +7,14 @@ pub mod lint;
 pub mod plan;
 pub mod rehearse;
 
-use reports::{Document, now, usable};
+use cib_client::live;
 use cib_client::{DocumentError, read_bytes_or_stdin, read_file_or_stdin, with_status};
 use diagnostics::Failure;
-use cib_client::live;
 use output::Output;
+use reports::{Document, now, usable};
 use std::io::Read;
 use std::path::Path;
 use xml::Element;
-
 
 /// Reads a CIB as [`document`] does, then upgrades and validates it.
 fn read_cib(file: Option<&Path>, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result<Element, Failure> {
@@ -43,4 +42,3 @@ fn document(file: Option<&Path>, stdin: &mut dyn Read) -> Result<Document, Failu
 fn tree(file: &Path, stdin: &mut dyn Read) -> Result<Element, Failure> {
     read_file_or_stdin(file, stdin).map_err(|error| Failure::new(error.exit_code(), error))
 }
-

@@ -81,6 +81,5 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     let old = document(Some(old.as_path()).filter(|path| path.as_os_str() != "live"), stdin)?.tree;
     let new = super::tree(new, stdin)?;
     let style = style(out, options.common.is_to_file());
-reports::plan::report(&old, new, style, out)
+    reports::plan::report(&old, new, style, out)
 }
-

@@ -7,17 +7,17 @@ mod options;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use cib_client::upgrade::report_events;
-use cib_client::{Answer, CibAccess, read_file_or_stdin, read_pipe};
 use crate::command_line;
-use diagnostics::Failure;
-use diagnostics::names;
-use output::{Entry, Message, Output};
 use ::cib::schema;
 use ::cib::upgrade::Severity;
+use cib_client::upgrade::report_events;
+use cib_client::{Answer, CibAccess, read_file_or_stdin, read_pipe};
+use diagnostics::Failure;
+use diagnostics::names;
 use messages::cib::{Command, option};
 use model::{ExitCode, LegacyRc};
 use options::{Action, Options};
+use output::{Entry, Message, Output};
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Read};
 use std::time::Duration;

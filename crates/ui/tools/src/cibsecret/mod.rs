@@ -7,13 +7,13 @@
 mod parameter;
 mod peers;
 
-use cib_client::CibSession;
 use crate::command_line::{self, CommonOptions, Tool};
-use diagnostics::{Failure, system_words};
-use output::{Entry, Output};
 use agents::secrets::{MAGIC, Secrets, is_name, md5};
+use cib_client::CibSession;
 use clap::Parser;
+use diagnostics::{Failure, system_words};
 use model::ExitCode;
+use output::{Entry, Output};
 use parameter::Parameter;
 use peers::Peers;
 use std::ffi::OsString;

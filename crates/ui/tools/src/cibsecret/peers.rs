@@ -2,12 +2,12 @@
 //! Finds reachable peers (fping or ping), and runs commands and copies files there (pssh, pdsh or ssh).
 
 use super::PROGRAM;
-use cib_client::CibSession;
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
 use agents::secrets::sum_of;
+use cib_client::CibSession;
+use diagnostics::Failure;
 use model::ExitCode;
+use output::{Entry, Message, Output};
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::Path;

@@ -3,9 +3,9 @@
 
 use super::integer::IntegerError;
 use super::{Tool, help};
-use diagnostics::names;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 use clap::{Arg, Command};
+use diagnostics::names;
 use std::error::Error as _;
 use std::ffi::OsString;
 

@@ -2,9 +2,9 @@
 //! Help in Pacemaker's layout: `--help` lists the option groups, `--help-GROUP` shows one, and `--help-all` shows all.
 
 use super::{Tool, groups};
+use clap::{Arg, Command};
 use output::fold::{hanging, reflowed, wrapped};
 use output::terminal;
-use clap::{Arg, Command};
 use std::ffi::OsString;
 
 /// However wide a terminal is, longer lines are hard to read.

@@ -15,11 +15,11 @@ pub(crate) use perform::{Surroundings, perform, transient_attributes, with_surro
 pub(crate) use request::{Command, Request};
 
 use crate::command_line::{self, Tool};
-use diagnostics::Failure;
 use crate::option_list::OptionList;
-use output::Output;
+use diagnostics::Failure;
 use model::ExitCode;
 use options::Options;
+use output::Output;
 use std::ffi::OsString;
 
 /// Runs the program; the first argument is its name.

@@ -3,8 +3,8 @@
 
 use super::node::Node;
 use super::request::Request;
-use diagnostics::Failure;
 use ::cib::{find_section, section_path};
+use diagnostics::Failure;
 use model::{ExitCode, StandardRc};
 use xml::Element;
 

@@ -10,13 +10,13 @@ mod show;
 mod source;
 mod updates;
 
-use cib_client::CibLocation;
 use crate::command_line::{self, Tool, quoted};
+use cib_client::CibLocation;
 use diagnostics::{Failure, system_words};
-use output::{Page};
-use output::terminal;
 use model::{ExitCode, WallTime};
 use options::Options;
+use output::Page;
+use output::terminal;
 use settings::{Form, Mode, Settings};
 use show::{Frame, Streams};
 use std::ffi::OsString;

@@ -3,10 +3,10 @@
 
 use super::settings::{FenceLevel, Form, Mode, Settings};
 use crate::command_line::{CommonOptions, Group, Order, Tool};
-use diagnostics::Failure;
-use status::{Sections, Show};
 use clap::Parser;
+use diagnostics::Failure;
 use model::{ExitCode, Interval};
+use status::{Sections, Show};
 use std::path::{Path, PathBuf};
 
 /// Provides a summary of cluster's current state.

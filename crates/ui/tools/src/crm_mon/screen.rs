@@ -2,9 +2,9 @@
 //! Interactive keys (the same as Pacemaker's) and their help screen.
 
 use super::settings::{FenceLevel, Settings};
-use status::{Sections};
-use output::terminal;
 use nix::sys::termios::{LocalFlags, SetArg, Termios, tcgetattr, tcsetattr};
+use output::terminal;
+use status::Sections;
 use std::io::{self, IsTerminal};
 
 /// Puts the cursor of a terminal to the top left, and clears what is there. Elsewhere, one status comes after the other.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Display settings, set by options and toggled by keys.
 
-use status::{Sections, Show};
 use model::Interval;
+use status::{Sections, Show};
 
 /// The form of the status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

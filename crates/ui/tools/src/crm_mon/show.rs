@@ -4,14 +4,14 @@
 use super::settings::{FenceLevel, Form, Settings};
 use super::source::{Answer, Snapshot, Wants};
 use crate::command_line::Version;
-use output::date;
 use diagnostics::Failure;
-use output::fold::hanging;
-use output::{Entry, Message, Output};
-use output::{Block, Lists, Outline, Page};
-use status::{Daemons, Only, Sections, View, friendly_state};
-use output::terminal::printed;
 use model::{CompatLevel, ExitCode, WallTime};
+use output::date;
+use output::fold::hanging;
+use output::terminal::printed;
+use output::{Block, Lists, Outline, Page};
+use output::{Entry, Message, Output};
+use status::{Daemons, Only, Sections, View, friendly_state};
 use std::io::Write;
 
 /// What is said as long as no cluster answers.

@@ -2,17 +2,17 @@
 //! Queries the CIB and, on a live cluster, the other daemons. Errors use Pacemaker's wording.
 
 use super::settings::FenceLevel;
+use ::cib::Operation;
+use cib_client::live;
 use cib_client::upgrade::acceptable;
 use cib_client::{AccessError, CibAccess, CibLocation};
 use diagnostics::Failure;
-use cib_client::live;
 use diagnostics::log::Log;
-use status::{Daemons, FencingHistory};
-use ::cib::Operation;
 use messages::cib::{Command, option};
 use messages::fencer::{self, HistoryEntry, Request, history_from_xml};
 use model::{ExitCode, WallTime};
 use scheduler::Cluster;
+use status::{Daemons, FencingHistory};
 use std::path::Path;
 use std::time::Duration;
 use xml::Element;
@@ -87,7 +87,9 @@ pub(super) fn ask(
         Err(AccessError::Connect(error)) if daemons.pacemakerd_state.is_none() => {
             let failure =
                 Failure::new(ExitCode::DISCONNECT, "Connection to cluster failed: Connection refused");
-            return Err(failure.with_detail(format_args!("The cluster is not reachable on this node ({error})")));
+            return Err(
+                failure.with_detail(format_args!("The cluster is not reachable on this node ({error})"))
+            );
         }
         Err(error) => return Ok(Answer::NoCib(error.failure("Could not connect to the CIB"))),
     };

@@ -5,10 +5,10 @@ mod remove;
 
 use crate::command_line::{self, CommonOptions, Group, IntegerError, Order, Tool};
 use crate::controller::{Controller, REPLY_TIMEOUT};
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
 use clap::Parser;
+use diagnostics::Failure;
 use model::ExitCode;
+use output::{Entry, Message, Output};
 use remove::Forgotten;
 use std::cmp::Ordering;
 use std::ffi::OsString;

@@ -2,10 +2,10 @@
 //! Purges a removed node from the daemons' caches and the CIB.
 
 use crate::attributes;
-use cib_client::CibSession;
 use crate::controller::Controller;
-use diagnostics::Failure;
 use ::cib::Operation;
+use cib_client::CibSession;
+use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::attrd::Body;

@@ -3,11 +3,11 @@
 
 use super::options::{Command, OptionList as Kind, Options};
 use super::{NOTHING, Said, plain_list, refused};
-use diagnostics::Failure;
 use crate::option_list::OptionList;
-use output::{Entry, Output};
 use agents::{Finder, Standard};
+use diagnostics::Failure;
 use model::ExitCode;
+use output::{Entry, Output};
 use std::future::Future;
 
 /// Whether an agent is installed.

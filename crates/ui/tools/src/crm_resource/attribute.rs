@@ -5,8 +5,8 @@ use super::options::AttributeKind;
 use super::site::Site;
 use super::{Said, plain_list};
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::ExitCode;
+use output::{Entry, Output};
 
 /// Shows it; that it is not there is told, and no failure.
 pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {

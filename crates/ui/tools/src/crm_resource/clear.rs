@@ -3,13 +3,13 @@
 
 use super::refused;
 use super::site::Site;
-use cib_client::Refused;
-use output::date;
-use diagnostics::Failure;
-use output::Output;
 use ::cib::Operation;
+use cib_client::Refused;
+use diagnostics::Failure;
 use messages::cib::option;
 use model::ExitCode;
+use output::Output;
+use output::date;
 use rules::DateTime;
 use std::collections::BTreeSet;
 use xml::Element;

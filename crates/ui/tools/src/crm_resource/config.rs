@@ -3,9 +3,9 @@
 
 use super::site::Site;
 use diagnostics::Failure;
+use model::ExitCode;
 use output::{Entry, Output};
 use status::{Sections, Show, View};
-use model::ExitCode;
 use xml::{Element, write_indented};
 
 /// With or without what a template adds.

@@ -3,8 +3,8 @@
 
 use super::site::Site;
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::{ExitCode, Role, Score};
+use output::{Entry, Output};
 use scheduler::{Cluster, Companionship, Location, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 

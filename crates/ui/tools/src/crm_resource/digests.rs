@@ -4,9 +4,9 @@
 use super::Said;
 use super::site::Site;
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::ExitCode;
 use model::lenient::integer;
+use output::{Entry, Output};
 use scheduler::{Digest, Parameters, Variant, order_of_operations};
 use std::cmp::Ordering;
 use std::sync::Arc;

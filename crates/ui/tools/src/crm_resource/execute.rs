@@ -5,11 +5,11 @@ use super::agent;
 use super::locate;
 use super::options::Options;
 use super::site::Site;
-use diagnostics::Failure;
-use output::{Entry, Output};
 use agents::secrets::Secrets;
 use agents::{Call, Ended, Finder, Standard, Surroundings, Verdict};
+use diagnostics::Failure;
 use model::{ExecStatus, ExitCode, OcfCode, table_order};
+use output::{Entry, Output};
 use scheduler::{Agent, Variant};
 use std::collections::BTreeMap;
 
@@ -130,8 +130,7 @@ fn run(options: &Options, mut job: Job<'_>, out: &mut Output<'_>) -> Result<Exit
         job.timeout_ms = TIMEOUT_MS;
     }
     job.parameters.insert(meta_name("timeout"), job.timeout_ms.to_string());
-    job.parameters
-        .insert("crm_feature_set".to_owned(), cib_client::node_level().feature_set().to_string());
+    job.parameters.insert("crm_feature_set".to_owned(), cib_client::node_level().feature_set().to_string());
     job.parameters.extend(job.overrides.iter().cloned());
     out.flush()?;
     let ended = carry_out(options, &job)?;

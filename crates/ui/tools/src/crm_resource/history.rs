@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `--cleanup`, `--refresh` and `--fail`: select the affected resources and nodes.
 
-use status::find::{base_name, find, find_by_history};
 use super::memory::{
     Memory, await_replies, clear_failures, controller, forget_history, history_name, resource_request, route,
     settle, unrouted,
 };
-use status::find::Naming;
 use super::site::Site;
 use super::why::Checks;
 use diagnostics::Failure;
-use output::Output;
 use model::{ExitCode, Interval, table_order};
+use output::Output;
 use scheduler::{NodeId, ResourceId};
+use status::find::Naming;
+use status::find::{base_name, find, find_by_history};
 use xml::Element;
 
 /// What is forgotten.

@@ -3,12 +3,12 @@
 
 use super::site::Site;
 use super::{Said, plain_list};
-use status::find;
 use diagnostics::Failure;
-use output::{Entry, Output};
-use status::{Sections, Show, View};
 use model::ExitCode;
+use output::{Entry, Output};
 use scheduler::{Cluster, ResourceId};
+use status::find;
+use status::{Sections, Show, View};
 
 /// All resources with their state.
 pub(super) fn status(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {

@@ -2,12 +2,12 @@
 //! `--locate`: shows the nodes on which a resource is active.
 
 use super::Said;
-use status::find::base_name;
 use super::site::Site;
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::{ExitCode, Role};
+use output::{Entry, Output};
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
+use status::find::base_name;
 use xml::Element;
 
 /// A node that a resource runs on.

@@ -4,13 +4,13 @@
 use super::clear::{Which, all_nodes, clear_for};
 use super::refused;
 use super::site::Site;
-use cib_client::Refused;
-use output::date;
-use diagnostics::Failure;
-use output::Output;
 use ::cib::Operation;
+use cib_client::Refused;
+use diagnostics::Failure;
 use messages::cib::option;
 use model::{Duration, ExitCode, Role, StandardRc};
+use output::Output;
+use output::date;
 use rules::DateForm;
 use scheduler::{NodeId, ResourceId, Variant};
 use xml::Element;

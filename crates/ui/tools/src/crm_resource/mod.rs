@@ -26,13 +26,13 @@ mod why;
 #[cfg(test)]
 mod tests;
 
-use cib_client::CibSession;
 use crate::command_line::{self, Tool};
+use cib_client::CibSession;
 use diagnostics::Failure;
-use output::{Entry, Message, Output};
-use output::terminal::printing;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Options};
+use output::terminal::printing;
+use output::{Entry, Message, Output};
 use site::Site;
 use std::ffi::OsString;
 use std::io::{self, Write};

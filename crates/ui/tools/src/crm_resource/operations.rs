@@ -2,13 +2,13 @@
 //! Lists operations from the resource history.
 
 use super::Said;
-use status::find::find_by_history;
 use super::site::Site;
-use output::date;
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::{ExecStatus, ExitCode};
+use output::date;
+use output::{Entry, Output};
 use scheduler::operations_of;
+use status::find::find_by_history;
 use xml::Element;
 
 /// An operation, and where it was done.

@@ -2,10 +2,10 @@
 //! The command line, and the prerequisites of each command.
 #![allow(rustdoc::bare_urls)] // these are the words of --help, which knows no links
 
-use status::find::Naming;
 use crate::command_line::{CommonOptions, Group, NotUnderstood, Order, Tool};
 use clap::{ArgAction, Parser};
 use model::lenient::timeout_ms;
+use status::find::Naming;
 
 /// crm_resource - perform tasks related to Pacemaker cluster resources
 #[derive(Clone, Debug, Parser)]

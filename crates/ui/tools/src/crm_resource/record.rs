@@ -6,9 +6,9 @@
 
 use super::refused;
 use super::site::Site;
+use ::cib::Operation;
 use cib_client::CibSession;
 use diagnostics::Failure;
-use ::cib::Operation;
 use messages::attrd::ClearFailure;
 use messages::cib::option;
 use messages::failures::is_failure;

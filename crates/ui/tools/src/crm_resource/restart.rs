@@ -3,17 +3,17 @@
 //! reverts the change.
 
 use super::clear::{Which, clear_for};
-use status::find::{base_name, find, find_by_history, in_order};
 use super::location::keep_off;
-use status::find::Naming;
 use super::set::{Change, delete_value, set_value};
 use super::site::{self, Site};
 use super::wait::whole_seconds;
 use super::{now, refused};
 use diagnostics::Failure;
-use output::Output;
 use model::{ExitCode, StandardRc};
+use output::Output;
 use scheduler::{Cluster, NodeId, ResourceId, Variant};
+use status::find::Naming;
+use status::find::{base_name, find, find_by_history, in_order};
 use std::collections::BTreeSet;
 use std::time::Duration;
 

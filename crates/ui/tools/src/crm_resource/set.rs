@@ -2,17 +2,17 @@
 //! Sets and deletes resource parameters, and deletes resources. Selects the resource (possibly a clone's child or a
 //! group's members), the attribute set and the ID.
 
-use status::find::base_name;
 use super::options::{AttributeKind, Options};
 use super::site::Site;
 use super::{NOTHING, refused};
+use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
-use output::{Entry, Output};
-use ::cib::Operation;
 use messages::cib::option;
 use model::{ExitCode, Score, StandardRc};
+use output::{Entry, Output};
 use scheduler::{ResourceId, Variant};
+use status::find::base_name;
 use std::collections::BTreeSet;
 use xml::Element;
 

@@ -3,15 +3,15 @@
 
 use super::options::Options;
 use super::{PROGRAM, usage};
-use status::find;
+use cib_client::filtered::without_definition_changes;
 use cib_client::upgrade::acceptable;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
-use cib_client::filtered::without_definition_changes;
 use diagnostics::log::{Level, Log, Source};
-use output::Output;
 use model::{ExitCode, WallTime};
+use output::Output;
 use scheduler::{Cluster, ConfigIssue, Node, NodeId, Resource, ResourceId, Variant};
+use status::find;
 use xml::Element;
 
 /// What a command knows and can change.

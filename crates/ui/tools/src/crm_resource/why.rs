@@ -4,8 +4,8 @@
 use super::Said;
 use super::site::Site;
 use diagnostics::Failure;
-use output::{Entry, Output};
 use model::{ExitCode, Role};
+use output::{Entry, Output};
 use scheduler::{Cluster, NodeId, ResourceId};
 
 /// What keeps a resource from running.

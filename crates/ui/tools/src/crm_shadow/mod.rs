@@ -4,17 +4,18 @@
 mod options;
 mod session;
 
-use cib_client::{
-    CibAccess, CibLocation, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file, shadow_file,
-};
 use crate::command_line;
-use diagnostics::{Failure, system_words};
-use output::{Entry, Message, Output};
 use ::cib::Operation;
 use ::cib::patch::{self, AttributeOrder};
+use cib_client::{
+    CibAccess, CibLocation, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file,
+    shadow_file,
+};
+use diagnostics::{Failure, system_words};
 use messages::cib::{Command as Request, option};
 use model::{ExitCode, LegacyRc};
 use options::{Command, Options};
+use output::{Entry, Message, Output};
 use session::Surroundings;
 use std::ffi::OsString;
 use std::fs;
@@ -247,8 +248,10 @@ impl Task<'_> {
             true => replace.data(shadow),
             false => {
                 let configuration = shadow.child("configuration").cloned();
-                let none =
-                    || failed(ExitCode::USAGE, "Invalid argument").with_detail("The shadow copy has no <configuration>");
+                let none = || {
+                    failed(ExitCode::USAGE, "Invalid argument")
+                        .with_detail("The shadow copy has no <configuration>")
+                };
                 replace.section("configuration").data(configuration.ok_or_else(none)?)
             }
         };

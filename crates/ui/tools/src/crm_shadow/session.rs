@@ -2,8 +2,8 @@
 //! Starts a shell or an editor on a shadow copy, or prints how to activate it.
 
 use diagnostics::{Failure, system_words};
-use output::{Entry, Message, Output};
 use model::{ExitCode, LegacyRc};
+use output::{Entry, Message, Output};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Injects synthetic node, operation, ticket and quorum events into the CIB.
 
+use super::options::Options;
+use diagnostics::Failure;
 use dry_run::execute::{Recording, fail_count};
 use dry_run::histories::Histories;
-use super::options::Options;
-use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
 use dry_run::reporter::Reporter;
-use diagnostics::Failure;
-use output::Entry;
+use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
 use model::{ExitCode, OcfCode, OpKey};
+use output::Entry;
 use scheduler::Cluster;
 use xml::Element;
 
@@ -78,7 +78,11 @@ fn change_property(config: &mut Element, name: &str, value: &str) -> bool {
     false
 }
 
-fn inject_nodes(reporter: &mut Reporter<'_, '_>, cib: &mut Element, options: &Options) -> Result<(), Failure> {
+fn inject_nodes(
+    reporter: &mut Reporter<'_, '_>,
+    cib: &mut Element,
+    options: &Options,
+) -> Result<(), Failure> {
     // A node that comes up is made known to the configuration, and with it every other that something happens to.
     let configure = !options.node_up.is_empty();
     let lists_of_nodes = [
@@ -173,8 +177,9 @@ fn inject_operation(
         }
     };
     let Ok(key) = key.parse::<OpKey>() else {
-        reporter
-            .error(format_args!("Invalid operation spec: {spec}.  '{key}' does not match RESOURCE_TASK_MILLISECONDS"));
+        reporter.error(format_args!(
+            "Invalid operation spec: {spec}.  '{key}' does not match RESOURCE_TASK_MILLISECONDS"
+        ));
         return Ok(());
     };
     let Some(id) = cluster.resource_known_as(&key.resource) else {

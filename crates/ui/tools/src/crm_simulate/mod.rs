@@ -8,20 +8,20 @@ mod source;
 mod summary;
 
 use crate::command_line::{self, Tool};
-use output::date;
 use diagnostics::Failure;
 use diagnostics::log::Log;
-use output::{Entry, Output};
-use status::{Counts, Sections, Show};
 use dry_run::execute::{self, Recording};
+use dry_run::reporter::Reporter;
 use model::{CompatLevel, ExitCode, WallTime};
 use options::Options;
+use output::date;
+use output::{Entry, Output};
 use scheduler::{Cluster, ConfigIssue, Schedule, ScoreLine, UTILIZATION_BY};
+use status::{Counts, Sections, Show};
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, Read, Write};
 use std::time::SystemTime;
-use dry_run::reporter::Reporter;
 use xml::Element;
 
 /// Runs the program; the first argument is its name.
@@ -279,7 +279,8 @@ impl Simulation<'_, '_, '_> {
             self.reporter.begin("Executing Cluster Transition", Entry::new("transition"));
         }
         let failures = &self.options.op_fail;
-        let (cib, sound) = execute::execute(self.reporter, cluster, schedule.graph, cib, failures, recording)?;
+        let (cib, sound) =
+            execute::execute(self.reporter, cluster, schedule.graph, cib, failures, recording)?;
         self.save_output(&cib)?;
         if !quiet {
             self.reporter.end();

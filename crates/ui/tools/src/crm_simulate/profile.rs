@@ -2,13 +2,13 @@
 //! `--profile`: how long reading and scheduling take, file by file.
 
 use super::source::usable;
-use dry_run::reporter::Reporter;
 use super::{Moment, Options};
 use cib_client::{read_file, with_status};
 use diagnostics::{Failure, system_words};
-use output::Entry;
+use dry_run::reporter::Reporter;
 use model::{ExitCode, LegacyRc};
 use nix::time::{ClockId, clock_gettime};
+use output::Entry;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -2,14 +2,14 @@
 //! Reads the input CIB, and saves CIBs, transition graphs and DOT files.
 
 use super::options::{Options, Source};
-use dry_run::reporter::Reporter;
+use ::cib::schema;
+use cib_client::live;
 use cib_client::upgrade::acceptable;
 use cib_client::{
     CibLocation, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
 };
 use diagnostics::{Failure, system_words};
-use cib_client::live;
-use ::cib::schema;
+use dry_run::reporter::Reporter;
 use graph::TransitionGraph;
 use model::{ExitCode, LegacyRc};
 use std::io::{self, Read};

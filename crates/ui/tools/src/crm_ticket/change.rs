@@ -4,12 +4,12 @@
 use super::options::{Changes, Options};
 use super::tickets::{Ticket, states};
 use super::{NOT_ALLOWED, NOTHING, failed, no_ticket, unknown};
+use ::cib::Operation;
 use cib_client::{CibSession, Refused};
 use diagnostics::Failure;
-use output::Output;
-use ::cib::Operation;
 use messages::cib::option;
 use model::{ExitCode, WallTime, parse_bool};
+use output::Output;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -142,9 +142,8 @@ fn checked<'t>(changes: &Changes, delete: &[String], ticket: Option<&'t str>) ->
             return Err(Failure::usage("The id of a ticket cannot be changed"));
         }
         if name.is_empty() || name.contains(':') || xml::sanitized_id(name) != *name {
-            let text = format!(
-                "'{name}' is not a valid attribute name: use only letters, digits, '_', '-' and '.'"
-            );
+            let text =
+                format!("'{name}' is not a valid attribute name: use only letters, digits, '_', '-' and '.'");
             return Err(Failure::usage(text));
         }
     }

@@ -6,13 +6,13 @@ mod options;
 mod show;
 mod tickets;
 
+use crate::command_line::{self, Tool};
 use cib_client::upgrade::acceptable;
 use cib_client::{CibSession, read_file};
-use crate::command_line::{self, Tool};
 use diagnostics::Failure;
-use output::Output;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Detail, Options};
+use output::Output;
 use show::{Attribute, Constraints, List, States};
 use std::ffi::OsString;
 use std::time::SystemTime;

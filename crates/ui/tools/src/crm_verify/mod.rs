@@ -6,19 +6,17 @@ mod options;
 #[cfg(test)]
 mod tests;
 
-use cib_client::upgrade::acceptable;
-use cib_client::{
-    AccessError, CibAccess, DocumentError, bytes_for, read_bytes_or_stdin, replace_file,
-};
 use crate::command_line::{self, Tool};
-use diagnostics::{Failure, system_words};
-use diagnostics::log::Log;
-use output::Output;
 use ::cib::Operation;
 use ::cib::schema::{self, SchemaVersion};
+use cib_client::upgrade::acceptable;
+use cib_client::{AccessError, CibAccess, DocumentError, bytes_for, read_bytes_or_stdin, replace_file};
+use diagnostics::log::Log;
+use diagnostics::{Failure, system_words};
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use options::Options;
+use output::Output;
 use scheduler::{About, ConfigIssue, ScoreLine, Severity};
 use std::ffi::OsString;
 use std::io::{self, Read};

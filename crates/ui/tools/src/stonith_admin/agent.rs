@@ -2,15 +2,15 @@
 //! Runs fence agents directly, for `--metadata` and `--validate`.
 
 use super::session::failed;
-use diagnostics::Failure;
-use output::{Entry, Message, Output};
-use output::{Block};
 use agents::fence::{self, Call};
 use agents::secrets::Secrets;
 use agents::{Description, End, Finder, Invocation, Outcome, run};
+use diagnostics::Failure;
 use messages::execd::Parameters;
 use messages::fencer::ActionResult;
 use model::{ExitCode, LegacyRc};
+use output::Block;
+use output::{Entry, Message, Output};
 
 /// The node that agents are told of when what they are asked concerns none.
 const ANY_NODE: &str = "node1";

@@ -2,10 +2,10 @@
 //! The output of `--history`.
 
 use super::report::{count, list_entry};
-use output::{Entry, Message};
-use output::{Block};
-use status::fencing::{EventStyle, describe, event_entry, later_success};
 use messages::fencer::{HistoryEntry, OpState};
+use output::Block;
+use output::{Entry, Message};
+use status::fencing::{EventStyle, describe, event_entry, later_success};
 
 /// One line, with all details. `full`: one of all there are, not the last of its kind.
 fn line(entry: &HistoryEntry, full: bool, later: Option<&str>) -> String {
@@ -67,9 +67,9 @@ impl Message for Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use status::fencing::sort;
     use messages::fencer::ActionResult;
     use model::{ExecStatus, WallTime};
+    use status::fencing::sort;
 
     fn entry(state: OpState, secs: i64, delegate: Option<&str>) -> HistoryEntry {
         let failed = ActionResult::not_done(ExecStatus::Timeout, "Fence agent did not complete within 2s");

@@ -8,15 +8,15 @@ mod report;
 mod session;
 
 use crate::command_line;
-use diagnostics::Failure;
-use output::Output;
-use status::{fencing};
 use agents::Finder;
+use diagnostics::Failure;
 use messages::fencer::{self, ActionResult, Device, Event, Fence, LevelTarget, OpState, QueryReply, Request};
 use model::{ExecStatus, ExitCode};
 use options::{Action, Options, OptionsError};
+use output::Output;
 use report::{LastFenced, List};
 use session::{CONNECT_TRIES, GRACE, Session, failed};
+use status::fencing;
 use std::ffi::OsString;
 use std::time::{Duration, Instant};
 

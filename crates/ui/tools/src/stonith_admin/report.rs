@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Query results of `stonith_admin`.
 
+use output::Block;
 use output::date;
 use output::{Entry, Message};
-use output::{Block};
 
 /// Things by their names, with how many there are.
 pub(super) struct List {

@@ -21,8 +21,8 @@ fn parse_action(app: &App, given: &Value) -> Result<Action, ApiError> {
     let word = |name: &str| given[name].as_str();
     match action_name(given) {
         "edit" => {
-            let text =
-                word("text").ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?;
+            let text = word("text")
+                .ok_or_else(|| ApiError::bad_request("'edit' needs the configuration as 'text'"))?;
             Action::edit(text.to_owned()).map_err(ApiError::bad_request)
         }
         "command" => {
@@ -84,8 +84,9 @@ pub async fn apply(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
         let place = watch.place().ok_or_else(|| std::io::Error::other("no node is reachable"))?;
         watch::perform(watch.site(), place, &action, &visitor.acts_as)
     });
-    let failed =
-        |why: String| ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("could not run the command: {why}"));
+    let failed = |why: String| {
+        ApiError::new(StatusCode::INTERNAL_SERVER_ERROR, format!("could not run the command: {why}"))
+    };
     let outcome =
         done.await.map_err(|error| failed(error.to_string()))?.map_err(|error| failed(error.to_string()))?;
     let ok = outcome.code == Some(0);

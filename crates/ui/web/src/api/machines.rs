@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 
 fn bench(app: &App) -> Result<Arc<dyn Bench>, ApiError> {
-    let none = || ApiError::new(StatusCode::NOT_FOUND, "power and network controls are available only in the demo");
+    let none =
+        || ApiError::new(StatusCode::NOT_FOUND, "power and network controls are available only in the demo");
     app.bench.clone().ok_or_else(none)
 }
 

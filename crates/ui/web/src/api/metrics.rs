@@ -20,6 +20,7 @@ pub async fn metrics(app: Arc<App>, _: ApiRequest) -> Result<Reply, ApiError> {
     let snapshot = app.watch.snapshot();
     let listeners = LISTENERS.load(Ordering::Relaxed);
     let key = format!("metrics {} {}", snapshot.number, now / FRESH_S);
-    let text = app.cached(key, move || metrics::text(&snapshot, &metrics::Outside::collect(), listeners)).await?;
+    let text =
+        app.cached(key, move || metrics::text(&snapshot, &metrics::Outside::collect(), listeners)).await?;
     Ok(Reply::whole(KIND, text.to_string()))
 }

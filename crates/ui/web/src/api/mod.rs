@@ -3,10 +3,10 @@
 
 pub mod account;
 pub mod change;
-pub mod state;
+pub mod history;
 pub mod machines;
 pub mod metrics;
-pub mod history;
+pub mod state;
 pub mod stream;
 
 use crate::app::App;
@@ -55,7 +55,8 @@ impl ApiRequest {
 
     /// Parses the body as a JSON object; 400 otherwise.
     pub fn object(&self) -> Result<Value, ApiError> {
-        let wrong = |why: String| ApiError::bad_request(format!("the request body is not a JSON object: {why}"));
+        let wrong =
+            |why: String| ApiError::bad_request(format!("the request body is not a JSON object: {why}"));
         let value: Value = serde_json::from_slice(&self.body).map_err(|error| wrong(error.to_string()))?;
         if value.is_object() { Ok(value) } else { Err(wrong("expected {\"name\": value, ...}".into())) }
     }

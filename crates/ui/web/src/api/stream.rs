@@ -5,7 +5,7 @@
 
 use super::ApiRequest;
 use crate::app::{App, lock};
-use crate::reply::{Content, ApiError, Reply};
+use crate::reply::{ApiError, Content, Reply};
 use crate::session::Visitor;
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -92,7 +92,12 @@ async fn send_events(
                 }
             }
         }
-        while tokio::time::timeout(KEEPALIVE_INTERVAL, snapshots.changed()).await.map(Result::ok).unwrap_or(None).is_none() {
+        while tokio::time::timeout(KEEPALIVE_INTERVAL, snapshots.changed())
+            .await
+            .map(Result::ok)
+            .unwrap_or(None)
+            .is_none()
+        {
             send(to, Bytes::from_static(b": still here\n\n")).await?;
         }
         lock(&app.sessions).visitor(token, Instant::now())?;
@@ -108,7 +113,12 @@ fn whole(app: &App, revision: &str, snapshot: &Snapshot) -> Bytes {
     last.1.clone()
 }
 
-async fn send_filtered(revision: &str, before: Option<&Snapshot>, now: &Snapshot, to: &Sender<Bytes>) -> Option<()> {
+async fn send_filtered(
+    revision: &str,
+    before: Option<&Snapshot>,
+    now: &Snapshot,
+    to: &Sender<Bytes>,
+) -> Option<()> {
     match before {
         None => send(to, event("state", revision, &now.to_json(revision))).await,
         Some(before) if before.pieces() == now.pieces() && before.trouble == now.trouble => Some(()),

@@ -173,8 +173,7 @@ fn ours(snapshot: &Snapshot, cib: &Element) -> Vec<Family> {
     );
     let quorate = model::parse_bool(cib.attr("have-quorum").unwrap_or("0")) == Some(true);
     all.push(
-        Family::gauge("systole_quorate", "Whether the queried partition has quorum")
-            .with(&[], flag(quorate)),
+        Family::gauge("systole_quorate", "Whether the queried partition has quorum").with(&[], flag(quorate)),
     );
     all.extend(fencing(snapshot));
     all

@@ -20,15 +20,18 @@ const PEER: [(&str, &str, &str); 5] = [
     ("ha_cluster_drbd_connections_received", "received", "KiB received"),
     ("ha_cluster_drbd_connections_sent", "sent", "KiB sent"),
     ("ha_cluster_drbd_connections_pending", "pending", "Requests pending on the peer"),
-    ("ha_cluster_drbd_connections_unacked", "unacked", "Requests from the peer that are not yet acknowledged"),
+    (
+        "ha_cluster_drbd_connections_unacked",
+        "unacked",
+        "Requests from the peer that are not yet acknowledged",
+    ),
 ];
 /// Prefix of split-brain marker files: `drbd-split-brain-detected-RESOURCE-VOLUME`.
 const NOTE: &str = "drbd-split-brain-detected-";
 
 pub fn families(status: &str, split_brains: &[String]) -> Vec<Family> {
     let mut resources = Family::gauge("ha_cluster_drbd_resources", "DRBD volumes, one series each");
-    let mut connections =
-        Family::gauge("ha_cluster_drbd_connections", "DRBD peer volumes, one series each");
+    let mut connections = Family::gauge("ha_cluster_drbd_connections", "DRBD peer volumes, one series each");
     let family = |(name, _, help): (&'static str, &str, &'static str)| Family::gauge(name, help);
     let (mut of_volumes, mut of_peers) = (VOLUME.map(family), PEER.map(family));
     let status: Value = serde_json::from_str(status).unwrap_or_default();
@@ -53,8 +56,7 @@ pub fn families(status: &str, split_brains: &[String]) -> Vec<Family> {
             }
         }
     }
-    let mut split =
-        Family::gauge("ha_cluster_drbd_split_brain", "Volumes with a detected split brain");
+    let mut split = Family::gauge("ha_cluster_drbd_split_brain", "Volumes with a detected split brain");
     for note in split_brains.iter().filter_map(|name| name.strip_prefix(NOTE)) {
         if let Some((resource, volume)) = note.rsplit_once('-') {
             split.add(&[("resource", resource), ("volume", volume)], 1.0);

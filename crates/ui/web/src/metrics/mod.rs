@@ -43,10 +43,8 @@ impl Family {
 pub fn text(snapshot: &Snapshot, outside: &Outside, listeners: usize) -> String {
     let mut families = cluster::families(snapshot);
     families.extend(outside.families());
-    families.push(
-        Family::gauge("systole_watchers", "Number of open event streams")
-            .with(&[], listeners as f64),
-    );
+    families
+        .push(Family::gauge("systole_watchers", "Number of open event streams").with(&[], listeners as f64));
     write(&families)
 }
 
@@ -133,7 +131,11 @@ mod tests {
         };
         child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        let output = [output.stdout, output.stderr].concat();
-        assert!(output.status.success() && output.is_empty(), "{}\n{text}", String::from_utf8_lossy(&output));
+        let printed = [output.stdout, output.stderr].concat();
+        assert!(
+            output.status.success() && printed.is_empty(),
+            "{}\n{text}",
+            String::from_utf8_lossy(&printed)
+        );
     }
 }

@@ -2,10 +2,10 @@
 //! Round-trip tests that run the generated commands through `cibadmin`.
 
 use super::*;
+use crate::cibadmin::tests::cibadmin_on;
+use cib_client::CibAccess;
 use cib_client::upgrade::acceptable;
 use shell_quoting::split;
-use cib_client::CibAccess;
-use crate::cibadmin::tests::cibadmin_on;
 use std::path::Path;
 
 /// Runs commands as a shell would.

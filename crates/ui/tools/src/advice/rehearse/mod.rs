@@ -6,17 +6,17 @@ mod real;
 mod report;
 mod stage;
 
-use output::style;
-use reports::now;
 use crate::command_line::{self, CommonOptions, Tool};
-use diagnostics::Failure;
-use cib_client::live;
-use output::Output;
 use ::advice::lint::{self, Advice, Severity};
 use ::advice::rehearse::{self, Outcome, Part, Prop, Trial, WATCHDOG};
+use cib_client::live;
 use clap::Parser;
+use diagnostics::Failure;
 use model::{ExitCode, WallTime};
+use output::Output;
+use output::style;
 use report::Report;
+use reports::now;
 use stage::Stage;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -119,7 +119,13 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     Ok(code)
 }
 
-fn judged(cib: &Element, now: WallTime, parts: Vec<Part>, trials: Vec<Trial>, style: super::Style) -> Report {
+fn judged(
+    cib: &Element,
+    now: WallTime,
+    parts: Vec<Part>,
+    trials: Vec<Trial>,
+    style: output::Style,
+) -> Report {
     let remarks = rehearse::judge(cib, now, &parts, &trials, &addresses(&parts));
     let findings = lint::lint(cib, now, &Advice::new(), &BTreeSet::new());
     let findings = findings.into_iter().filter(|finding| RULES.contains(&finding.rule.id)).collect();

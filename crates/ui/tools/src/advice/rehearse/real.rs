@@ -4,12 +4,12 @@
 
 use super::report::count;
 use super::stage::Stage;
-use cib_client::CibSession;
-use diagnostics::Failure;
-use cib_client::live;
-use output::{Entry, Message, Output};
 use ::advice::rehearse::{self, PROOF, Part, seconds};
+use cib_client::CibSession;
+use cib_client::live;
+use diagnostics::Failure;
 use model::{ExitCode, WallTime};
+use output::{Entry, Message, Output};
 use std::time::{Duration, Instant};
 use xml::Element;
 
@@ -39,7 +39,10 @@ pub(super) fn fence(
     }
     let local = live::query_daemons(now).node_name;
     if local.is_some_and(|local| local.eq_ignore_ascii_case(node)) {
-        return Err(Failure::new(ExitCode::UNSAFE, format_args!("{node} is the local node; run this command on another node")));
+        return Err(Failure::new(
+            ExitCode::UNSAFE,
+            format_args!("{node} is the local node; run this command on another node"),
+        ));
     }
     let begin = Instant::now();
     let result = stage.fence(node, "off")?;
@@ -65,7 +68,8 @@ fn witness(
     parts: &[Part],
 ) -> Result<String, Failure> {
     let lied = |who: &str| {
-        let text = format!("the fence device reports that {node} is off, but {who}: do not rely on this device");
+        let text =
+            format!("the fence device reports that {node} is off, but {who}: do not rely on this device");
         Err(Failure::new(ExitCode::ERROR, text))
     };
     let mut others = rehearse::hosts(cib, now);

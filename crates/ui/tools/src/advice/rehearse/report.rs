@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole rehearse`.
 
-use output::Style;
-use output::{Entry, Message};
 use ::advice::lint::{Finding, Severity};
 use ::advice::rehearse::{Outcome, Part, Remark, Trial, seconds};
+use output::Style;
+use output::{Entry, Message};
 use std::fmt::Write as _;
 
 pub(super) struct Report {

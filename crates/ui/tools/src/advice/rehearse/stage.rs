@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Queries fence devices on any node through the local fencer.
 
-use diagnostics::Failure;
 use ::advice::rehearse::{Outcome, Prop, WATCHDOG};
 use agents::{Catalogue, Finder, Standard, fence};
+use diagnostics::Failure;
 use ipc::ClientOptions;
 use ipc::blocking::Client;
 use messages::fencer::{ActionResult, Command, Event, Fence, Reply, Request, options};
