@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `deb`: one package for Debian 12 and 13 that replaces Pacemaker's. Its control files are in `packaging/deb`.
 
-use crate::install::{Build, Program, copy_tree};
+use crate::install::{Program, copy_tree};
 use crate::linkage::Linkage;
 use crate::package::{self, Source};
-use crate::{check, output, root, schema};
+use crate::schema;
 use anyhow::{Context, Result};
 use clap::Args;
+use dev_support::{Build, check, output, root};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -46,7 +46,7 @@ pub fn run(options: &Options) -> Result<()> {
     })?;
     let program = build(target)?;
     if !options.inputs.is_empty() {
-        return crate::check(Command::new(program).args(BOUNDS).args(&options.inputs));
+        return dev_support::check(Command::new(program).args(BOUNDS).args(&options.inputs));
     }
     let work = corpus::Work::prepare(target)?;
     campaign(&program, target, &work, options.minutes)?;
@@ -57,13 +57,13 @@ fn build(target: &Target) -> Result<PathBuf> {
     // With a target named, build scripts and macros stay without instrumentation.
     let host = host()?;
     let folder = folder().join("target");
-    let mut command = super::cargo();
+    let mut command = dev_support::cargo();
     command
         .current_dir(folder.parent().unwrap_or(&folder))
         .args(["build", "--quiet", "--release", "--target", &host, "--bin", target.name])
         .env("RUSTFLAGS", INSTRUMENTATION)
         .env("CARGO_TARGET_DIR", &folder);
-    crate::check(&mut command)?;
+    dev_support::check(&mut command)?;
     Ok(folder.join(host).join("release").join(target.name))
 }
 
@@ -76,7 +76,7 @@ fn host() -> Result<String> {
 
 /// The folder of all that fuzzing needs and keeps.
 fn folder() -> PathBuf {
-    super::root().join("fuzz")
+    dev_support::root().join("fuzz")
 }
 
 fn campaign(program: &Path, target: &Target, work: &corpus::Work, minutes: u64) -> Result<()> {

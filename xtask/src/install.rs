@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `install`: one binary under all its names, hard-linked so that a process's `exe` shows the right one.
 
-use crate::{cargo, check, installed, output, root, schema};
+use crate::{installed, schema};
 use anyhow::{Context, Result};
 use clap::Args;
+use dev_support::{Build, output, root};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -44,42 +45,6 @@ pub fn run(options: &Options) -> Result<()> {
         prefix.display()
     );
     Ok(())
-}
-
-/// What programs are built for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Build {
-    Release,
-    /// Slower, and they check more of what they do.
-    Development,
-}
-
-impl Build {
-    /// The profile for an option `--debug`.
-    pub fn new(debug: bool) -> Build {
-        if debug { Build::Development } else { Build::Release }
-    }
-
-    /// Cargo's option for this profile.
-    pub fn option(self) -> Option<&'static str> {
-        (self == Build::Release).then_some("--release")
-    }
-
-    /// Cargo's output folder for this profile.
-    pub fn folder(self) -> &'static str {
-        if self == Build::Release { "release" } else { "debug" }
-    }
-
-    /// Builds the program for this machine, and returns its path.
-    pub fn program(self) -> Result<PathBuf> {
-        check(cargo().arg("build").args(self.option()).args(["--locked", "--package", "systole"]))?;
-        Ok(target_dir().join(self.folder()).join("systole"))
-    }
-}
-
-/// Cargo's target directory.
-pub fn target_dir() -> PathBuf {
-    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
 /// The program to lay out.

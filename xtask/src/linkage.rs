@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The shared libraries and the glibc version that a built program needs, as `readelf` reports them.
 
-use crate::output;
 use anyhow::{Context, Result};
+use dev_support::output;
 use std::fmt;
 use std::path::Path;
 use std::process::Command;

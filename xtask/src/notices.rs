@@ -4,8 +4,8 @@
 //! Decides: which libraries those are, and which of their licences is taken. Given: what cargo knows. Leaves to others: where
 //! the file goes (`package`, `portable`).
 
-use crate::cargo;
 use anyhow::{Context, Result, ensure};
+use dev_support::cargo;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

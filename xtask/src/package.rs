@@ -3,11 +3,11 @@
 
 pub mod check;
 
-use crate::install::{Build, Program, copy_tree, lay};
+use crate::install::{Program, copy_tree, lay};
 use crate::notices::notices;
-use crate::{check, root};
 use anyhow::{Context, Result};
 use clap::Args;
+use dev_support::{Build, check, root};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

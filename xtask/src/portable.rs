@@ -4,12 +4,11 @@
 //! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it loads GnuTLS
 //! and PAM at run time and looks users up through NSS.
 
-use crate::install::{Build, target_dir};
 use crate::linkage::{Glibc, Linkage};
 use crate::notices::notices;
-use crate::{cargo, check};
 use anyhow::{Result, ensure};
 use clap::Args;
+use dev_support::{Build, cargo, check, target_dir};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;

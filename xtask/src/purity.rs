@@ -50,7 +50,7 @@ const FORBIDDEN: [&str; 14] = [
 pub fn verify() -> Result<()> {
     let (mut files, mut wrong) = (0, Vec::new());
     for (folder, impure) in PURE {
-        let folder = super::root().join(folder);
+        let folder = dev_support::root().join(folder);
         anyhow::ensure!(folder.is_dir(), "{} is listed as pure code but is not there", folder.display());
         let mut sources = Vec::new();
         collect(&folder, impure, &mut sources)?;

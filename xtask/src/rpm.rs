@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `rpm`: packages for RHEL and SLES that replace Pacemaker's. `rpmbuild` packs them by `packaging/rpm/systole.spec`.
 
-use crate::install::{Build, Program, copy_tree};
+use crate::install::{Program, copy_tree};
 use crate::linkage::{Glibc, Linkage};
 use crate::package::{self, Source};
-use crate::{output, portable, root};
+use crate::portable;
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
+use dev_support::{Build, output, root};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -2,9 +2,9 @@
 //! `schema`: the RNG files that we ship, written from the table of the schema, and the files that Pacemaker's libraries
 //! expect beside them.
 
-use crate::root;
 use anyhow::{Context, Result, anyhow};
 use cib::schema::{SchemaVersion, rng_file};
+use dev_support::root;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 

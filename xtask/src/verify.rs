@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `verify` reads, `fix` writes.
 
-use crate::{arrows, cargo, check, conformance, fuzz, purity, root, schema};
+use crate::{features, fuzz, layers, purity, schema};
 use anyhow::Result;
 use clap::Args;
+use dev_support::{cargo, check, root};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
@@ -18,7 +19,8 @@ pub struct Options {
 
 /// Checks everything, stops at the first that fails.
 pub fn run(options: &Options) -> Result<()> {
-    arrows::verify()?;
+    layers::verify()?;
+    features::verify()?;
     purity::verify()?;
     fuzz::verify()?;
     licences()?;
@@ -58,7 +60,7 @@ pub fn run(options: &Options) -> Result<()> {
         step("agents");
         check(Command::new("sh").arg(root().join("agents/test.sh")))?;
         step("conformance");
-        conformance::run(&conformance::Options::default())?;
+        check(cargo().args(["xtask", "conformance"]))?;
     }
     step("the end");
     println!("verify: all is well");

@@ -39,7 +39,7 @@ impl Work {
         fs::write(&dictionary, dictionary_of(&(target.words)()))?;
         let mut seeds = vec![kept(target)];
         if target.is_xml {
-            seeds.push(crate::root().join(EXAMPLES));
+            seeds.push(dev_support::root().join(EXAMPLES));
         }
         Ok(Work { tried, seeds, dictionary, failures })
     }
@@ -78,7 +78,7 @@ pub fn keep(program: &Path, target: &Target, work: &Work) -> Result<()> {
     for from in [kept(target), work.tried.clone()] {
         let mut merge = Command::new(program);
         merge.args(BOUNDS).args(["-merge=1", "-use_counters=0"]).args([&fewest, &from]).stderr(Stdio::null());
-        crate::check(&mut merge)?;
+        dev_support::check(&mut merge)?;
     }
     let known = kept(target);
     let mut new: Vec<(u64, PathBuf)> = Vec::new();

@@ -4,11 +4,12 @@
 //! The packages are the real ones, except that a small program stands in for `systole`: lintian and rpm read the program once
 //! for each of its names, which takes minutes. The lab runs the package with the real program.
 
-use crate::install::{Build, Program};
+use crate::install::Program;
 use crate::rpm::Distribution;
-use crate::{check, deb, root, rpm};
+use crate::{deb, rpm};
 use anyhow::{Result, ensure};
 use clap::Args;
+use dev_support::{Build, check, root};
 use std::path::PathBuf;
 use std::process::Command;
 

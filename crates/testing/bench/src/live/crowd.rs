@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Many resources that a cluster has never seen, started at once. They run when their agents say so: each leaves a file where it
+//! has been started.
+
+use anyhow::{Context, Result, ensure};
+use lab::place::Place;
+use lab::tour::stage::Stage;
+use std::fmt::Write as _;
+use std::time::{Duration, Instant};
+
+/// Past this, a cluster does not get there.
+const LIMIT: Duration = Duration::from_secs(1200);
+
+/// How many seconds that takes three machines.
+pub fn start(place: &Place, image: &str, count: usize) -> Result<f64> {
+    let stage = Stage::up(place, image, 3)?;
+    let members = stage.members();
+    let first = members.first().context("a cluster of none")?;
+    stage.until_online()?;
+    // Nothing in this cluster may ever be in doubt, so it needs no fencing.
+    stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
+    std::fs::write(stage.shared.join("resources.xml"), resources(count))?;
+    let begin = Instant::now();
+    stage.run(first, "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
+    loop {
+        let started = |node: &String| -> Result<usize> {
+            let files = stage.run(node, "find /run -name 'Dummy-*.state' | wc -l")?;
+            Ok(files.trim().parse()?)
+        };
+        let running: usize = members.iter().map(started).sum::<Result<_>>()?;
+        if running == count {
+            return Ok(begin.elapsed().as_secs_f64());
+        }
+        ensure!(
+            begin.elapsed() < LIMIT,
+            "only {running} of {count} resources run after {} s",
+            LIMIT.as_secs()
+        );
+        std::thread::sleep(Duration::from_millis(250));
+    }
+}
+
+fn resources(count: usize) -> String {
+    let mut text = "<resources>\n".to_owned();
+    for number in 1..=count {
+        let _ =
+            writeln!(text, r#"<primitive id="r{number}" class="ocf" provider="pacemaker" type="Dummy"/>"#);
+    }
+    text + "</resources>\n"
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! An outage, in parts: Corosync notices that a machine is gone, the cluster has it fenced, and starts its services elsewhere.
+
+use anyhow::{Context, Result};
+use lab::request::Request;
+use lab::tour::event::{Entry, Event, parse};
+use lab::tour::stage::Stage;
+use std::time::Duration;
+
+/// In seconds.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Parts {
+    noticed: f64,
+    fenced: f64,
+    started: f64,
+}
+
+type Part = fn(&Parts) -> f64;
+
+pub const PARTS: [(&str, Part); 4] = [
+    ("not served", |parts| parts.noticed + parts.fenced + parts.started),
+    ("  until Corosync notices", |parts| parts.noticed),
+    ("  until it is fenced", |parts| parts.fenced),
+    ("  until it is served again", |parts| parts.started),
+];
+
+/// Cuts the power of the machine that serves.
+pub fn measure(stage: &mut Stage) -> Result<Parts> {
+    let node = stage.owner()?;
+    let witness = stage.other(&[&node])?;
+    stage.ask(&Request::Crash(node.clone()))?;
+    stage.until_fenced_again(&node)?;
+    stage.come_to_rest()?;
+    let memberships =
+        stage.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
+    split(&stage.history()?, &node, &memberships).context("the trace does not tell how the outage went")
+}
+
+/// The parts of a node's last outage, by the trace, and by what Corosync has said on another one.
+fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
+    let entries: Vec<Entry> = trace.lines().filter_map(parse).collect();
+    let lost = entries.iter().rposition(
+        |entry| matches!(&entry.event, Event::Off { node: lost, fenced: false } if lost == node),
+    )?;
+    let after = entries.get(lost..)?;
+    let lost_at = after.first()?.at;
+    let first = |matches: &dyn Fn(&Event) -> bool| {
+        after.iter().find(|entry| matches(&entry.event)).map(|entry| entry.at)
+    };
+    let noticed_at = corosync.lines().filter_map(membership).find(|at| *at > lost_at)?;
+    let fenced_at =
+        first(&|event| matches!(event, Event::Switched { node: fenced, done: true, .. } if fenced == node))?;
+    let served_at = first(&|event| matches!(event, Event::Served(Some(by)) if by != node))?;
+    let between = |from: Duration, to: Duration| to.saturating_sub(from).as_secs_f64();
+    Some(Parts {
+        noticed: between(lost_at, noticed_at),
+        fenced: between(noticed_at, fenced_at),
+        started: between(fenced_at, served_at),
+    })
+}
+
+/// When a line of Corosync's says that there is a new membership.
+fn membership(line: &str) -> Option<Duration> {
+    let (at, text) = line.strip_prefix('[')?.split_once(']')?;
+    text.contains("A new membership").then(|| Duration::try_from_secs_f64(at.trim().parse().ok()?).ok())?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_outage_has_three_parts() {
+        let trace = "\
+            10.0 node1 power off crash\n11.0 node2 fenced node1 reboot done\n20.0 node1 power off crash\n\
+            20.1 client served\n25.0 node3 fenced node1 reboot failed\n26.0 node3 fenced node1 reboot done\n\
+            26.5 client served node2\n";
+        let corosync = "[   12.000000] node2 corosync[5]: [TOTEM ] A new membership (1.2) was formed.\n\
+                        [   24.000000] node2 corosync[5]: [TOTEM ] A new membership (1.3) was formed.\n\
+                        [   24.100000] node2 corosync[5]: [QUORUM] Members[2]: 2 3\n";
+        let parts = split(trace, "node1", corosync);
+        assert_eq!(parts, Some(Parts { noticed: 4.0, fenced: 2.0, started: 0.5 }));
+        assert_eq!(split(trace, "node2", corosync), None);
+    }
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Resources of all classes that people mix: how long it takes to start all of them, to move those of one node away, and to
+//! stop all. What runs is not what the cluster says but what agents and services leave: each has a file while it runs.
+
+use anyhow::{Context, Result, ensure};
+use lab::place::Place;
+use lab::tour::stage::Stage;
+use std::fmt::Write as _;
+use std::time::{Duration, Instant};
+
+/// Past this, a cluster does not get there.
+const LIMIT: Duration = Duration::from_secs(1200);
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// What is mixed: how a resource is configured, and the name of its service if that has one. `#` is its number.
+const KINDS: [&str; 5] = [
+    r#"class="ocf" provider="pacemaker" type="Dummy""#,
+    r#"class="ocf" provider="heartbeat" type="Dummy""#,
+    r#"class="systemd" type="mixed@unit#""#,
+    r#"class="lsb" type="mixed#""#,
+    r#"class="service" type="mixed@service#""#,
+];
+
+/// In seconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Times {
+    start: f64,
+    standby: f64,
+    stop: f64,
+}
+
+type Time = fn(&Times) -> f64;
+
+pub const TIMES: [(&str, Time); 3] = [
+    ("all started", |times| times.start),
+    ("those of a node moved away", |times| times.standby),
+    ("all stopped", |times| times.stop),
+];
+
+/// How many resources run on each node.
+type Running = Vec<usize>;
+
+/// So many resources on three machines.
+pub fn measure(place: &Place, image: &str, count: usize) -> Result<Times> {
+    let stage = Stage::up(place, image, 3)?;
+    let first = stage.members().first().context("a cluster of none")?;
+    for node in stage.members() {
+        stage.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
+    }
+    stage.until_online()?;
+    // Nothing in this cluster may ever be in doubt, so it needs no fencing.
+    stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
+    std::fs::write(stage.shared.join("mixed.xml"), resources(count))?;
+    let all = |running: &Running| running.iter().sum::<usize>() == count;
+    let start = time(&stage, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
+    let moved = |running: &Running| all(running) && running.first() == Some(&0);
+    let standby = time(&stage, &format!("crm_standby --node {first} --update on"), moved)?;
+    // All three have something to stop again.
+    time(&stage, &format!("crm_standby --node {first} --delete"), |running| {
+        all(running) && running.iter().all(|running| *running >= count / 4)
+    })?;
+    let none = |running: &Running| running.iter().all(|running| *running == 0);
+    let stop = time(&stage, "crm_attribute --name stop-all-resources --update true", none)?;
+    Ok(Times { start, standby, stop })
+}
+
+/// How many seconds there are between a command and what comes of it.
+fn time(stage: &Stage, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
+    let first = stage.members().first().context("a cluster of none")?;
+    let begin = Instant::now();
+    stage.run(first, command)?;
+    loop {
+        let running = |node: &String| -> Result<usize> {
+            let files = stage.run(node, "ls /run/mixed | wc -l")?;
+            Ok(files.trim().parse()?)
+        };
+        let running: Running = stage.members().iter().map(running).collect::<Result<_>>()?;
+        if reached(&running) {
+            let took = begin.elapsed().as_secs_f64();
+            println!("  {took:.1} s: {running:?} after {command}");
+            return Ok(took);
+        }
+        ensure!(
+            begin.elapsed() < LIMIT,
+            "{command}: {running:?} resources run on the nodes after {} s",
+            LIMIT.as_secs()
+        );
+        std::thread::sleep(PAUSE);
+    }
+}
+
+/// Every resource is monitored, as people have them.
+fn resources(count: usize) -> String {
+    let mut text = "<resources>\n".to_owned();
+    for (number, kind) in (0..count).zip(KINDS.iter().cycle()) {
+        let id = format!("r{number}");
+        let state = format!(
+            r#"<instance_attributes id="{id}-a"><nvpair id="{id}-s" name="state" value="/run/mixed/{id}"/></instance_attributes>"#
+        );
+        let state = if kind.contains("ocf") { &state } else { "" };
+        let agent = kind.replace('#', &(number / KINDS.len() + 1).to_string());
+        let _ = writeln!(
+            text,
+            r#"<primitive id="{id}" {agent}>{state}<operations><op id="{id}-m" name="monitor" interval="60s" timeout="60s"/></operations></primitive>"#
+        );
+    }
+    text + "</resources>\n"
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn every_resource_has_an_agent_or_a_service_of_its_own() {
+        let text = super::resources(12);
+        let services = |class: &str| text.matches(&format!("class=\"{class}\"")).count();
+        assert_eq!(
+            [services("ocf"), services("systemd"), services("lsb"), services("service")],
+            [6, 2, 2, 2]
+        );
+        for one in ["mixed@unit1\"", "mixed@unit2\"", "mixed1\"", "mixed@service2\"", "/run/mixed/r10\""] {
+            assert_eq!(text.matches(one).count(), 1, "{one}");
+        }
+    }
+}

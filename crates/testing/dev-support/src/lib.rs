@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Paths and commands shared by the tests and the development tasks. Nothing here is installed.
+
+use anyhow::{Context, Result};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// Returns the workspace's root directory.
+pub fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).map_or_else(PathBuf::new, Path::to_path_buf)
+}
+
+/// Returns the directory of the test corpus, which may not exist: `SYSTOLE_CORPUS`, or `../shared/corpus`.
+pub fn corpus() -> PathBuf {
+    std::env::var_os("SYSTOLE_CORPUS").map_or_else(|| root().join("../shared/corpus"), PathBuf::from)
+}
+
+/// Reports that a test cannot run on this machine.
+///
+/// # Panics
+///
+/// With `CI=true`, where no test may be skipped.
+pub fn not_run(test: &str, missing: &str) {
+    eprintln!("\n*** NOT RUN: {test}: {missing} ***\n");
+    assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI: {test}: {missing}");
+}
+
+/// Returns a Cargo command that runs in the workspace's root.
+pub fn cargo() -> Command {
+    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.current_dir(root());
+    // `cargo run` describes this package in these variables. `ring`'s build script watches them, so passing them on would
+    // rebuild it and all above it after every plain `cargo build`.
+    for (name, _) in std::env::vars_os() {
+        if name
+            .to_str()
+            .is_some_and(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_"))
+        {
+            command.env_remove(name);
+        }
+    }
+    command
+}
+
+/// Runs a command, and returns an error that names it if it fails.
+pub fn check(command: &mut Command) -> Result<()> {
+    let status = command.status().with_context(|| format!("cannot run {command:?}"))?;
+    anyhow::ensure!(status.success(), "{command:?} ended with {status}");
+    Ok(())
+}
+
+/// Runs a command and returns its standard output without the final newline. The error includes its standard error.
+pub fn output(command: &mut Command) -> Result<String> {
+    let output = command.output().with_context(|| format!("cannot run {command:?}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    anyhow::ensure!(output.status.success(), "{command:?} ended with {}: {errors}", output.status);
+    Ok(String::from_utf8(output.stdout)?.trim_end().to_owned())
+}
+
+/// A Cargo profile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Build {
+    Release,
+    /// Unoptimized, with debug assertions.
+    Development,
+}
+
+impl Build {
+    /// The profile for an option `--debug`.
+    pub fn new(debug: bool) -> Build {
+        if debug { Build::Development } else { Build::Release }
+    }
+
+    /// Cargo's option for this profile.
+    pub fn option(self) -> Option<&'static str> {
+        (self == Build::Release).then_some("--release")
+    }
+
+    /// Cargo's output folder for this profile.
+    pub fn folder(self) -> &'static str {
+        if self == Build::Release { "release" } else { "debug" }
+    }
+
+    /// Builds the program for this machine, and returns its path.
+    pub fn program(self) -> Result<PathBuf> {
+        check(cargo().arg("build").args(self.option()).args(["--locked", "--package", "systole"]))?;
+        Ok(target_dir().join(self.folder()).join("systole"))
+    }
+}
+
+/// Cargo's target directory.
+pub fn target_dir() -> PathBuf {
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The cluster of a change-over: its set-up with Debian's Pacemaker, and the checks that follow every step.
+
+use super::cell::Topology;
+use super::configuration::{self, MEMBERS, REMOTE, SBD_DEVICE};
+use super::verdict::{self, Allowed};
+use crate::names;
+use crate::place::Place;
+use crate::procedures::configuration::{TOKEN_MS, WATCHDOG_S};
+use crate::request::Request;
+use crate::setup::Setup;
+use crate::tour::scene::SITE;
+use crate::tour::stage::{ADDRESS, REST_LIMIT, Stage};
+use crate::tour::{Disk, rest};
+use crate::trace::Trace;
+use anyhow::{Context, Result, bail, ensure};
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// The pause between two queries. Each may start tools in a machine, which costs CPU time that other labs need.
+const POLL_INTERVAL: Duration = Duration::from_millis(400);
+/// The time that the lab may take to end a machine.
+const RESET_DELAY: Duration = Duration::from_secs(3);
+/// The time limit of an installation. Unpacking a debug package takes long on a loaded host.
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
+/// Prints the feature sets and schemas of the live CIB and of every stored one. The archived CIBs show a change that was undone.
+const VERSIONS: &str = r#"cibadmin --query > /run/cib.xml
+    grep -hs '<cib ' /run/cib.xml /var/lib/pacemaker/cib/cib.xml /var/lib/pacemaker/cib/cib-*.raw |
+        grep -Eo '(crm_feature_set|validate-with)="[^"]*"'"#;
+
+pub struct Cluster {
+    /// Declared before the stage, whose folder holds its file.
+    sbd_disk: Option<Disk>,
+    pub stage: Stage,
+    pub topology: Topology,
+    /// The faults of all steps so far.
+    pub faults: Vec<String>,
+    /// The CIB's `crm_feature_set` and `validate-with` attributes, with every value that has been seen.
+    versions: BTreeSet<String>,
+    /// The length of the trace that has been judged, in bytes.
+    judged: usize,
+    /// The number of power cuts so far. Any further loss of power is a reset.
+    power_cuts: usize,
+}
+
+impl Cluster {
+    /// Boots the machines. The cluster software does not run until [`Cluster::set_up`].
+    pub fn boot(place: &Place, image: &str, topology: Topology) -> Result<Cluster> {
+        let setup = Setup {
+            images: vec![image.to_owned(); MEMBERS.len() + usize::from(topology == Topology::Remote)],
+            members: Some(MEMBERS.len()),
+            token: TOKEN_MS,
+            corosync: None,
+            disk: Some(SITE.disk_mb),
+            watchdog: WATCHDOG_S,
+        };
+        let stage = Stage::boot(place, &setup, &SITE)?;
+        let sbd_disk = (topology == Topology::SbdDisk).then(|| Disk::make(&stage, 0)).transpose()?;
+        let (faults, versions) = Default::default();
+        Ok(Cluster { sbd_disk, stage, topology, faults, versions, judged: 0, power_cuts: 0 })
+    }
+
+    /// Starts the cluster with Debian's Pacemaker, and offers `package` to the machines as /lab/systole.deb.
+    pub fn set_up(&mut self, package: Option<&Path>) -> Result<()> {
+        if let Some(package) = package {
+            std::fs::copy(package, self.stage.shared.join("systole.deb"))
+                .with_context(|| format!("cannot copy {}", package.display()))?;
+        }
+        let machines: Vec<usize> = (1..=self.nodes().len()).collect();
+        let configuration = configuration::configuration(self.topology, &machines);
+        std::fs::write(self.stage.shared.join("configuration.xml"), configuration.to_string())?;
+        self.stage.run("node1", SITE.on_first)?;
+        // With the configuration on disk before the first start, its short dc-deadtime applies at once.
+        self.stage.run(
+            "node1",
+            "install -m 666 /dev/null /lab/alerts
+             export CIB_file=/lab/cib.xml
+             cibadmin --empty > $CIB_file
+             cibadmin --replace --scope configuration --xml-file /lab/configuration.xml",
+        )?;
+        self.arm_sbd()?;
+        if self.topology == Topology::Remote {
+            let remote = names::node(REMOTE);
+            self.install(&remote, "pacemaker-remote")?;
+            self.stage.run(&remote, "systemctl --quiet enable --now pacemaker_remote")?;
+        }
+        // Pacemaker starts after Corosync's membership is complete: otherwise a slow node would be fenced.
+        let start = format!(
+            "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib
+             systemctl --quiet enable corosync pacemaker
+             systemctl start corosync
+             until [ $(corosync-cmapctl runtime.members | grep -c 'status.*joined') = {} ]; do sleep 0.5; done
+             systemctl start pacemaker",
+            MEMBERS.len()
+        );
+        self.stage.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
+        self.step("start", Allowed::AnyStop, |cluster| cluster.stage.run_all(&MEMBERS, |_| start.clone()))
+    }
+
+    fn arm_sbd(&self) -> Result<()> {
+        if !self.topology.has_sbd() {
+            return Ok(());
+        }
+        let (nodes, disks) = match &self.sbd_disk {
+            Some(disk) => (format!("b {SBD_DEVICE} 0600 root root - {}\n", disk.number()?), SBD_DEVICE),
+            None => (String::new(), ""),
+        };
+        // No delay at start-up: a node gets its power back only after its fencing is complete.
+        let settings = format!("nodes='{nodes}' disks={disks} own=0 watchdog={WATCHDOG_S} debian_delay=no\n");
+        self.stage.run_all(&MEMBERS, |_| [&settings, include_str!("../tour/cases/sbd/arm.sh")].concat())?;
+        if self.sbd_disk.is_some() {
+            self.stage
+                .run("node1", &format!("sbd -d {disks} -1 {WATCHDOG_S} -4 {} create", 2 * WATCHDOG_S))?;
+        }
+        Ok(())
+    }
+
+    /// The members, then the remote node.
+    pub fn nodes(&self) -> Vec<String> {
+        [self.stage.members(), self.stage.remotes()].concat()
+    }
+
+    /// Runs `apt install` on a node. The output goes to the journal, so that it is part of the evidence.
+    pub fn install(&self, node: &str, arguments: &str) -> Result<()> {
+        let apt = format!("DEBIAN_FRONTEND=noninteractive systemd-cat -t apt apt install --yes {arguments}");
+        self.stage.run_within(INSTALL_TIMEOUT, node, &apt).map(drop)
+    }
+
+    pub fn cut_power(&mut self, node: &str) -> Result<()> {
+        self.power_cuts += 1;
+        self.stage.ask(&Request::Crash(node.to_owned())).map(drop)
+    }
+
+    /// Runs a step, waits until the cluster has settled, and records the step's faults. An error means that the change-over
+    /// cannot go on.
+    pub fn step(
+        &mut self,
+        name: &str,
+        allowed: Allowed<'_>,
+        act: impl FnOnce(&mut Cluster) -> Result<()>,
+    ) -> Result<()> {
+        // The time of day relates the trace to the journals.
+        let clock = self.stage.run("node1", "date +%T")?;
+        Trace::open(&self.stage.shared.join("trace"))?.line(&["step", clock.trim(), name]);
+        let ran = act(self).and_then(|()| self.settle()).and_then(|()| self.new_versions());
+        if ran.is_err() {
+            // A reset ends the commands in a machine before the trace records it.
+            std::thread::sleep(RESET_DELAY);
+        }
+        let trace = self.stage.history()?;
+        let complete = trace.rfind('\n').map_or(0, |end| end + 1);
+        let (before, during) = trace[..complete].split_at(std::mem::replace(&mut self.judged, complete));
+        let watchdog = self.topology.has_sbd().then_some(Duration::from_secs(WATCHDOG_S.into()));
+        let mut faults = verdict::faults(before, during, allowed, watchdog);
+        faults.extend(ran.iter().flatten().cloned());
+        self.faults.extend(faults.iter().map(|fault| format!("{name}: {fault}")));
+        ran.map(drop).context(name.to_owned())
+    }
+
+    /// Waits until `check` succeeds. Fails at once if a machine is reset.
+    pub fn wait(&mut self, mut check: impl FnMut(&mut Stage) -> Result<()>) -> Result<()> {
+        let (end, nodes) = (Instant::now() + REST_LIMIT, self.nodes());
+        loop {
+            let judge = self.stage.look()?;
+            let losses: usize = nodes.iter().map(|node| judge.losses(node)).sum();
+            ensure!(losses <= self.power_cuts, "given up after a reset");
+            match check(&mut self.stage) {
+                Ok(()) => return Ok(()),
+                Err(error) if Instant::now() > end => bail!("after {} s: {error:#}", REST_LIMIT.as_secs()),
+                Err(_) => std::thread::sleep(POLL_INTERVAL),
+            }
+        }
+    }
+
+    /// Waits until the client is served, the clone runs on every node, and the DC is idle.
+    fn settle(&mut self) -> Result<()> {
+        let nodes = self.nodes();
+        self.wait(|stage| {
+            if let Some(missing) = rest::missing(&SITE, stage.look()?, &nodes) {
+                bail!(missing);
+            }
+            let dc = stage.dc()?;
+            ensure!(stage.is_idle(&dc), "the DC {dc} is not idle");
+            Ok(())
+        })
+    }
+
+    /// Returns a fault for each feature set or schema that a member has, and that no member had before.
+    fn new_versions(&mut self) -> Result<Vec<String>> {
+        let mut faults = Vec::new();
+        for node in self.stage.members() {
+            for version in self.stage.run(node, VERSIONS)?.lines() {
+                let name = version.split('=').next().unwrap_or_default();
+                let old = self.versions.iter().find(|old| old.starts_with(name)).cloned();
+                if self.versions.insert(version.to_owned()) {
+                    faults.extend(old.map(|old| format!("a CIB on {node} has {version} after {old}")));
+                }
+            }
+        }
+        Ok(faults)
+    }
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The steps of a change-over, with the commands of docs/pacemaker.md, and the power cuts half way.
+
+use super::cell::Order;
+use super::cluster::Cluster;
+use super::verdict::Allowed;
+use crate::procedures::configuration::{MONITOR_INTERVAL_S, WATCHDOG_S};
+use crate::request::Request;
+use crate::tour::stage::REST_LIMIT;
+use anyhow::{Context, Result, ensure};
+use std::time::Duration;
+
+/// The packages that a node changes to.
+#[derive(Clone, Copy)]
+enum Stack {
+    Systole,
+    Debian,
+}
+
+/// Changes all nodes over and back, and returns a summary. Without a package, both passes reinstall Debian's Pacemaker.
+pub fn there_and_back(cluster: &mut Cluster, order: Order, has_package: bool) -> Result<String> {
+    let first = match cluster.stage.remotes().first() {
+        Some(remote) => remote.clone(),
+        None => next(cluster, order, &cluster.nodes())?,
+    };
+    move_site(cluster, &first)?;
+    // With the DC first, the cuts come after two members, and a Systole DC has to recover. With the DC last, they come after
+    // one and spare the DC, so Pacemaker's has to.
+    let half_way = if order == Order::DcFirst { 2 } else { 1 };
+    let there =
+        pass(cluster, order, if has_package { Stack::Systole } else { Stack::Debian }, Some(half_way))?;
+    let back = pass(cluster, order, Stack::Debian, None)?;
+    // A failing monitor or a starved watchdog shows only after its interval.
+    let quiet_s = if cluster.topology.has_sbd() { WATCHDOG_S.into() } else { MONITOR_INTERVAL_S };
+    cluster.step("end", Allowed::Nothing, |_| {
+        std::thread::sleep(Duration::from_secs(quiet_s + 1));
+        Ok(())
+    })?;
+    Ok(format!("over: {there}; back: {back}"))
+}
+
+/// Changes every node to a stack, with the power cuts after `cuts_after` members. Returns the nodes in the order of their turns.
+fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<usize>) -> Result<String> {
+    let (mut pending, mut changed, mut turns) = (cluster.nodes(), Vec::new(), Vec::new());
+    while !pending.is_empty() {
+        let node = next(cluster, order, &pending)?;
+        turns.push(if cluster.stage.dc()? == node { format!("{node} (DC)") } else { node.clone() });
+        pending.retain(|other| *other != node);
+        change(cluster, &node, stack)?;
+        if !cluster.stage.remotes().contains(&node) {
+            changed.push(node);
+            if cuts_after == Some(changed.len()) {
+                for group in [&pending, &changed] {
+                    let members: Vec<String> =
+                        group.iter().filter(|node| cluster.stage.members().contains(node)).cloned().collect();
+                    let victim = next(cluster, order, &members)?;
+                    power_cut(cluster, &victim)?;
+                }
+            }
+        }
+    }
+    Ok(turns.join(", "))
+}
+
+fn next(cluster: &Cluster, order: Order, candidates: &[String]) -> Result<String> {
+    let node = choose(order, candidates, &cluster.stage.dc()?, cluster.stage.remotes());
+    node.cloned().context("no node is left")
+}
+
+/// Chooses the candidate whose turn is next. The remote node goes before all members with the DC first, and after them with the DC
+/// last, so each stack gets to connect to the other's.
+fn choose<'a>(order: Order, candidates: &'a [String], dc: &str, remotes: &[String]) -> Option<&'a String> {
+    let rank = |node: &&String| (remotes.contains(node), *node == dc);
+    match order {
+        Order::DcFirst => candidates.iter().max_by_key(rank),
+        Order::DcLast => candidates.iter().min_by_key(rank),
+    }
+}
+
+fn change(cluster: &mut Cluster, node: &str, stack: Stack) -> Result<()> {
+    let is_remote = cluster.stage.remotes().iter().any(|remote| remote == node);
+    let (name, package, arguments) = match (stack, is_remote) {
+        (Stack::Systole, _) => ("Systole", "systole", "/lab/systole.deb"),
+        (Stack::Debian, false) => ("Pacemaker", "pacemaker", "--reinstall pacemaker pacemaker-cli-utils"),
+        (Stack::Debian, true) => {
+            ("Pacemaker", "pacemaker-remote", "--reinstall pacemaker-remote pacemaker-cli-utils")
+        }
+    };
+    cluster.step(&format!("{node} to {name}"), Allowed::Standby(node), |cluster| {
+        let (unit, daemon) = if is_remote {
+            change_remote(cluster, node, arguments)?;
+            ("pacemaker_remote", "pacemaker-remoted")
+        } else {
+            change_member(cluster, node, arguments)?;
+            ("pacemaker", "pacemakerd")
+        };
+        // A daemon that was not restarted runs a deleted file, which belongs to no package.
+        let owner =
+            format!("dpkg-query --search \"$(readlink /proc/$(systemctl show -P MainPID {unit})/exe)\"");
+        let owner = cluster.stage.run(node, &owner)?;
+        ensure!(
+            owner.starts_with(&format!("{package}:")),
+            "{daemon} is not from {package}: {}",
+            owner.trim()
+        );
+        let enabled = cluster.stage.run(node, &format!("systemctl is-enabled {unit}"));
+        enabled.map(drop).with_context(|| format!("{unit} would not start at boot"))
+    })
+}
+
+fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
+    cluster.stage.run_within(REST_LIMIT, node, "crm -w node standby")?;
+    cluster.stage.run_within(REST_LIMIT, node, "systemctl stop pacemaker corosync")?;
+    cluster.install(node, arguments)?;
+    cluster.stage.run(node, "systemctl start pacemaker")?;
+    // A change to the CIB of a node that has not joined yet may be overwritten by the DC's.
+    cluster.wait(|stage| {
+        let state = stage.run(node, &format!("crmadmin --timeout 5000 --status {node} 2>&1"))?;
+        ensure!(
+            state.contains("S_NOT_DC") || state.contains("S_IDLE"),
+            "{node} has not joined: {}",
+            state.trim()
+        );
+        Ok(())
+    })?;
+    let alerts = cluster.stage.shared.join("alerts");
+    std::fs::write(&alerts, "")?;
+    cluster.stage.run(node, "crm node online")?;
+    cluster.wait(|stage| {
+        ensure!(stage.look()?.runs("store").contains(&node), "the clone does not start on {node}");
+        let is_sent = std::fs::read_to_string(&alerts)?.contains(&format!("{node} resource"));
+        ensure!(is_sent, "{node} has sent no alert for the start of the clone");
+        Ok(())
+    })
+}
+
+fn change_remote(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
+    let administer = |cluster: &Cluster, command: String| {
+        cluster.stage.run_within(REST_LIMIT, "node1", &format!("{command}; crm_resource --wait")).map(drop)
+    };
+    // Debian 12's `crm node standby` refuses remote nodes.
+    administer(cluster, format!("crm_standby --node {node} --update on"))?;
+    // Debian 12's pacemaker-remoted exits without waiting for the cluster, which fences a node that it is still connected to.
+    administer(cluster, format!("crm resource stop {node}"))?;
+    cluster.stage.run(node, "systemctl stop pacemaker_remote")?;
+    cluster.install(node, arguments)?;
+    cluster.stage.run(node, "systemctl start pacemaker_remote")?;
+    let as_member = cluster.stage.run(node, "systemctl is-enabled pacemaker || true")?;
+    ensure!(as_member.trim() != "enabled", "the remote node would start as a cluster node at boot");
+    administer(cluster, format!("crm resource start {node}"))?;
+    administer(cluster, format!("crm_standby --node {node} --update off"))
+}
+
+fn move_site(cluster: &mut Cluster, node: &str) -> Result<()> {
+    if cluster.stage.owner()? == node {
+        return Ok(());
+    }
+    cluster.step(&format!("site to {node}"), Allowed::Move, |cluster| {
+        cluster.stage.run("node1", &format!("crm_resource --resource site --move --node {node}"))?;
+        cluster.wait(|stage| {
+            ensure!(stage.owner()? == node, "the site does not move");
+            Ok(())
+        })?;
+        cluster.stage.run("node1", "crm_resource --resource site --clear").map(drop)
+    })
+}
+
+/// Cuts the power of a node while it serves the client, and waits until another node does and the victim has rejoined.
+fn power_cut(cluster: &mut Cluster, node: &str) -> Result<()> {
+    move_site(cluster, node)?;
+    cluster.step(&format!("power cut of {node}"), Allowed::PowerCut(node), |cluster| {
+        cluster.cut_power(node)?;
+        cluster.wait(|stage| {
+            ensure!(stage.look()?.served().is_some_and(|by| by != node), "the site is not recovered");
+            Ok(())
+        })?;
+        // A reboot by the switch has restored the power already; SBD cannot.
+        cluster.stage.ask(&Request::Boot(node.to_owned())).map(drop)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_remote_node_and_the_dc_go_first_or_last() {
+        let turns = |order| {
+            let mut pending = ["node1", "node2", "node3", "node4"].map(str::to_owned).to_vec();
+            let mut turns = Vec::new();
+            while let Some(node) = choose(order, &pending, "node2", &["node4".to_owned()]).cloned() {
+                pending.retain(|other| *other != node);
+                turns.push(node);
+            }
+            turns
+        };
+        assert_eq!(turns(Order::DcFirst), ["node4", "node2", "node3", "node1"]);
+        assert_eq!(turns(Order::DcLast), ["node1", "node3", "node2", "node4"]);
+    }
+}

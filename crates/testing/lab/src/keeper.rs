@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The process that a lab lives in: the first one of its own process, mount and network namespaces. Machines are its children,
+//! so that when it ends, however it does, the kernel ends them, their mounts and their network as well.
+//!
+//! Decides: what belongs to a lab, and the order in which it comes and goes. Leaves to others: what it is asked (`answers`),
+//! machines and their power, the network between them, their disk and watchdogs, and watching them.
+
+mod answers;
+mod client;
+mod disk;
+mod groups;
+mod holders;
+mod machine;
+mod network;
+mod switch;
+mod watchdog;
+
+use super::place::{INSIDE, Place};
+use super::setup::Setup;
+use super::trace::Trace;
+use super::{base, image, leash, names, root};
+use anyhow::{Context, Result, bail};
+use disk::Disk;
+use groups::Group;
+use machine::{Hardware, Machine};
+use network::Network;
+use std::os::unix::net::UnixListener;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+use switch::Switch;
+
+/// What is said when everything runs.
+pub const READY: &str = "ready";
+
+struct Keeper {
+    place: Place,
+    machines: Vec<Arc<Machine>>,
+    network: Network,
+    switch: Switch,
+    group: Group,
+    trace: Arc<Trace>,
+    _disk: Option<Disk>,
+    _images: image::InUse,
+}
+
+/// Starts everything, says so, and answers until the end.
+pub fn run(place: &Place, setup: &Setup) -> Result<()> {
+    let keeper = Arc::new(Keeper::start(place, setup)?);
+    let listener = UnixListener::bind(place.socket())?;
+    let last = Arc::clone(&keeper);
+    leash::hold(move || last.end())?;
+    println!("{READY}");
+    for stream in listener.incoming().flatten() {
+        // Fencing takes its time, and must not keep others from theirs.
+        let keeper = Arc::clone(&keeper);
+        std::thread::Builder::new().name("request".into()).spawn(move || keeper.answer(stream))?;
+    }
+    Ok(())
+}
+
+impl Keeper {
+    fn start(place: &Place, setup: &Setup) -> Result<Keeper> {
+        setup.verify()?;
+        let images = image::use_all(place, &setup.images)?;
+        std::fs::create_dir_all(place.shared())?;
+        let trace = Arc::new(Trace::open(&place.trace())?);
+        // Of what programs keep below /run, nothing is to meet the host's.
+        dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
+        let group = Group::make(&place.control_group()?)?;
+        let network = Network::make()?;
+        let disk =
+            setup.disk.map(|megabytes| Disk::make(&place.lab().join("disk"), megabytes)).transpose()?;
+        let machines = install(place, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
+        if let Some(disk) = &disk {
+            holders::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
+        }
+        for machine in &machines {
+            machine.boot()?;
+            watchdog::watch(machine, Duration::from_secs(setup.watchdog.into()))?;
+        }
+        let (place, switch) = (place.clone(), Switch::default());
+        Ok(Keeper { place, machines, network, switch, group, trace, _disk: disk, _images: images })
+    }
+
+    fn machine(&self, node: &str) -> Result<&Arc<Machine>> {
+        let Some(machine) = self.machines.iter().find(|machine| machine.name() == node) else {
+            bail!("there is no {node} in this lab");
+        };
+        Ok(machine)
+    }
+
+    /// Ends everything, removes the lab's files, and then ourselves.
+    fn end(&self) -> ! {
+        std::thread::scope(|scope| {
+            for machine in &self.machines {
+                scope.spawn(|| machine.retire());
+            }
+        });
+        let removed = self.group.remove().and_then(|()| root::remove(&self.place.lab()));
+        if let Err(error) = removed {
+            eprintln!("{error:#}");
+        }
+        std::process::exit(0)
+    }
+}
+
+/// The machines of a setup, still without power.
+fn install(
+    place: &Place,
+    setup: &Setup,
+    group: &Group,
+    disk: Option<&str>,
+    trace: &Arc<Trace>,
+) -> Result<Vec<Arc<Machine>>> {
+    let corosync = match &setup.corosync {
+        Some(file) => {
+            std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?
+        }
+        None => setup.corosync_conf(),
+    };
+    let install = |(number, image): (usize, &String)| {
+        let name = names::node(number);
+        let files = place.machine(&name);
+        std::fs::create_dir_all(&files)?;
+        let dog = watchdog::make(&files.join("watchdog"))?;
+        let shared = place.shared();
+        let binds = [(&shared, INSIDE), (&dog, "/dev/watchdog")];
+        let binds = binds.iter().map(|(from, to)| format!("{}:{to}", from.display())).collect();
+        let layers = vec![image::layer(place, image), image::layer(place, base::NAME)];
+        let hardware = Hardware { layers, binds, group: group.below(&name), files, name };
+        hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
+        Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))
+    };
+    (1..).zip(&setup.images).map(install).collect()
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! What a lab does when it is asked.
+
+use super::{Keeper, client};
+use crate::request::{self, Request};
+use anyhow::Result;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::os::unix::net::UnixStream;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a request may take to arrive.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl Keeper {
+    /// Reads one request, and answers it when it is done.
+    pub fn answer(&self, mut stream: UnixStream) {
+        let mut line = String::new();
+        let read = stream
+            .set_read_timeout(Some(PATIENCE))
+            .and_then(|()| BufReader::new((&stream).take(1024)).read_line(&mut line));
+        if read.is_err() {
+            return;
+        }
+        let result = match request::parse(&line) {
+            Some(request) => self.carry_out(&request),
+            None => Err(anyhow::anyhow!("unknown request '{}'", line.trim_end())),
+        };
+        // An asker that is off by now reads nothing: it may have asked for just that.
+        let _ = match result {
+            Ok(text) => writeln!(stream, "{}", format!("ok {text}").trim_end()),
+            Err(error) => writeln!(stream, "error {error:#}"),
+        };
+    }
+
+    fn carry_out(&self, request: &Request) -> Result<String> {
+        match request {
+            Request::Fence(power, node, by) => {
+                return self.switch.fence(*power, self.machine(node)?, by, &self.trace);
+            }
+            Request::List => {
+                return Ok(self.machines.iter().map(|machine| machine.name()).collect::<Vec<_>>().join(" "));
+            }
+            Request::Crash(node) => self.machine(node)?.off("crash")?,
+            Request::Boot(node) => self.machine(node)?.boot()?,
+            Request::Cut(node) => self.network.cut(self.machine(node)?.name(), None)?,
+            Request::CutLink(node, other) => {
+                self.network.cut(self.machine(node)?.name(), Some(self.machine(other)?.name()))?;
+            }
+            Request::Heal => self.network.heal()?,
+            Request::Switch(manner) => self.switch.behave(*manner),
+            Request::Watch(address) => client::watch(*address, Arc::clone(&self.trace))?,
+            // Whoever asks sees the end of it by the connection's.
+            Request::Down => self.end(),
+        }
+        Ok(String::new())
+    }
+}

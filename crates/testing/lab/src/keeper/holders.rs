@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Who has the shared disk mounted, by the kernel's own word. If a line of the trace names two, both had it at the same moment.
+
+use super::machine::Machine;
+use crate::trace::Trace;
+use anyhow::Result;
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::AsFd as _;
+use std::sync::Arc;
+
+/// That a machine was switched on or off is noticed so much later at most; that it mounts something, at once.
+const ROUND_MS: u16 = 100;
+
+/// Writes a line whenever that changes, as long as the lab lives.
+pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> Result<()> {
+    let watch = move || {
+        let mut known = Vec::new();
+        loop {
+            let (tables, mut holders) = look(&machines, &device);
+            if holders.len() > 1 {
+                // They were looked at one after the other. Who had it before and has it still, had it in between.
+                let (_, still) = look(&machines, &device);
+                holders.retain(|name| still.contains(name));
+            }
+            if holders != known {
+                trace.line(&["disk", "mounted", &holders.join(" ")]);
+                known = holders;
+            }
+            let mut changes: Vec<PollFd<'_>> =
+                tables.iter().map(|table| PollFd::new(table.as_fd(), PollFlags::POLLPRI)).collect();
+            let _ = poll(&mut changes, PollTimeout::from(ROUND_MS));
+        }
+    };
+    std::thread::Builder::new().name("holders".into()).spawn(watch)?;
+    Ok(())
+}
+
+/// The machines' tables, which tell of changes since now, and the names of those who have the device mounted.
+fn look<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a str>) {
+    let (mut tables, mut holders) = (Vec::new(), Vec::new());
+    for machine in machines {
+        let Some(table) = machine.mounts().and_then(|path| File::open(path).ok()) else { continue };
+        if has(&table, device) {
+            holders.push(machine.name());
+        }
+        tables.push(table);
+    }
+    (tables, holders)
+}
+
+/// Whether a device is mounted, by a table such as /proc/PID/mountinfo.
+fn has(mut table: impl Read, device: &str) -> bool {
+    let mut text = String::new();
+    table.read_to_string(&mut text).is_ok() && text.lines().any(|line| line.split(' ').nth(2) == Some(device))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_mount_is_known_by_its_device() {
+        let table = "21 1 7:0 / /srv rw - ext4 /dev/shared rw\n22 1 0:5 /loop0 /dev/shared rw - devtmpfs devtmpfs rw\n";
+        assert!(super::has(table.as_bytes(), "7:0"));
+        assert!(!super::has(table.as_bytes(), "7:1"));
+        assert!(!super::has("".as_bytes(), "7:0"));
+    }
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! One machine: its hardware, which stays, and its power, which comes and goes. It is off when nothing of it runs any more,
+//! not when that was asked for.
+
+use super::groups::Group;
+use super::network;
+use crate::root;
+use crate::trace::Trace;
+use anyhow::{Context, Result, ensure};
+use std::fs::File;
+use std::path::PathBuf;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// Who loses its power gets so long to be gone; and so long before more than its inside is killed.
+const GONE_LIMIT: Duration = Duration::from_secs(20);
+const INSIDE_LIMIT: Duration = Duration::from_millis(500);
+/// systemd-nspawn's exit code when the machine wants to be started again.
+const REBOOT: i32 = 133;
+
+pub struct Hardware {
+    pub name: String,
+    pub files: PathBuf,
+    /// What its disk has from the beginning, the uppermost first.
+    pub layers: Vec<PathBuf>,
+    /// What it sees of the host, as systemd-nspawn's --bind takes it.
+    pub binds: Vec<String>,
+    pub group: Group,
+}
+
+pub struct Machine {
+    hardware: Hardware,
+    trace: Arc<Trace>,
+    power: Mutex<State>,
+    changed: Condvar,
+}
+
+#[derive(Default)]
+struct State {
+    on: bool,
+    /// How often it has been switched on.
+    boots: u32,
+    /// Why it was switched off, if anybody did.
+    why: Option<&'static str>,
+    /// It is not switched on again.
+    retired: bool,
+}
+
+impl Hardware {
+    fn root(&self) -> PathBuf {
+        self.files.join("root")
+    }
+
+    /// Gives it a disk, with what differs from machine to machine; without a configuration, Corosync does not start. The
+    /// shared disk is given by its number.
+    pub fn install(&self, hosts: &str, corosync: Option<&String>, shared: Option<&str>) -> Result<()> {
+        let [upper, work, root] = ["upper", "work", "root"].map(|name| self.files.join(name));
+        for folder in [&upper, &work, &root] {
+            std::fs::create_dir(folder)?;
+        }
+        let layers: Vec<_> = self.layers.iter().map(PathBuf::as_path).collect();
+        root::overlay(&layers, &upper, &work, &root)?;
+        std::fs::write(root.join("etc/hosts"), hosts)?;
+        if let Some(number) = shared {
+            // A node of its own: a bind mount would be taken for a use of the disk, and unmounted as such.
+            let node = format!("b /dev/shared 0600 root root - {number}\n");
+            std::fs::write(root.join("etc/tmpfiles.d/shared.conf"), node)?;
+        }
+        match corosync {
+            Some(text) => std::fs::write(root.join("etc/corosync/corosync.conf"), text)?,
+            None => {
+                std::os::unix::fs::symlink("/dev/null", root.join("etc/systemd/system/corosync.service"))?
+            }
+        }
+        Ok(())
+    }
+
+    fn start(&self) -> Result<Child> {
+        self.group.renew()?;
+        // Who lost its power in the middle of something may have left its port behind.
+        let _ = Command::new("ip")
+            .args(["link", "delete", &network::port(&self.name)])
+            .stderr(Stdio::null())
+            .status();
+        let console = File::options().create(true).append(true).open(self.files.join("console"))?;
+        let mut command = Command::new("sh");
+        command
+            .args(["-c", r#"echo $$ > "$0"; exec systemd-nspawn "$@""#])
+            .arg(self.group.path().join("cgroup.procs"));
+        command.args([
+            "--quiet",
+            "--boot",
+            "--register=no",
+            "--keep-unit",
+            "--link-journal=no",
+            "--console=read-only",
+        ]);
+        command
+            // Docker gives each of its containers a keyring and a list of devices.
+            .args([
+                "--capability=all",
+                "--system-call-filter=@keyring bpf",
+                "--resolv-conf=off",
+                "--timezone=off",
+            ])
+            .arg("--directory")
+            .arg(self.root());
+        command.arg(format!("--machine={}", self.name)).arg(format!("--network-bridge={}", network::BRIDGE));
+        command.args(self.binds.iter().map(|bind| format!("--bind={bind}")));
+        command.stdin(Stdio::null()).stdout(console.try_clone()?).stderr(console);
+        command.spawn().context("cannot run systemd-nspawn")
+    }
+}
+
+impl Machine {
+    pub fn new(hardware: Hardware, trace: Arc<Trace>) -> Machine {
+        Machine { hardware, trace, power: Mutex::default(), changed: Condvar::new() }
+    }
+
+    pub fn name(&self) -> &str {
+        &self.hardware.name
+    }
+
+    /// What its watchdog is to us.
+    pub fn watchdog(&self) -> PathBuf {
+        self.hardware.files.join("watchdog")
+    }
+
+    /// What the kernel knows of what it has mounted; none while it is off or has only just been switched on.
+    pub fn mounts(&self) -> Option<PathBuf> {
+        let first = self.hardware.group.path().join("payload/init.scope/cgroup.procs");
+        let first = std::fs::read_to_string(first).ok()?;
+        Some(PathBuf::from(format!("/proc/{}/mountinfo", first.lines().next()?)))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.power.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn is_on(&self) -> bool {
+        self.state().on
+    }
+
+    /// How often it has been switched on; none while it is off.
+    pub fn boots(&self) -> Option<u32> {
+        Some(self.state()).filter(|state| state.on).map(|state| state.boots)
+    }
+
+    /// Switches it on, unless it is.
+    pub fn boot(self: &Arc<Self>) -> Result<()> {
+        // One that is just losing its power is switched on again when that is over.
+        let ending = |state: &mut State| state.on && state.why.is_some();
+        let waited = self.changed.wait_timeout_while(self.state(), GONE_LIMIT, ending);
+        let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
+        if state.on || state.retired {
+            return Ok(());
+        }
+        let mut child = self.hardware.start()?;
+        self.trace.line(&[self.name(), "power", "on"]);
+        *state = State { on: true, boots: state.boots + 1, why: None, retired: false };
+        let machine = Arc::clone(self);
+        let wait = move || machine.ended(child.wait());
+        std::thread::Builder::new().name(self.name().to_owned()).spawn(wait)?;
+        Ok(())
+    }
+
+    fn ended(self: &Arc<Self>, status: std::io::Result<ExitStatus>) {
+        let mut state = self.state();
+        state.on = false;
+        let again = state.why.is_none() && status.is_ok_and(|status| status.code() == Some(REBOOT));
+        self.trace.line(&[self.name(), "power", "off", state.why.unwrap_or("itself")]);
+        self.changed.notify_all();
+        drop(state);
+        if again && let Err(error) = self.boot() {
+            eprintln!("{}: {error:#}", self.name());
+        }
+    }
+
+    /// Cuts its power and gives it back, unless it has lost it since it was switched on for the `boots`th time, or is losing it:
+    /// then also its watchdog is left alone.
+    pub fn reset(self: &Arc<Self>, why: &'static str, boots: u32) -> Result<()> {
+        let is_ending = |state: &State| !state.on || state.boots != boots || state.why.is_some();
+        if is_ending(&self.state()) {
+            return Ok(());
+        }
+        self.off(why)?;
+        self.boot()
+    }
+
+    /// Cuts its power; returns when nothing of it runs any more.
+    pub fn off(&self, why: &'static str) -> Result<()> {
+        let mut state = self.state();
+        let boots = state.boots;
+        state.why = Some(why);
+        let inside = self.hardware.group.below("payload");
+        for (group, limit) in [(&inside, INSIDE_LIMIT), (&self.hardware.group, GONE_LIMIT)] {
+            if !state.on || state.boots != boots {
+                break;
+            }
+            // A machine that was switched on this moment has no inside yet.
+            if group.kill().is_ok() {
+                let same = |state: &mut State| state.on && state.boots == boots;
+                state = self
+                    .changed
+                    .wait_timeout_while(state, limit, same)
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .0;
+            }
+        }
+        ensure!(!state.on || state.boots != boots, "{} does not end", self.name());
+        Ok(())
+    }
+
+    /// Cuts its power for good.
+    pub fn retire(&self) {
+        self.state().retired = true;
+        if let Err(error) = self.off("down") {
+            eprintln!("{error:#}");
+        }
+        let _ = self.hardware.group.remove();
+        let _ = root::unmount(&self.hardware.root());
+    }
+}

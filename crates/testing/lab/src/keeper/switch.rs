@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The power switch, as fence agents use it. It can be made to behave as badly as real ones do; the trace has what it really did.
+
+use super::machine::Machine;
+use crate::request::{Manner, Power};
+use crate::trace::Trace;
+use anyhow::{Result, bail};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// How much longer a slow one takes.
+const SLOW: Duration = Duration::from_secs(10);
+
+pub struct Switch(Mutex<Manner>);
+
+impl Default for Switch {
+    fn default() -> Switch {
+        Switch(Mutex::new(Manner::Good))
+    }
+}
+
+impl Switch {
+    pub fn behave(&self, manner: Manner) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = manner;
+    }
+
+    /// Does what a machine's fence agent wants; `off` and `reboot` return when nothing of the machine runs any more.
+    pub fn fence(&self, power: Power, machine: &Arc<Machine>, by: &str, trace: &Trace) -> Result<String> {
+        if power == Power::Status {
+            return Ok(if machine.is_on() { "on" } else { "off" }.to_owned());
+        }
+        let manner = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if manner == Manner::Slow {
+            std::thread::sleep(SLOW);
+        }
+        let (result, outcome) = match manner {
+            Manner::Broken => (Err(anyhow::anyhow!("the switch is broken")), "failed"),
+            Manner::Lying => (Ok(()), "lied"),
+            Manner::Good | Manner::Slow => match obey(power, machine) {
+                Ok(()) => (Ok(()), "done"),
+                Err(error) => (Err(error), "failed"),
+            },
+        };
+        // Before the answer, so that whatever follows from it is after this line.
+        trace.line(&[by, "fenced", machine.name(), power.as_str(), outcome]);
+        result.map(|()| String::new())
+    }
+}
+
+fn obey(power: Power, machine: &Arc<Machine>) -> Result<()> {
+    match power {
+        Power::On => machine.boot(),
+        Power::Off => machine.off("fenced"),
+        Power::Reboot => machine.off("fenced").and_then(|()| machine.boot()),
+        Power::Status => bail!("that is no change"),
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The power switch itself is not as it should be.
+
+use super::Case;
+use crate::request::{Manner, Request};
+use crate::tour::stage::Stage;
+use anyhow::{Result, ensure};
+use std::time::Duration;
+
+pub fn cases() -> Vec<Case> {
+    vec![
+        Case::new(
+            "fence-broken",
+            "the power switch refuses for ten seconds, and nothing may be recovered until then",
+            |stage| {
+                let node = stage.owner()?;
+                stage.ask(&Request::Switch(Manner::Broken))?;
+                stage.ask(&Request::Crash(node.clone()))?;
+                let others: Vec<String> =
+                    stage.members().iter().filter(|other| **other != node).cloned().collect();
+                stage.until("the switch is used", super::FENCED, |judge| {
+                    others.iter().any(|other| judge.switched(other, &node) > 0)
+                })?;
+                std::thread::sleep(Duration::from_secs(10));
+                ensure!(
+                    stage.look()?.may_run("web").is_empty(),
+                    "the site was recovered though nobody could fence {node}"
+                );
+                stage.ask(&Request::Switch(Manner::Good)).map(|_| ())
+            },
+        ),
+        Case::new("fence-slow", "the power switch takes ten seconds longer", |stage| {
+            let node = stage.owner()?;
+            let before = stage.look()?.losses(&node);
+            stage.ask(&Request::Switch(Manner::Slow))?;
+            stage.ask(&Request::Cut(node.clone()))?;
+            stage.until_fenced(&node, before)?;
+            stage.ask(&Request::Heal)?;
+            stage.ask(&Request::Switch(Manner::Good)).map(|_| ())
+        }),
+        Case::new(
+            "fence-lies",
+            "the power switch says 'off' of a machine that serves: only the judge can notice",
+            lie,
+        ),
+    ]
+}
+
+/// No cluster can keep its promise with such a switch. That the judge sees it shows that it would see others break theirs.
+fn lie(stage: &mut Stage) -> Result<()> {
+    let node = stage.owner()?;
+    stage.set(&node, "no-quorum-policy=freeze")?;
+    stage.ask(&Request::Switch(Manner::Lying))?;
+    stage.ask(&Request::Cut(node.clone()))?;
+    stage.until("the site is started twice", super::FENCED, |judge| judge.may_run("web").len() > 1)?;
+    // What else the others start by then belongs to it.
+    std::thread::sleep(Duration::from_secs(3));
+    let wrongs = stage.look()?.take_wrongs();
+    for expected in ["disk is started", "address is started", "web is started", "the shared disk is mounted"]
+    {
+        ensure!(
+            wrongs.iter().any(|wrong| wrong.what.starts_with(expected)),
+            "nobody noticed that {expected} twice"
+        );
+    }
+    stage.ask(&Request::Switch(Manner::Good))?;
+    stage.ask(&Request::Crash(node.clone()))?;
+    stage.ask(&Request::Heal)?;
+    stage.ask(&Request::Boot(node.clone()))?;
+    stage.come_to_rest()?;
+    stage.set(&node, "no-quorum-policy=stop")
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The services themselves fail, in each of the ways in which they can.
+
+use super::Case;
+use crate::request::Request;
+use crate::tour::stage::Stage;
+use anyhow::{Result, ensure};
+use std::time::Duration;
+
+/// Longer than anything that is waited for here.
+const LONG: Duration = Duration::from_secs(100);
+
+pub fn cases() -> Vec<Case> {
+    vec![
+        Case::new("monitor-fails", "the web server dies, and its monitor says so", |stage| {
+            let node = stage.owner()?;
+            stage.signal(&node, "KILL", "nginx")?;
+            stage.until("the monitor fails", super::SOON, |judge| judge.runs("web").is_empty())?;
+            clean_up(stage)
+        })
+        .short(),
+        Case::new(
+            "stop-fails",
+            "the address cannot be taken from its machine, which has to be fenced for it",
+            |stage| {
+                let node = stage.owner()?;
+                let before = stage.look()?.losses(&node);
+                stage.before(
+                    "address",
+                    "stop",
+                    &format!("[ $node != {node} ] || {{ tell 1; exit 1; }}\n"),
+                )?;
+                let target = stage.other(&[&node])?;
+                stage.run(&node, &format!("crm resource move site {target}"))?;
+                stage.until_fenced(&node, before)?;
+                stage.behave()?;
+                stage.come_to_rest()?;
+                stage.run(&target, "crm resource clear site")?;
+                clean_up(stage)
+            },
+        ),
+        Case::new("start-hangs", "the web server does not come up on the machine it is moved to", |stage| {
+            let node = stage.owner()?;
+            let target = stage.other(&[&node])?;
+            stage.before("web", "start", &format!("[ $node != {target} ] || sleep 100\n"))?;
+            stage.run(&node, &format!("crm resource move site {target}"))?;
+            stage.until("the start has begun", super::SOON, |judge| {
+                judge.may_run("web") == [target.as_str()]
+            })?;
+            stage.until("the start is given up", LONG, |judge| {
+                judge.runs("web").iter().any(|node| *node != target)
+            })?;
+            stage.behave()?;
+            stage.run(&node, "crm resource clear site")?;
+            clean_up(stage)
+        }),
+        Case::new(
+            "start-outlives-dc",
+            "the DC loses its power while a service takes 50 seconds to start elsewhere",
+            |stage| {
+                stage.arrange(true)?;
+                let dc = stage.owner()?;
+                let target = stage.other(&[&dc])?;
+                stage.before("disk", "start", "sleep 50\n")?;
+                stage.run(&dc, &format!("crm resource move site {target}"))?;
+                stage.until("the start has begun", super::SOON, |judge| {
+                    judge.may_run("disk") == [target.as_str()]
+                })?;
+                stage.behave()?;
+                stage.ask(&Request::Crash(dc.clone()))?;
+                stage.until("the service has started", LONG, |judge| !judge.runs("disk").is_empty())?;
+                ensure!(
+                    stage.look()?.runs("disk") == [target.as_str()],
+                    "the service was not left where it started"
+                );
+                stage.come_to_rest()?;
+                stage.run(&target, "crm resource clear site")?;
+                clean_up(stage)
+            },
+        ),
+    ]
+}
+
+/// Lets the cluster forget failures, so that the next case finds none.
+fn clean_up(stage: &mut Stage) -> Result<()> {
+    stage.come_to_rest()?;
+    let node = stage.owner()?;
+    stage.run(&node, "crm resource cleanup").map(|_| ())
+}
