@@ -23,6 +23,9 @@ pub(super) const STALL_THRESHOLD: Duration = Duration::from_secs(5);
 pub(super) const PEER_PING_TIMEOUT: Duration = Duration::from_secs(5);
 /// The scheduler's time for one input, as in Pacemaker.
 pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time for which changes may discard one scheduler run after another (rule T6). A script's burst of changes is usually
+/// shorter, so the cluster does not act on its intermediate states.
+pub(super) const STARVATION_LIMIT: Duration = Duration::from_secs(2);
 /// The wait for unseen nodes after quorum is gained. Without it, a cluster that boots together would fence its last nodes.
 pub(super) const STARTUP_GRACE: Duration = Duration::from_secs(5);
 /// The wait for a controller to be respawned. Fencing its node would interrupt every resource there.

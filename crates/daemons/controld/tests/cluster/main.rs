@@ -11,6 +11,7 @@ mod membership;
 mod plan;
 mod remote;
 mod results;
+mod starvation;
 mod takeover;
 mod unknown;
 mod world;

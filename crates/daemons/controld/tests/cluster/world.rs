@@ -57,6 +57,8 @@ pub struct World {
     pub forgetful: BTreeSet<usize>,
     /// Nodes whose scheduler takes questions and does not answer.
     pub thoughtful: BTreeSet<usize>,
+    /// If set, the scheduler's answers collect here, and the test delivers them.
+    pub held_answers: Option<Vec<Element>>,
     /// How busy machines are, in hundredths of a process that wants to run; they have two processors.
     pub busy: BTreeMap<usize, u32>,
     /// Nodes not upgraded yet, from their next boot on.
@@ -105,6 +107,7 @@ impl World {
             headless: BTreeSet::new(),
             forgetful: BTreeSet::new(),
             thoughtful: BTreeSet::new(),
+            held_answers: None,
             busy: BTreeMap::new(),
             older: BTreeSet::new(),
             without_executor: BTreeSet::new(),
@@ -680,7 +683,11 @@ impl World {
         graph.set_attr("transition_id", self.plans - self.forgotten);
         let mut reply = request.reply(Some(graph));
         reply.extra.push(("crm-tgraph-in", format!("pe-input-{}.bz2", self.plans)));
-        self.event(index, Service::Schedulerd, reply.to_xml("test", CompatLevel::NEWEST.feature_set()));
+        let reply = reply.to_xml("test", CompatLevel::NEWEST.feature_set());
+        match &mut self.held_answers {
+            Some(held) => held.push(reply),
+            None => self.event(index, Service::Schedulerd, reply),
+        }
         Some(ack("pe", ExitCode::INDETERMINATE))
     }
 }

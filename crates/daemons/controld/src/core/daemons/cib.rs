@@ -82,6 +82,8 @@ pub(in crate::core) struct CibCalls {
     connected: bool,
     /// The cluster options have been read at least once.
     has_options: bool,
+    /// They changed while a query for them was open.
+    options_outdated: bool,
     /// Calls without a reply, and their deadlines.
     open: BTreeMap<i32, (Purpose, Instant)>,
     /// Syncs since the last one that was answered before it was superseded.
@@ -99,8 +101,16 @@ impl CibCalls {
         self.connected && self.has_options
     }
 
-    pub fn options_read(&mut self) {
+    /// Records a change of the options. Returns whether to query them now: one open query at a time is enough (rule T6).
+    pub fn options_changed(&mut self) -> bool {
+        self.options_outdated = self.open.values().any(|(purpose, _)| matches!(purpose, Purpose::Options));
+        !self.options_outdated
+    }
+
+    /// Records the reply to that query. Returns whether to query again.
+    pub fn options_read(&mut self) -> bool {
         self.has_options = true;
+        std::mem::take(&mut self.options_outdated)
     }
 
     pub fn open_updates(&self) -> usize {

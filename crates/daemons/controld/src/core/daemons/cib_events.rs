@@ -35,7 +35,7 @@ impl Controld {
             diff.elements_named("change").any(|change| test(change.attr("path").unwrap_or_default(), change))
         };
         self.follow_level(messages::cib::feature_set_after(diff));
-        if touches(touches_options) {
+        if touches(touches_options) && self.cx.cib.options_changed() {
             self.cx.cib().read_options();
         }
         if touches(alerts::are_touched) {
@@ -145,7 +145,9 @@ impl Controld {
             _ => data.child("crm_config"),
         });
         self.cx.view.options = Options::read(section, self.cx.io.now.wall);
-        self.cx.cib.options_read();
+        if self.cx.cib.options_read() {
+            self.cx.cib().read_options();
+        }
     }
 }
 

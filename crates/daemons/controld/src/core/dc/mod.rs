@@ -10,6 +10,7 @@ mod record;
 mod results;
 mod scheduler_input;
 mod scheduling;
+mod starvation;
 mod transition;
 mod transition_uuid;
 
@@ -26,6 +27,7 @@ use messages::core::Level;
 use model::Instant;
 use scheduler_input::FenceReasons;
 pub(super) use scheduling::Scheduling;
+use starvation::Starvation;
 use std::collections::BTreeSet;
 pub(super) use transition_uuid::TransitionUuid;
 use xml::Element;
@@ -89,6 +91,7 @@ pub(super) struct Dc {
     /// The verdicts against nodes in the last scheduler input, by node ID.
     fence_reasons: FenceReasons,
     pub backoff: Backoff,
+    starvation: Starvation,
     /// When to run the scheduler for newly gained quorum, unless a transition is aborted before.
     pub quorum_recheck: Option<Instant>,
     /// Action IDs of the external failures in the current CIB diff, which reports each twice.
@@ -106,6 +109,7 @@ impl Dc {
             recheck_by: None,
             fence_reasons: FenceReasons::new(),
             backoff: Backoff::default(),
+            starvation: Starvation::default(),
             quorum_recheck: None,
             external_events: BTreeSet::new(),
         }

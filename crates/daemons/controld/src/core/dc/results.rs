@@ -25,6 +25,9 @@ impl Dc {
         if diff.attr("format") != Some("2") {
             return cx.io.log(Level::Warning, "Ignoring malformed CIB update (unknown patch format)");
         }
+        if self.defers_change(cx.io.now.instant, diff) {
+            return;
+        }
         for change in diff.elements_named("change") {
             // No result follows a configuration change in the same diff.
             if self.change(cx, change) == Seen::Enough {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The DC's call to the scheduler: when it is made, and which answer counts.
 
-use super::{Dc, Phase, scheduler_input};
+use super::{Dc, Phase, scheduler_input, starvation};
 use crate::core::daemons::{CibReply, Purpose};
 use crate::core::liveness::JoinPhase;
 use crate::core::options::Options;
@@ -28,6 +28,7 @@ pub(in crate::core) enum Scheduling {
 impl Dc {
     /// Begins a scheduler run, and abandons any that is in progress.
     pub fn schedule(&mut self, cx: &mut Context) {
+        self.starvation.take_deferred();
         self.phase = Phase::PolicyEngine(Scheduling::WaitingForUpdates);
         self.query_when_settled(cx);
     }
@@ -81,6 +82,13 @@ impl Dc {
         cx.io.log(Level::Debug, text);
         let deadline = cx.io.now.instant + SCHEDULER_TIMEOUT;
         self.phase = Phase::PolicyEngine(Scheduling::Asked { reference: request.reference, deadline });
+    }
+
+    /// Whether the scheduler run in progress continues despite this CIB diff (rule T6).
+    pub(super) fn defers_change(&mut self, now: Instant, diff: &Element) -> bool {
+        matches!(self.phase, Phase::PolicyEngine(Scheduling::Querying { .. } | Scheduling::Asked { .. }))
+            && starvation::is_deferrable(diff)
+            && self.starvation.defer_change(now)
     }
 
     /// Handles the loss of the scheduler. An open request is repeated when it is back.

@@ -20,6 +20,7 @@ use std::sync::Arc;
 impl Dc {
     /// Begins the transition in the scheduler's answer.
     pub fn begin_transition(&mut self, cx: &mut Context, answer: &Envelope) {
+        self.starvation.run_finished();
         let Some(plan) = &answer.payload else {
             cx.io.log(Level::Error, "The scheduler's answer has no transition graph");
             self.phase = Phase::Idle { recheck_at: self.recheck_at(cx) };
@@ -52,10 +53,9 @@ impl Dc {
 
     /// Initiates every action that is ready, and handles timeouts and the end of the transition.
     pub fn advance(&mut self, cx: &mut Context) {
-        loop {
-            let Some(walk) = &mut self.walk else { return };
+        while let Some(walk) = &mut self.walk {
             match walk.poll(cx.io.now.instant) {
-                None => return,
+                None => break,
                 Some(Output::Passed(id)) => {
                     let key = walk.action(id).map(|action| action.identity.operation_key.clone());
                     let text =
@@ -78,6 +78,9 @@ impl Dc {
                 }
                 Some(Output::Finished(ending)) => self.transition_ended(cx, ending),
             }
+        }
+        if !matches!(self.phase, Phase::PolicyEngine(_)) && self.starvation.take_deferred() {
+            self.restart(&mut cx.io, "CIB changed during the scheduler run", None);
         }
     }
 
