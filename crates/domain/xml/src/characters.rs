@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which characters XML allows where, and the quick search for those that mean something.
+//! XML character classes, unescaping, and a fast scan for special bytes.
 
 /// White space, as XML has it.
 pub(crate) fn is_blank(byte: u8) -> bool {
@@ -25,7 +25,7 @@ pub(crate) fn is_name_char(c: char) -> bool {
         || matches!(c, '0'..='9' | '-' | '.' | '\u{B7}' | '\u{300}'..='\u{36F}' | '\u{203F}' | '\u{2040}')
 }
 
-/// For each byte, whether it is a character of names by itself.
+/// A lookup table of the ASCII name characters.
 const IN_NAME: [bool; 256] = {
     let mut table = [false; 256];
     let mut byte = 0;
@@ -37,7 +37,7 @@ const IN_NAME: [bool; 256] = {
     table
 };
 
-/// How many bytes from here on can be a name, but for its first character.
+/// Returns the byte length of the run of name characters at `from`.
 pub(crate) fn name_length(text: &str, from: usize) -> usize {
     let rest = text.as_bytes().get(from..).unwrap_or_default();
     let plain = |byte: &u8| IN_NAME.get(usize::from(*byte)).copied().unwrap_or(false);
@@ -49,10 +49,11 @@ pub(crate) fn name_length(text: &str, from: usize) -> usize {
     ascii + rest.find(|c| !is_name_char(c)).unwrap_or(rest.len())
 }
 
-/// Where the next byte is that is one of these, a control character, or not ASCII; the length if there is none.
+/// Returns the offset of the next byte that is in `marks`, a control character or non-ASCII; the length if
+/// there is none.
 #[inline]
 pub(crate) fn stop<const N: usize>(bytes: &[u8], from: usize, marks: [u8; N]) -> usize {
-    /// So many bytes at a time are judged by a few instructions: no byte depends on another, and compilers see that.
+    /// The block size. Bytes are tested independently, so that the compiler can vectorize the test.
     const WIDTH: usize = 16;
     let odd = |byte: u8| marks.iter().fold(!(0x20..0x80).contains(&byte), |odd, mark| odd | (byte == *mark));
     let rest = bytes.get(from..).unwrap_or_default();
@@ -67,22 +68,22 @@ pub(crate) fn stop<const N: usize>(bytes: &[u8], from: usize, marks: [u8; N]) ->
     begin + tail.iter().position(|byte| odd(*byte)).unwrap_or(tail.len())
 }
 
-/// What is to be done about a control character or one beyond ASCII.
+/// The classification of a control or non-ASCII character.
 pub(crate) enum Stop {
-    /// Allowed; it goes on here.
+    /// Allowed; scanning resumes at this offset.
     Fine(usize),
     /// A carriage return, which means a line end.
     Return,
     Bad,
 }
 
-/// `byte` is the one at `at`, and one of those that [`stop`] stops at unasked.
+/// Classifies the control or non-ASCII `byte` that [`stop`] found at `at`.
 pub(crate) fn odd(bytes: &[u8], at: usize, byte: u8) -> Stop {
     match byte {
         b'\r' => Stop::Return,
         b'\t' | b'\n' => Stop::Fine(at + 1),
         0..0x20 => Stop::Bad,
-        // U+FFFE and U+FFFF; what is no UTF-8 at all has no place in a text.
+        // U+FFFE and U+FFFF. The input is already valid UTF-8.
         0xef if matches!(bytes.get(at + 1..at + 3), Some([0xbf, 0xbe | 0xbf])) => Stop::Bad,
         0xc0..0xe0 => Stop::Fine(at + 2),
         0xe0..0xf0 => Stop::Fine(at + 3),
@@ -91,8 +92,8 @@ pub(crate) fn odd(bytes: &[u8], at: usize, byte: u8) -> Stop {
     }
 }
 
-/// The character of the reference that begins here, and how long that is; `None` if it is none, or of an entity that XML
-/// does not know by itself.
+/// Decodes a leading character reference or predefined entity, and returns its byte length too; `None` for
+/// anything else.
 pub(crate) fn reference(rest: &[u8]) -> Option<(char, usize)> {
     for (text, c) in [("&lt;", '<'), ("&gt;", '>'), ("&amp;", '&'), ("&quot;", '"'), ("&apos;", '\'')] {
         if rest.starts_with(text.as_bytes()) {
@@ -116,18 +117,17 @@ pub(crate) fn reference(rest: &[u8]) -> Option<(char, usize)> {
     None
 }
 
-/// Adds what was written in an attribute value to `out`: references are resolved, blanks and line ends are blanks
-/// (XML 1.0, 3.3.3).
+/// Appends an attribute value to `out`, resolving references and normalizing whitespace (XML 1.0, 3.3.3).
 pub(crate) fn unescape_value(raw: &str, out: &mut String) {
     unescape(raw, out, |byte| matches!(byte, b'\t' | b'\n').then_some(' '), ' ');
 }
 
-/// Adds what was written between tags to `out`: references are resolved, line ends are line feeds (XML 1.0, 2.11).
+/// Appends character data to `out`, resolving references and normalizing line ends (XML 1.0, 2.11).
 pub(crate) fn unescape_text(raw: &str, out: &mut String) {
     unescape(raw, out, |_| None, '\n');
 }
 
-/// Adds what was written in CDATA or a comment to `out`: line ends are line feeds, and no more.
+/// Appends CDATA or comment text to `out`, normalizing only line ends.
 pub(crate) fn normalize_line_ends(raw: &str, out: &mut String) {
     let mut lines = raw.split('\r');
     out.extend(lines.next());
@@ -144,7 +144,7 @@ fn unescape(raw: &str, out: &mut String, replaced: impl Fn(u8) -> Option<char>, 
     let (mut plain_from, mut at) = (0, 0);
     while let Some(&byte) = bytes.get(at) {
         let (c, length) = match byte {
-            // All references have been looked at before.
+            // The scanner has validated all references.
             b'&' => reference(bytes.get(at..).unwrap_or_default()).unwrap_or(('&', 1)),
             b'\r' => (line_end, if bytes.get(at + 1) == Some(&b'\n') { 2 } else { 1 }),
             byte => match replaced(byte) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The two digests by which nodes, and past and present, are compared.
+//! Pacemaker's MD5 digests, used for CIB signatures, operation parameters and comparisons between nodes.
 
 use crate::write::{Sink, write_to};
 use crate::{Element, Escaping, Style};
 use md5::{Digest, Md5};
 
-/// Attributes that say who changed the CIB and when, which two equal CIBs may differ in.
+/// Whether an attribute records the origin or time of a change, and so may differ between equal CIBs.
 fn is_provenance(attribute: &str) -> bool {
     matches!(
         attribute,
@@ -13,7 +13,7 @@ fn is_provenance(attribute: &str) -> bool {
     )
 }
 
-/// The digest of signature files: MD5, in hexadecimal, of a blank, the compact text and a line feed.
+/// Returns the digest for signature files: the hexadecimal MD5 of a space, the compact XML and a line feed.
 pub fn digest_v1(element: &Element, escaping: Escaping) -> String {
     let mut sum = Sum::default();
     sum.push(" ");
@@ -30,15 +30,15 @@ pub fn digest_v1_sorted(element: &Element, escaping: Escaping) -> String {
     digest_v1(&sorted, escaping)
 }
 
-/// The digest between nodes: MD5, in hexadecimal, of the compact text without the attributes that say who changed the
-/// CIB and when.
+/// Returns the digest that nodes compare: the hexadecimal MD5 of the compact XML, without the attributes that
+/// record the origin and time of a change.
 pub fn digest_v2(element: &Element, escaping: Escaping) -> String {
     let mut sum = Sum::default();
     write_to(&mut sum, element, Style::Compact, escaping, is_provenance);
     sum.finish()
 }
 
-/// Sums up text as it is written, so that the whole of it is never in memory.
+/// Hashes text as it is written, without holding all of it in memory.
 #[derive(Default)]
 struct Sum {
     md5: Md5,
@@ -48,7 +48,7 @@ struct Sum {
 impl Sink for Sum {
     #[inline]
     fn push(&mut self, text: &str) {
-        // The sum is made of blocks: many little pieces at a time cost little.
+        // Buffer small writes, because MD5 works on blocks.
         const PIECE: usize = 1 << 13;
         self.waiting.push_str(text);
         if self.waiting.len() >= PIECE {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ids made of texts that are no names.
+//! Converts arbitrary text to valid XML IDs.
 
 use crate::characters::{is_name_char, is_name_start};
 
-/// An id with every byte of what XML does not allow in names replaced by a dot (an underscore in the first place). Two
-/// texts may come to the same id.
+/// Replaces each byte that is invalid in an XML name with `.`, or with `_` at the start. Distinct inputs may
+/// collide.
 pub fn sanitized_id(id: &str) -> String {
     let mut clean = String::with_capacity(id.len());
     for (at, c) in id.char_indices() {

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The persistent XML tree.
+//! A persistent XML tree with a parser, a serializer, XPath 1.0 and digests. Attribute order is preserved,
+//! and output is byte-identical to Pacemaker's. The crate does no I/O.
 //!
-//! Decides: what a tree is (elements, attributes in the order they came, comments, text), how it is read and written
-//! to the byte as Pacemaker does, and what its digests are. Given: text. Leaves to others: what the elements mean.
-//! No I/O, no clock.
-//!
-//! A tree is shared: cloning an [`Element`] copies a pointer, and a change copies only the elements on the way from
-//! the root to the place of the change. So every holder of an element has a snapshot that nobody can change under it.
+//! Cloning an [`Element`] copies a pointer, and a change copies only the path from the root to the changed
+//! element. Every clone is therefore an independent snapshot.
 
 mod characters;
 mod digest;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is made element by element, as a tree or as text, by one and the same description.
-//!
-//! Decides: how both come about. Given: elements as they begin and end, in the order of the text. Leaves to others: what
-//! they are. A large document that is only to be written needs no tree.
+//! An event interface that produces either a tree or text, so that a large document can be written without
+//! building a tree.
 
 use crate::parse::Shapes;
 use crate::tree::{Packer, Shape, Values};
@@ -11,17 +9,18 @@ use crate::{Element, Escaping, Node};
 use std::fmt;
 use std::sync::Arc;
 
-/// Takes a document piece by piece. Each element is opened, given its attributes (none twice: of two of a name only the
-/// first counts in a tree), then those in it, and closed. Names must be XML names.
+/// A receiver of XML events. For each element, call `open`, add attributes, add children, then call `close`.
+///
+/// Names must be valid XML names, and attributes must not repeat; a tree keeps only the first duplicate.
 pub trait Markup<'t> {
-    /// An element begins.
+    /// Starts an element.
     fn open(&mut self, name: &'t str);
-    /// An attribute of the element that was opened last, before anything is opened in it.
+    /// Adds an attribute to the element just opened. Must precede its children.
     fn attribute(&mut self, name: &'t str, value: &str);
-    /// The element that was opened last, and not closed yet, ends.
+    /// Ends the innermost open element.
     fn close(&mut self);
 
-    /// An attribute that is a number or the like.
+    /// Adds an attribute with a formatted value.
     fn attribute_of(&mut self, name: &'t str, value: impl fmt::Display)
     where
         Self: Sized,
@@ -29,7 +28,7 @@ pub trait Markup<'t> {
         self.attribute(name, &value.to_string());
     }
 
-    /// An attribute, if there is a value for it.
+    /// Adds an attribute unless `value` is `None`.
     fn attribute_opt(&mut self, name: &'t str, value: Option<&str>) {
         if let Some(value) = value {
             self.attribute(name, value);
@@ -37,10 +36,10 @@ pub trait Markup<'t> {
     }
 }
 
-/// Makes a tree. Elements that are alike share what they have in common, as if they had been parsed.
+/// Builds a tree. Similar elements share their names, as in a parsed tree.
 pub struct TreeMarkup<'t> {
     shapes: Shapes,
-    /// The names and values of the tag that may get more of them.
+    /// The attribute names of the unfinished start tag.
     names: Vec<&'t str>,
     values: Packer,
     tag: Option<(&'t str, Option<u32>)>,
@@ -49,7 +48,6 @@ pub struct TreeMarkup<'t> {
 }
 
 impl<'t> TreeMarkup<'t> {
-    /// Nothing yet.
     pub fn new() -> TreeMarkup<'t> {
         TreeMarkup {
             shapes: Shapes::new(),
@@ -68,7 +66,7 @@ impl<'t> TreeMarkup<'t> {
         self.open.push((shape, self.values.finish(), self.nodes.len()));
     }
 
-    /// The element that was opened first; none if nothing was, or if it was not closed.
+    /// Returns the first top-level element; `None` if there is none or an element is still open.
     pub fn finish(self) -> Option<Element> {
         if self.tag.is_some() || !self.open.is_empty() {
             return None;
@@ -110,7 +108,7 @@ impl<'t> Markup<'t> for TreeMarkup<'t> {
     }
 }
 
-/// Writes text: indented, in today's escaping, as [`crate::write_indented`] does with a tree.
+/// Writes text in the format of [`crate::write_indented`].
 pub struct TextMarkup<'t, W: fmt::Write> {
     out: Checked<W>,
     open: Vec<&'t str>,
@@ -119,7 +117,6 @@ pub struct TextMarkup<'t, W: fmt::Write> {
 }
 
 impl<W: fmt::Write> TextMarkup<'_, W> {
-    /// Writes there.
     pub fn new(out: W) -> Self {
         TextMarkup { out: Checked { out, result: Ok(()) }, open: Vec::new(), in_tag: false }
     }
@@ -130,7 +127,7 @@ impl<W: fmt::Write> TextMarkup<'_, W> {
         }
     }
 
-    /// Whether all could be written.
+    /// Returns the first write error, if any.
     pub fn finish(self) -> fmt::Result {
         self.out.result
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Trees to text, to the byte as Pacemaker writes them.
+//! Serializes trees byte for byte as Pacemaker does.
 //!
-//! Two escaping eras exist, and digests are over the text, so both are needed: until 2.1.7 control characters became
-//! backslash sequences (and escaping stopped at the first two bytes in a row with the high bit set); since 2.1.8 they
-//! are character references.
+//! Digests cover the text, so both of Pacemaker's escaping modes are needed. Up to 2.1.7, control characters
+//! become backslash sequences, and escaping stops at the first two consecutive bytes with the high bit set.
+//! Since 2.1.8 they become character references.
 
 use crate::characters;
 use crate::{ChildrenIter, Element, Node};
 
-/// How attribute values are escaped.
+/// The escaping mode for attribute values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Escaping {
     /// Pacemaker 2.1.8 and later.
@@ -18,41 +18,41 @@ pub enum Escaping {
     Legacy,
 }
 
-/// How a tree is laid out.
+/// The layout of serialized XML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
     /// All on one line.
     Compact,
-    /// A line an element, two blanks a level.
+    /// One element per line, indented by two spaces per level.
     Indented,
-    /// As `Indented`, with text where there is more than blanks of it: for what people have written, such as agents'
-    /// meta-data.
+    /// Like `Indented`, but keeps text that is not just whitespace, as in agent metadata.
     Document,
 }
 
-/// The compact form in today's escaping. Text nodes are left out, as Pacemaker does with the CIB and messages.
+/// Serializes on one line, with modern escaping. Omits text nodes, as Pacemaker does for the CIB and
+/// messages.
 pub fn write_compact(element: &Element) -> String {
     write_with(element, Style::Compact, Escaping::Modern)
 }
 
-/// The indented form in today's escaping, ending with a line feed.
+/// Serializes with indentation, modern escaping and a final line feed.
 pub fn write_indented(element: &Element) -> String {
     write_with(element, Style::Indented, Escaping::Modern)
 }
 
-/// The indented form with text, in today's escaping, ending with a line feed.
+/// Like [`write_indented`], but keeps text nodes.
 pub fn write_document(element: &Element) -> String {
     write_with(element, Style::Document, Escaping::Modern)
 }
 
-/// Any form.
+/// Serializes with the given layout and escaping.
 pub fn write_with(element: &Element, style: Style, escaping: Escaping) -> String {
     let mut out = String::new();
     write_to(&mut out, element, style, escaping, |_| false);
     out
 }
 
-/// What is written to, piece by piece.
+/// A destination for serialized text.
 pub(crate) trait Sink {
     fn push(&mut self, text: &str);
 }
@@ -64,7 +64,7 @@ impl Sink for String {
     }
 }
 
-/// Any form, without the attributes of which `skip` says so.
+/// Serializes to a sink, omitting the attributes for which `skip` returns true.
 pub(crate) fn write_to<S: Sink>(
     out: &mut S,
     element: &Element,
@@ -81,7 +81,7 @@ pub(crate) fn write_to<S: Sink>(
 struct Open<'e> {
     element: &'e Element,
     left: ChildrenIter<'e>,
-    /// What is in it is written as it is, with its text and nothing added, as blanks may mean something.
+    /// Whether the content is written without indentation, because its whitespace may be significant.
     verbatim: bool,
 }
 
@@ -198,7 +198,7 @@ pub(crate) fn escape(value: &str, escaping: Escaping, out: &mut impl Sink) {
     }
 }
 
-/// What each era replaces, besides control characters.
+/// The bytes that each mode escapes, besides control characters.
 const MODERN: [u8; 5] = *b"<>&\"\x7f";
 const LEGACY: [u8; 6] = *b"<>&\"'\x7f";
 
@@ -242,7 +242,7 @@ fn legacy(byte: u8) -> Option<&'static str> {
     }
 }
 
-/// Writes a text with some bytes replaced: such as are among the marks, or control characters.
+/// Writes `text`, substituting control characters and the bytes in `marks` through `by`.
 #[inline]
 fn replace<const N: usize>(
     text: &str,

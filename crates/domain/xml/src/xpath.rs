@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! XPath 1.0 over the persistent tree.
+//! XPath 1.0 over the persistent tree, without variables and namespaces. Cluster documents use no namespaces,
+//! so a prefix is part of a name.
 //!
-//! Decides: what an expression selects and computes, and how a place in a tree is written down. Given: an expression
-//! and a tree. Leaves to others: what is done with what was found. The whole of XPath 1.0 is here but for variables,
-//! and for namespaces, of which a cluster's documents have none (a prefix is part of a name).
-//!
-//! Expressions come from strangers, so nothing they say can hang a daemon: length and nesting are limited when an
-//! expression is read, the work it may do when it is evaluated. Elements know no parents; the evaluator carries the
-//! way it came with every place it looks at.
+//! Expressions are untrusted: parsing limits their length and nesting, and evaluation has a work budget.
+//! Elements have no parent pointers, so the evaluator tracks each node's ancestors.
 
 mod address;
 mod ast;
@@ -29,21 +25,20 @@ use std::str::FromStr;
 pub use ast::Kind;
 pub use place::{Found, Selected, Target};
 
-/// Bytes an expression may have.
+/// The maximum length of an expression.
 pub const MAX_EXPRESSION_BYTES: usize = 1 << 16;
-/// How deep brackets, function calls and chains of operators may nest.
+/// The nesting limit for brackets, function calls and operator chains.
 pub const MAX_NESTING: usize = 100;
-/// How many steps of work one evaluation may take, unless said otherwise: each node looked at is one. A CIB of 30 MB
-/// has about a million nodes.
+/// The default work budget of an evaluation. Visiting a node costs one step; a 30 MB CIB has about a million
+/// XPath nodes.
 pub const MAX_WORK: u64 = 50_000_000;
 
-/// An expression that was refused, or could not be evaluated.
+/// An error from parsing or evaluating an XPath.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("XPath '{path}': {kind}")]
 pub struct XPathError {
-    /// The expression; if it is long, its begin.
+    /// The expression, truncated if long.
     pub path: String,
-    /// Why.
     pub kind: XPathErrorKind,
 }
 
@@ -58,90 +53,77 @@ impl XPathErrorKind {
     }
 }
 
-/// Why an expression was refused, or could not be evaluated.
+/// The cause of an [`XPathError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum XPathErrorKind {
-    /// It is not XPath.
+    /// The expression is not valid XPath.
     #[error("at character {column}: expected {expected}, found {found}")]
     Syntax {
-        /// The character where it stops being XPath, from 1.
+        /// The character position, from 1.
         column: usize,
-        /// What could have been there.
         expected: String,
-        /// What is there.
         found: String,
     },
     /// There is no such function.
     #[error("at character {column}: there is no function '{name}' in XPath 1.0")]
     UnknownFunction {
-        /// Where it is called, from 1.
+        /// The character position, from 1.
         column: usize,
-        /// Its name.
         name: String,
     },
     /// A function was given the wrong number of arguments.
     #[error("at character {column}: {name}() takes {expected}, not {given}")]
     Arguments {
-        /// Where it is called, from 1.
+        /// The character position, from 1.
         column: usize,
-        /// Its name.
         name: &'static str,
-        /// How many it takes.
+        /// A description of the accepted argument count.
         expected: String,
-        /// How many there were.
         given: usize,
     },
     /// A set of nodes is needed.
     #[error("at character {column}: expected a set of nodes, found a {found}")]
     NotNodes {
-        /// Where, from 1.
+        /// The character position, from 1.
         column: usize,
-        /// What was there.
         found: Kind,
     },
-    /// The whole expression selects nothing: it computes something else.
+    /// The expression does not evaluate to a node-set.
     #[error("the expression gives a {0}; expected one that selects nodes")]
     SelectsNothing(Kind),
-    /// It is too long, or nested too deep.
+    /// The expression is too long or too deeply nested.
     #[error("the expression has more than {limit} {what}")]
     TooMuch {
-        /// Of what.
+        /// The quantity that is limited.
         what: &'static str,
-        /// The limit.
         limit: usize,
     },
-    /// Its evaluation took too long.
+    /// Evaluation exceeded its work budget.
     #[error("the evaluation needs more than {limit} steps; select less, or in a simpler way")]
-    TooMuchWork {
-        /// The limit.
-        limit: u64,
-    },
+    TooMuchWork { limit: u64 },
 }
 
-/// What an expression gives.
+/// The result of an expression.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value<'a> {
     /// Nodes, in document order, each once.
     Nodes(Vec<Selected<'a>>),
-    /// A text.
     String(String),
-    /// A number.
     Number(f64),
-    /// A truth.
     Boolean(bool),
 }
 
-/// An expression, read and checked, ready to be evaluated on any tree.
+/// A compiled expression that can be evaluated on any tree.
 #[derive(Clone, Debug)]
 pub struct XPath {
     text: String,
     expression: ast::Expr,
-    /// How many sub-expressions keep their result while one evaluation lasts.
+    /// The number of subexpressions cached during an evaluation.
     kept: usize,
 }
 
 impl XPath {
-    /// Reads an expression.
+    /// Compiles an expression. Fails on a syntax or type error, or if it exceeds a limit.
     pub fn parse(text: &str) -> Result<XPath, XPathError> {
         let (expression, kept) = parser::parse(text).map_err(|kind| kind.of(text))?;
         Ok(XPath { text: text.to_owned(), expression, kept })
@@ -152,18 +134,20 @@ impl XPath {
         &self.text
     }
 
-    /// What sort of value it gives; known without a tree.
+    /// Returns the static result type.
     pub fn kind(&self) -> Kind {
         self.expression.kind()
     }
 
-    /// What it selects, in document order, each node once. As in Pacemaker there is no context node: only what begins at
-    /// the document (`/cib`, `//primitive`) leads anywhere.
+    /// Returns the matching nodes in document order, without duplicates. As in Pacemaker there is no context
+    /// node, so only absolute paths (`/cib`, `//primitive`) match.
+    ///
+    /// Fails if the result is not a node-set, or if evaluation exceeds [`MAX_WORK`].
     pub fn select<'a>(&self, root: &'a Element) -> Result<Vec<Selected<'a>>, XPathError> {
         self.select_within(root, MAX_WORK)
     }
 
-    /// As [`XPath::select`], with another limit of work.
+    /// Like [`XPath::select`], with a custom work budget.
     pub fn select_within<'a>(&self, root: &'a Element, work: u64) -> Result<Vec<Selected<'a>>, XPathError> {
         match self.evaluate_within(root, work)? {
             Value::Nodes(nodes) => Ok(nodes),
@@ -173,27 +157,27 @@ impl XPath {
         }
     }
 
-    /// As [`XPath::select`], as places alone, which outlive a change of the tree.
+    /// Like [`XPath::select`], but returns paths that do not borrow the tree.
     pub fn find(&self, root: &Element) -> Result<Vec<Found>, XPathError> {
         Ok(self.select(root)?.iter().map(Selected::found).collect())
     }
 
-    /// The elements among what it selects.
+    /// Like [`XPath::select`], but returns only elements.
     pub fn elements<'a>(&self, root: &'a Element) -> Result<Vec<&'a Element>, XPathError> {
         Ok(self.select(root)?.iter().filter_map(Selected::element).collect())
     }
 
-    /// Its value.
+    /// Evaluates the expression without a context node. Fails if that exceeds [`MAX_WORK`].
     pub fn evaluate<'a>(&self, root: &'a Element) -> Result<Value<'a>, XPathError> {
         self.evaluate_within(root, MAX_WORK)
     }
 
-    /// As [`XPath::evaluate`], with another limit of work.
+    /// Like [`XPath::evaluate`], with a custom work budget.
     pub fn evaluate_within<'a>(&self, root: &'a Element, work: u64) -> Result<Value<'a>, XPathError> {
         self.evaluate_from(root, eval::Origin::Nowhere, work)
     }
 
-    /// Its value where the document is the context node, as XPath itself has it: `cib` and `/cib` mean the same.
+    /// Evaluates with the document as the context node, as in standard XPath: `cib` equals `/cib`.
     pub fn evaluate_at_document<'a>(&self, root: &'a Element) -> Result<Value<'a>, XPathError> {
         self.evaluate_from(root, eval::Origin::Document, MAX_WORK)
     }

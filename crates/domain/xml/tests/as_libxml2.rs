@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What we take for XML and what not is what libxml2 does, on real CIBs that were damaged in all sorts of ways.
+//! Compares well-formedness checks with libxml2 on mutated real CIBs.
 //!
-//! Needs `xmllint` (Debian's libxml2-utils). The CIBs are those of the corpus, found by `SYSTOLE_CORPUS` or beside the
-//! workspace at `../shared/corpus`. Where either is missing the test says so and, under `CI=true`, fails.
+//! Needs `xmllint` (Debian's libxml2-utils) and the corpus, found through `SYSTOLE_CORPUS` or at
+//! `../shared/corpus`. If either is missing, the test prints a warning, or fails under `CI=true`.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -11,12 +11,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// How many damaged documents are compared.
+/// The number of mutated documents compared.
 const DOCUMENTS: usize = 6_000;
 /// Larger ones would only take longer.
 const LARGEST: u64 = 6_000;
 
-/// Numbers in no order, always the same (xorshift).
+/// A deterministic RNG (xorshift).
 struct Numbers(u64);
 
 impl Numbers {
@@ -120,7 +120,7 @@ fn damage(document: &mut Vec<u8>, numbers: &mut Numbers) {
             document[at] = numbers.next(128) as u8;
         }
         6 => {
-            // Within a tag most of what is odd is.
+            // Most edge cases are inside tags.
             let tags: Vec<usize> =
                 document.iter().enumerate().filter(|(_, byte)| **byte == b'<').map(|(at, _)| at).collect();
             let at = tags.get(numbers.next(tags.len())).map_or(0, |at| (at + numbers.next(12)).min(length));
@@ -157,7 +157,7 @@ fn documents() -> Option<Vec<Vec<u8>>> {
     None
 }
 
-/// Those of the files in a folder that `xmllint` refuses, with its words.
+/// Returns the numbers of the files that `xmllint` rejects, and its output.
 fn refused(folder: &Path, count: usize) -> (BTreeSet<usize>, String) {
     let mut said = String::new();
     for from in (0..count).step_by(1_000) {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is written is read back as what it was.
+//! Round-trip tests of serialization and parsing.
 #![allow(clippy::unwrap_used)] // helpers of tests count as tests
 
 use proptest::prelude::*;
 use xml::{Element, Escaping, Limits, Node, Style, TextPolicy, locate, parse, parse_with, write_with};
 
-/// All that XML can say in a value.
+/// Generates any representable attribute value.
 fn value() -> impl Strategy<Value = String> {
     let odd = prop::sample::select(vec![
         '<',
@@ -160,7 +160,7 @@ proptest! {
         prop_assert_eq!(found, begins(&text).into_iter().map(Some).collect::<Vec<_>>());
     }
 
-    /// Whatever comes in, it is a tree or it is refused, with a place that is in the text.
+    /// Any input is either parsed or rejected with a position inside the text.
     #[test]
     fn anything_is_read_or_refused(pieces in prop::collection::vec(prop_oneof![
         3 => prop::sample::select(vec!["<", ">", "/>", "</", "<a", "</a>", " x='1'", "=", "\"", "'", "&lt;", "&#x", "&",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an XPath finds is what libxml2 finds, for expressions of all sorts.
+//! Compares XPath results with libxml2 on generated expressions.
 //!
-//! Needs `xmllint` (Debian's libxml2-utils). Where it is missing the test says so and, under `CI=true`, fails.
+//! Needs `xmllint` (Debian's libxml2-utils). Without it, the test prints a warning, or fails under `CI=true`.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -30,7 +30,7 @@ const CIB: &str = r#"<cib epoch="12" num_updates="3" admin_epoch="0" have-quorum
 </cib>
 "#;
 
-/// Numbers in no order, always the same (xorshift).
+/// A deterministic RNG (xorshift).
 struct Numbers(u64);
 
 impl Numbers {
@@ -147,7 +147,7 @@ fn step(numbers: &mut Numbers, depth: usize) -> String {
     step
 }
 
-/// What can be in brackets.
+/// Generates a predicate.
 fn condition(numbers: &mut Numbers, depth: usize) -> String {
     match numbers.next(9) {
         0 => numbers
@@ -248,10 +248,10 @@ fn any(numbers: &mut Numbers, depth: usize) -> String {
     }
 }
 
-/// What is longer, `xmllint` does not read.
+/// The longest expression that `xmllint` reads.
 const LONGEST: usize = 390;
 
-/// What is asked of an expression that selects nodes, so that the answer is a short text.
+/// Wrappers that reduce a node-set expression `E` to a short string.
 const QUESTIONS: [&str; 6] = [
     "string(count(E))",
     "concat(name(E), ' ', (E)/@id)",
@@ -366,15 +366,15 @@ fn values_are_the_same() {
     compare(&questions);
 }
 
-/// Whether an expression is one at all. Where only the evaluation would show that a text was taken for nodes, libxml2 may
-/// not notice; so what is damaged are expressions without functions.
+/// Whether an expression is one at all. Where only the evaluation would show that a text was taken for nodes,
+/// libxml2 may not notice; so what is damaged are expressions without functions.
 #[test]
 fn damaged_expressions_are_judged_alike() {
     if !is_here() {
         return;
     }
-    // No blanks, and no words: libxml2 reads `@a ore` as `@a or e`, which XPath does not. And prefixes are part of names
-    // with us, where libxml2 asks for what they mean.
+    // No blanks, and no words: libxml2 reads `@a ore` as `@a or e`, which XPath does not. And prefixes are
+    // part of names with us, where libxml2 asks for what they mean.
     const PIECES: [&str; 20] = [
         "/", "//", "[", "]", "(", ")", "@", "*", ".", "..", "|", "=", "!", "<", "'", "\"", "::", "-", "1",
         "$",

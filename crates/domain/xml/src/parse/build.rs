@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Marks to a tree: whether they fit together, and how much there is of everything.
+//! Builds a tree from tokens, checking nesting and size limits.
 
 use super::scan::{Fault, InTag, Mark, Raw, Scanner};
 use super::shapes::{Place, Shapes, Twice};
@@ -18,30 +18,30 @@ pub(super) fn build(text: &str, policy: TextPolicy, limits: Limits) -> Result<El
     builder.finish().map_err(|kind| Fault { at: text.len(), kind })
 }
 
-/// An element whose end is to come.
+/// An element whose end tag has not been read yet.
 struct Open {
     shape: Arc<Shape>,
     values: Values,
-    /// Where its children begin among the nodes.
+    /// The index of its first child in `Builder::nodes`.
     children: usize,
 }
 
-/// What has been read so far.
+/// The partially built tree.
 pub(super) struct Builder {
     policy: TextPolicy,
     limits: Limits,
-    /// Something has been read, and it was said that there would be ASCII characters only.
+    /// Whether the document declares ASCII encoding; `None` before the first chunk.
     begun: Option<bool>,
     shapes: Shapes,
     /// The values of the tag that is being read.
     values: Packer,
-    /// One that was not written as it is.
+    /// A scratch buffer for unescaping a value.
     value: String,
     open: Vec<Open>,
     /// The children so far of all open elements, one after another.
     nodes: Vec<Node>,
     count: usize,
-    /// Text that has not come to its end.
+    /// The text node being accumulated.
     piece: String,
     root: Option<Element>,
 }
@@ -63,7 +63,7 @@ impl Builder {
         }
     }
 
-    /// Reads the text, or the next piece of it, which has to end where no mark is cut in two.
+    /// Parses the next chunk, which must end at a token boundary.
     pub fn take(&mut self, text: &str) -> Result<()> {
         let scanner = match self.begun {
             None => Scanner::new(text, self.limits)?,
@@ -79,7 +79,7 @@ impl Builder {
         Ok(())
     }
 
-    /// The tree, if the text may end here.
+    /// Returns the root element. Fails if the document is incomplete.
     pub fn finish(self) -> std::result::Result<Element, ParseErrorKind> {
         match (self.open.last(), self.root) {
             (Some(open), _) => Err(ParseErrorKind::Unclosed(open.shape.name().to_string())),
@@ -127,7 +127,7 @@ impl Builder {
     }
 }
 
-/// A piece of text on its way into the tree.
+/// The parser state for one chunk.
 struct Reading<'t, 'b> {
     scanner: Scanner<'t>,
     /// The names of the attributes of the tag that is being read, each with its place in the text.
@@ -136,7 +136,7 @@ struct Reading<'t, 'b> {
 }
 
 impl<'t> Reading<'t, '_> {
-    /// False at the end.
+    /// Processes one token. Returns false at the end of the chunk.
     fn step(&mut self) -> Result<bool> {
         let at = self.scanner.at;
         match self.scanner.mark()? {
@@ -252,7 +252,7 @@ impl<'t> Reading<'t, '_> {
         }
     }
 
-    /// An attribute that has been there before.
+    /// Returns the offset and name of the first duplicate attribute.
     fn twice(&self) -> Option<(usize, &'t str)> {
         let mut sorted = self.names.clone();
         sorted.sort_unstable();

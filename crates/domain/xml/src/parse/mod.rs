@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text to trees, with line and column in every refusal, and limits on everything a stranger can make large.
+//! The XML parser, with size limits for untrusted input and a line and column in every error.
 //!
-//! Decides what is well-formed, as libxml2 does. Stricter where a cluster has no use for the rest: no document type, so
-//! no entities of the document's own and nothing external; and no encoding but UTF-8.
+//! Well-formedness follows libxml2, with two restrictions: no DTDs, and thus no custom or external entities;
+//! and no encoding other than UTF-8.
 
 mod build;
 mod position;
@@ -17,18 +17,18 @@ use crate::Element;
 pub use position::{Position, locate, locate_all, locate_attribute};
 pub(crate) use shapes::Shapes;
 
-/// How much a document may ask for.
+/// Size limits for a parsed document.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Elements within elements.
+    /// The maximum element nesting.
     pub depth: usize,
-    /// Bytes of text in all.
+    /// The maximum document size.
     pub bytes: usize,
-    /// Elements, comments and pieces of text in all.
+    /// The maximum total of elements, comments and text nodes.
     pub nodes: usize,
-    /// Attributes of one element.
+    /// The maximum number of attributes per element.
     pub attributes: usize,
-    /// Bytes of one attribute's value, as written.
+    /// The maximum size of an attribute value, before unescaping.
     pub value_bytes: usize,
 }
 
@@ -43,50 +43,48 @@ impl Limits {
 }
 
 impl Default for Limits {
-    /// What no real CIB comes near: depth 256, 1 GiB and 4,000,000 nodes in all, 1,000 attributes an element, 10 MB a
-    /// value. (A CIB of 30 MB has about 150,000 nodes.)
+    /// Returns limits far above any real CIB: depth 256, 1 GiB, 4,000,000 nodes, 1,000 attributes per element
+    /// and 10 MB per value. A 30 MB CIB has about 150,000 nodes.
     fn default() -> Limits {
         Limits { depth: 256, bytes: 1 << 30, nodes: 4_000_000, attributes: 1_000, value_bytes: 10_000_000 }
     }
 }
 
-/// What becomes of text between elements.
+/// The treatment of text between elements.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum TextPolicy {
-    /// Dropped, as Pacemaker does with the CIB and its messages. So are CDATA sections: Pacemaker keeps them, and then
-    /// refuses them in what a schema describes, and ends by a failed assertion when anything else is changed beside one.
+    /// Drop text, as Pacemaker does for the CIB and messages. CDATA is dropped too; Pacemaker keeps it, but
+    /// then rejects it in validated content and fails an assertion on a change next to it.
     #[default]
     Drop,
-    /// Kept, as agents' meta-data needs.
+    /// Keep text, as agent metadata requires.
     Keep,
 }
 
-/// Why a text is no tree, and where it stopped being one.
+/// A parse error and its position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{at}: {kind}")]
 pub struct ParseError {
-    /// Where.
     pub at: Position,
-    /// Why.
     pub kind: ParseErrorKind,
 }
 
-/// Why a text is no tree.
+/// The cause of a [`ParseError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ParseErrorKind {
-    /// Not even tokens.
+    /// A lexical error.
     #[error("not well-formed: {0}")]
     Syntax(String),
-    /// Nothing in it.
+    /// The document has no root element.
     #[error("no element found; expected one root element")]
     Empty,
-    /// More after the end.
+    /// An element follows the root element.
     #[error("content after the end of the root element <{0}>")]
     Trailing(String),
     /// Text outside the root.
     #[error("text outside the root element")]
     StrayText,
-    /// It ended too early.
+    /// The input ends inside this element.
     #[error("the text ends inside <{0}>; expected </{0}>")]
     Unclosed(String),
     /// A name that XML does not allow.
@@ -94,18 +92,17 @@ pub enum ParseErrorKind {
         "'{0}' is not a name; names begin with a letter or '_' and hold letters, digits, '.', '-', '_', ':'"
     )]
     BadName(String),
-    /// An attribute that is there already.
+    /// An attribute appears twice in one element.
     #[error("attribute '{attribute}' appears twice in <{element}>")]
     DuplicateAttribute {
-        /// Its name.
         attribute: String,
         /// The element it is in.
         element: String,
     },
-    /// An entity that nobody defined.
+    /// An unknown entity or a malformed reference.
     #[error("unknown or malformed reference in '{0}'; known are &lt; &gt; &amp; &quot; &apos; and &#N;")]
     BadReference(String),
-    /// Tags that do not fit together.
+    /// An end tag does not match its start tag.
     #[error("</{found}> closes <{open}>; expected </{open}>")]
     Mismatch {
         /// The name in the closing tag.
@@ -119,18 +116,17 @@ pub enum ParseErrorKind {
     /// A character that XML does not allow.
     #[error("character U+{0:04X} is not allowed in XML")]
     BadCharacter(u32),
-    /// A document type.
+    /// A `<!DOCTYPE>` declaration, which is unsupported.
     #[error("document type declarations are not accepted")]
     DocumentType,
     /// The bytes are not UTF-8, which is the only encoding taken.
     #[error("not UTF-8 text: {0}")]
     Encoding(String),
-    /// Too much of something.
+    /// A size limit was exceeded.
     #[error("more than {limit} {what}")]
     TooMuch {
-        /// Of what.
+        /// The quantity that is limited.
         what: &'static str,
-        /// The limit.
         limit: usize,
     },
 }
@@ -145,7 +141,7 @@ pub fn parse_bytes(bytes: &[u8]) -> Result<Element, ParseError> {
     parse(text_of(bytes)?)
 }
 
-/// The text that bytes are, which must be UTF-8; for who needs the text as well as the tree.
+/// Validates UTF-8 as [`parse_bytes`] does, for callers that need the text as well as the tree.
 pub fn text_of(bytes: &[u8]) -> Result<&str, ParseError> {
     match std::str::from_utf8(bytes) {
         Ok(text) => Ok(text),
@@ -156,7 +152,7 @@ pub fn text_of(bytes: &[u8]) -> Result<&str, ParseError> {
                 [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
                     "it is UTF-16; convert it (iconv -f UTF-16 -t UTF-8)".to_owned()
                 }
-                // What is declared says best what to do.
+                // A declared encoding gives the more helpful message.
                 _ => match scan::Scanner::new(good, Limits::default()) {
                     Err(scan::Fault { kind: ParseErrorKind::Encoding(said), .. }) => said,
                     _ => error.to_string(),
@@ -167,40 +163,40 @@ pub fn text_of(bytes: &[u8]) -> Result<&str, ParseError> {
     }
 }
 
-/// Reads a document that comes in pieces, so that the text of a large one is never in memory as a whole. Else it is as
-/// [`parse`].
+/// Parses a document in chunks, so that its whole text is never in memory. Otherwise equivalent to [`parse`].
 pub struct Pieces {
     builder: build::Builder,
     bytes_left: usize,
 }
 
-/// Something is wrong with a text that came in pieces, or a piece of it ended in the middle of a mark. What, and where, is
-/// told by [`parse`] of the whole.
+/// A chunked parse failed: the document is invalid, or a chunk ended inside a token. Use [`parse`] on the
+/// whole text for the result or a precise error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unclear;
 
 impl Pieces {
-    /// Nothing yet.
+    /// Creates a parser with the default limits.
     #[allow(clippy::new_without_default)]
     pub fn new() -> Pieces {
         let limits = Limits::default();
         Pieces { builder: build::Builder::new(TextPolicy::Drop, limits), bytes_left: limits.bytes }
     }
 
-    /// Takes the next piece. All but the last should end behind a `>`: in what programs write, that ends a mark.
+    /// Parses the next chunk. All but the last should end after a `>`, which is a token boundary in generated
+    /// XML.
     pub fn take(&mut self, piece: &[u8]) -> Result<(), Unclear> {
         self.bytes_left = self.bytes_left.checked_sub(piece.len()).ok_or(Unclear)?;
         let text = std::str::from_utf8(piece).map_err(|_| Unclear)?;
         self.builder.take(text).map_err(|_| Unclear)
     }
 
-    /// The tree, when all has come.
+    /// Returns the root element. Fails if the document is incomplete.
     pub fn finish(self) -> Result<Element, Unclear> {
         self.builder.finish().map_err(|_| Unclear)
     }
 }
 
-/// Reads a document.
+/// Parses a document with the given text policy and limits.
 pub fn parse_with(text: &str, policy: TextPolicy, limits: Limits) -> Result<Element, ParseError> {
     if text.len() > limits.bytes {
         let kind = ParseErrorKind::TooMuch { what: "bytes", limit: limits.bytes };

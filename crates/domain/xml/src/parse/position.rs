@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Places in texts, for people; also those of a tree's elements, which do not know them: the text is read again when
-//! somebody has to be told.
+//! Source positions for error messages. Elements do not store theirs, so the text is rescanned on demand.
 
 use super::Limits;
 use super::scan::{InTag, Mark, Scanner};
 use std::fmt;
 
-/// A place in a text, both from 1; the column counts characters.
+/// A line and column, both counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    /// The line.
     pub line: usize,
-    /// The character in the line.
+    /// Counted in characters, not bytes.
     pub column: usize,
 }
 
 impl Position {
-    /// The place of a byte offset.
+    /// Converts a byte offset.
     pub(super) fn of(text: &str, offset: usize) -> Position {
         let mut end = offset.min(text.len());
         while !text.is_char_boundary(end) {
@@ -35,15 +33,15 @@ impl fmt::Display for Position {
     }
 }
 
-/// Where an element of a tree is in the text that [`crate::parse()`] made the tree of: the place of its `<`.
+/// Returns the position of an element's `<` in the text given to [`crate::parse()`]; `None` if there is no
+/// such element.
 ///
-/// The path is that of [`crate::Element::at`]: positions among all children, comments too, from the root (the empty
-/// path) on. `None` if the text has no such element.
+/// The path is as for [`crate::Element::at`]: child positions from the root down, counting comments.
 pub fn locate(text: &str, path: &[usize]) -> Option<Position> {
     Some(Position::of(text, find(text, path)?.1))
 }
 
-/// Where an attribute of an element is: the place of the first character of its name. See [`locate`].
+/// Returns the position of an attribute's name. See [`locate`].
 pub fn locate_attribute(text: &str, path: &[usize], attribute: &str) -> Option<Position> {
     let (mut scanner, _) = find(text, path)?;
     while let InTag::Attribute { at, name, .. } = scanner.attribute().ok()? {
@@ -54,11 +52,10 @@ pub fn locate_attribute(text: &str, path: &[usize], attribute: &str) -> Option<P
     None
 }
 
-/// Where several elements are, or attributes of them, found in one go through the text. They must be in the order of the
-/// document, which is that of their paths. See [`locate`].
+/// Locates several elements or attributes in one pass. `places` must be in document order. See [`locate`].
 pub fn locate_all(text: &str, places: &[(&[usize], Option<&str>)]) -> Vec<Option<Position>> {
     let mut found = vec![None; places.len()];
-    // What cannot be read further holds no more places.
+    // After a scan error, the remaining positions stay `None`.
     let _ = locate_each(text, places, &mut found);
     found
 }
@@ -70,7 +67,8 @@ fn locate_each(
 ) -> Option<()> {
     let mut scanner = Scanner::new(text, Limits::NONE).ok()?;
     let mut ruler = Ruler { text, at: 0, here: Position { line: 1, column: 1 } };
-    // The way to the innermost open element, and how many children each open element (and the document) has had so far.
+    // The path to the innermost open element, and the child count so far of the document and each open
+    // element.
     let (mut path, mut counts) = (Vec::new(), vec![0_usize]);
     let mut next = 0;
     while next < places.len() {
@@ -124,7 +122,7 @@ fn locate_each(
     Some(())
 }
 
-/// Counts lines and columns forwards, each once.
+/// Converts ascending byte offsets to positions incrementally.
 struct Ruler<'t> {
     text: &'t str,
     at: usize,
@@ -147,7 +145,7 @@ impl Ruler<'_> {
     }
 }
 
-/// A scanner behind the name in the tag of an element, and where that tag begins.
+/// Returns a scanner positioned after an element's name, and the offset of its start tag.
 fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
     let mut scanner = Scanner::new(text, Limits::NONE).ok()?;
     // How many elements are open, how many of those are on the path, and how many children the innermost of these has

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text to marks: tags, attributes, comments and what is between them, each checked for being well-formed.
-//!
-//! Decides what XML 1.0 allows of each mark. Whether marks fit together (each tag closed by its own, one root, no
-//! attribute twice) is left to the caller.
+//! The XML 1.0 tokenizer. It checks each token; the caller checks tag nesting, the single root and duplicate
+//! attributes.
 
 use super::{Limits, ParseErrorKind};
 use crate::characters::{self, Stop};
 
-/// What is wrong, and the byte at which.
+/// An error and its byte offset.
 #[derive(Debug)]
 pub(super) struct Fault {
     pub at: usize,
@@ -16,14 +14,14 @@ pub(super) struct Fault {
 
 type Result<T> = std::result::Result<T, Fault>;
 
-/// One mark. `at` of the scanner is behind it.
+/// A token. The scanner's offset is just after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mark<'t> {
     /// `<name`: [`Scanner::attribute`] is to be called until the tag ends.
     Open(&'t str),
     /// `</name>`.
     Close(&'t str),
-    /// What is between tags.
+    /// Character data.
     Text(Raw<'t>),
     /// `<![CDATA[...]]>`.
     Data(Raw<'t>),
@@ -34,7 +32,7 @@ pub(super) enum Mark<'t> {
     End,
 }
 
-/// What comes next in an open tag.
+/// The next item in a start tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum InTag<'t> {
     Attribute {
@@ -52,7 +50,7 @@ pub(super) enum InTag<'t> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Raw<'t> {
     pub text: &'t str,
-    /// It means what it says: there are no references or line ends in it to be looked after.
+    /// Whether the text needs no unescaping or normalization.
     pub plain: bool,
 }
 
@@ -61,15 +59,15 @@ pub(super) struct Scanner<'t> {
     bytes: &'t [u8],
     pub at: usize,
     limits: Limits,
-    /// It was said that there are ASCII characters only.
+    /// Whether the document declares ASCII encoding.
     pub ascii: bool,
 }
 
-/// As libxml2 has it.
+/// The maximum length of a name, as in libxml2.
 const NAME_BYTES: usize = 50_000;
 
 impl<'t> Scanner<'t> {
-    /// Begins, behind the XML declaration if there is one.
+    /// Starts a document, consuming any byte order mark and XML declaration.
     pub fn new(text: &'t str, limits: Limits) -> Result<Scanner<'t>> {
         let at = if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 };
         let mut scanner = Scanner { at, ..Scanner::later(text, limits) };
@@ -80,7 +78,7 @@ impl<'t> Scanner<'t> {
         Ok(scanner)
     }
 
-    /// Goes on with a later piece of a text.
+    /// Starts a chunk other than the first.
     pub fn later(text: &'t str, limits: Limits) -> Scanner<'t> {
         Scanner { text, bytes: text.as_bytes(), at: 0, limits, ascii: false }
     }
@@ -90,7 +88,7 @@ impl<'t> Scanner<'t> {
     }
 
     fn slice(&self, from: usize, to: usize) -> &'t str {
-        // Both ends are next to ASCII, so this is always a text.
+        // Both ends are next to ASCII bytes, so they are character boundaries.
         self.text.get(from..to).unwrap_or_default()
     }
 
@@ -114,7 +112,7 @@ impl<'t> Scanner<'t> {
         self.at > begin
     }
 
-    /// What is here, for people.
+    /// Describes the next character for an error message.
     fn found(&self) -> String {
         match self.text.get(self.at..).and_then(|rest| rest.chars().next()) {
             Some(c) => format!("'{}'", c.escape_debug()),
@@ -127,7 +125,7 @@ impl<'t> Scanner<'t> {
         Err(Fault { at: self.at, kind })
     }
 
-    /// The next mark.
+    /// Returns the next token.
     pub fn mark(&mut self) -> Result<Mark<'t>> {
         match self.peek() {
             None => Ok(Mark::End),
@@ -178,7 +176,8 @@ impl<'t> Scanner<'t> {
         Ok(Mark::Comment(Raw { text: self.slice(begin, end), plain }))
     }
 
-    /// Up to the end mark, of allowed characters; where that begins, and whether there was no carriage return.
+    /// Consumes valid characters through `end`. Returns the offset of `end`, and whether no carriage return
+    /// preceded it.
     fn until(&mut self, end: &str, called: &str) -> Result<(usize, bool)> {
         let stop = end.as_bytes().first().copied().unwrap_or_default();
         let mut plain = true;
@@ -198,7 +197,7 @@ impl<'t> Scanner<'t> {
         }
     }
 
-    /// Goes over a control character, or characters beyond ASCII, if they are allowed. False for a carriage return.
+    /// Consumes a valid control or non-ASCII character. Returns false for a carriage return.
     fn odd(&mut self, byte: u8) -> Result<bool> {
         match characters::odd(self.bytes, self.at, byte) {
             Stop::Fine(next) => self.at = next,
@@ -261,9 +260,9 @@ impl<'t> Scanner<'t> {
         Ok(Mark::Text(Raw { text: self.slice(begin, self.at), plain }))
     }
 
-    /// The name and value of the next attribute if it begins as `lead` says (a blank, the name, `=` and the quote), as it
-    /// does in nearly all of a CIB that a program has written. None if it does not, or if there is anything to be said
-    /// about the value: then nothing has been read, and [`Scanner::attribute`] is to look closer.
+    /// Fast path for an attribute that starts with `lead` (space, name, `=`, quote), as nearly all do in a
+    /// generated CIB. Returns its name and value. On a mismatch or an unusual value, consumes nothing and
+    /// returns `None`; use [`Scanner::attribute`] then.
     #[inline]
     pub fn likely(&mut self, lead: &str) -> Option<(&'t str, &'t str)> {
         /// Longer values are rare.
@@ -309,7 +308,7 @@ impl<'t> Scanner<'t> {
         Ok(InTag::Attribute { at, name, value })
     }
 
-    /// Goes to the end of the tag; says whether it is one with content.
+    /// Skips to the end of the start tag. Returns false for an empty-element tag.
     pub fn skip_attributes(&mut self) -> Result<bool> {
         loop {
             match self.attribute()? {
@@ -320,7 +319,8 @@ impl<'t> Scanner<'t> {
         }
     }
 
-    /// How the attribute began that was just read, for [`Scanner::likely`]; none if it was written in another way.
+    /// Returns the prefix of the attribute just read, for [`Scanner::likely`]; `None` if its spacing is
+    /// unusual.
     pub fn lead(&self, at: usize, name: &str, value: Raw<'t>) -> Option<&'t str> {
         let begin = self.at.checked_sub(value.text.len() + 1)?;
         let lead = self.text.get(at.checked_sub(1)?..begin)?;

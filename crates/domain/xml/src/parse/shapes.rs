@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The shapes of a document's elements, found again by the names as they come.
+//! A per-document trie that maps name sequences to element shapes.
 //!
-//! Names seen after each other are steps of a tree: from the document to an element's name, from there to its first
-//! attribute, and so on. Elements that are alike walk the same way again, where each next name can be guessed. A way
-//! that has been walked has no name twice, so that is only looked for where a step is new.
+//! A path consists of an element's name and then its attribute names. Similar elements follow the same path,
+//! so the next name can be predicted. Existing paths have no duplicate attributes, so only new edges need
+//! that check.
 
 use crate::tree::Shape;
 use std::sync::Arc;
 
-/// How many steps are remembered, and how many from one place on. What goes beyond is slower, and no larger for it.
+/// The limits on trie nodes, in total and per parent. Beyond them, parsing is slower but the trie does not
+/// grow.
 const STEPS: usize = 1 << 16;
 const BESIDES: u32 = 64;
-/// How many names of elements are.
+/// The maximum number of element names.
 const ELEMENTS: u32 = 512;
-/// How long a way is remembered.
+/// The maximum path length.
 const LENGTH: u32 = 64;
-/// Where to look first for the name of an element.
+/// The size of the hash cache for element names.
 const HINTS: usize = 256;
 
 #[derive(Default)]
@@ -23,20 +24,19 @@ struct Step {
     name: Box<str>,
     before: u32,
     length: u32,
-    /// The steps from here on: the first, and for each the next beside it. Zero, which is the document, is none.
+    /// The first child, whose siblings are linked through the next field. 0 (the root) means none.
     first: u32,
     beside: u32,
     count: u32,
-    /// The one that was taken the last time.
+    /// The most recently visited child.
     last: u32,
-    /// How this one, which is an attribute, begins in the text: a blank, its name, `=` and the quote. Empty if it is
-    /// not always written so.
+    /// The attribute's source prefix: space, name, `=` and quote. Empty if it was last written differently.
     lead: Box<str>,
     /// The shape of an element that ends here.
     shape: Option<Arc<Shape>>,
 }
 
-/// Where an element is among the ways; `None` if it is none of those that are remembered.
+/// A trie node; `None` if the path exceeds the trie's limits.
 pub(crate) type Place = Option<u32>;
 
 pub(crate) struct Shapes {
@@ -44,7 +44,7 @@ pub(crate) struct Shapes {
     hints: Vec<u32>,
 }
 
-/// A name that is on the way already.
+/// A duplicate attribute name.
 pub(crate) struct Twice;
 
 impl Shapes {
@@ -68,7 +68,7 @@ impl Shapes {
         found
     }
 
-    /// The attribute that is likely to come after a place: where that leads, and how it begins.
+    /// Predicts the next attribute, and returns its trie node and source prefix.
     #[inline]
     pub fn likely(&self, place: Place) -> Option<(Place, &str)> {
         let last = self.steps.get(place? as usize)?.last;
@@ -76,7 +76,7 @@ impl Shapes {
         (!lead.is_empty()).then_some((Some(last), lead))
     }
 
-    /// Remembers how an attribute begins.
+    /// Records an attribute's source prefix.
     pub fn begins(&mut self, place: Place, lead: &str) {
         if let Some(step) = place.and_then(|place| self.steps.get_mut(place as usize))
             && *step.lead != *lead
@@ -85,7 +85,7 @@ impl Shapes {
         }
     }
 
-    /// Goes on to an attribute.
+    /// Advances by one attribute name.
     pub fn attribute(&mut self, place: Place, name: &str) -> Result<Place, Twice> {
         let Some(from) = place else { return Ok(None) };
         let last = self.steps.get(from as usize).map_or(0, |step| step.last);
@@ -140,12 +140,12 @@ impl Shapes {
         Some(made)
     }
 
-    /// The shape of elements that end at a place, if there have been any.
+    /// Returns the shape cached at a trie node, if any.
     pub fn known(&self, place: Place) -> Option<Arc<Shape>> {
         self.steps.get(place? as usize)?.shape.clone()
     }
 
-    /// The shape of the element that ends at a place, which has these names.
+    /// Returns the shape with these names, caching it at the trie node.
     pub fn shape(&mut self, place: Place, name: &str, attributes: &[&str]) -> Arc<Shape> {
         let step = place.and_then(|place| self.steps.get_mut(place as usize));
         match step {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is read, what is refused, and what is said about it.
+//! Tests of accepted input, rejected input and error messages.
 
 use super::*;
 

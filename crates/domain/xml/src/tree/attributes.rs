@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The attributes of an element: names in its shape, all values in one piece of memory.
+//! Attribute storage: names are in the element's shape, and all values in one allocation.
 
 use super::name::Name;
 use super::shape::Shape;
@@ -7,7 +7,7 @@ use std::fmt;
 use std::iter::FusedIterator;
 use std::sync::Arc;
 
-/// One attribute. Their order in an element is kept: digests depend on it.
+/// A borrowed attribute. Elements preserve attribute order, because digests depend on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Attribute<'a> {
     name: &'a Name,
@@ -15,29 +15,28 @@ pub struct Attribute<'a> {
 }
 
 impl<'a> Attribute<'a> {
-    /// Its name.
     pub fn name(&self) -> &'a Name {
         self.name
     }
 
-    /// Its value, unescaped.
+    /// Returns the unescaped value.
     pub fn value(&self) -> &'a str {
         self.value
     }
 }
 
-/// The values of an element's attributes, one after another, and after them where each ends: two, three or five bytes
-/// of seven bits for each, and a last byte that says which. So it is text through and through, as are its parts.
+/// Packed attribute values: the concatenated values, their end offsets, and one byte for the offset width. An
+/// offset has two, three or five 7-bit digits, so the whole buffer is valid UTF-8.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Values(String);
 
-/// Values that are shorter than this together have ends of two bytes.
+/// Below this total length, offsets take two bytes.
 const SHORT: usize = 0x4000;
-/// Elements are made one attribute after the other: this is room for most.
+/// The initial capacity, enough for most elements that are built one attribute at a time.
 const FIRST_ROOM: usize = 96;
 
 impl Values {
-    /// One of `count` values.
+    /// Returns value `index` of `count`.
     pub fn value(&self, count: usize, index: usize) -> &str {
         let Some((&width, rest)) = self.0.as_bytes().split_last() else { return "" };
         let width = usize::from(width);
@@ -53,7 +52,8 @@ impl Values {
         self.0.get(begin..end).unwrap_or_default()
     }
 
-    /// Sets one of `count` values, or with the index `count` one more. False if they are so long that they have to be packed anew.
+    /// Sets value `index` of `count`, or appends if they are equal. Returns false if the buffer is too long
+    /// and must be repacked.
     pub fn set(&mut self, count: usize, index: usize, value: &str) -> bool {
         if self.0.len() + value.len() >= SHORT {
             return false;
@@ -84,18 +84,18 @@ impl Values {
     }
 }
 
-/// What digits of seven bits say, the lowest first.
+/// Decodes little-endian 7-bit digits.
 #[inline]
 fn number(digits: &[u8]) -> usize {
     digits.iter().rev().fold(0, |number, digit| number << 7 | usize::from(*digit))
 }
 
-/// Makes [`Values`]; can be used again for the next element.
+/// A reusable builder for [`Values`].
 #[derive(Default)]
 pub(crate) struct Packer {
     text: String,
     ends: Vec<usize>,
-    /// The ends as they are written.
+    /// The encoded end offsets.
     digits: Vec<u8>,
 }
 
@@ -105,7 +105,7 @@ impl Packer {
         self.ends.push(self.text.len());
     }
 
-    /// What was pushed since the last time.
+    /// Packs the pushed values, and resets the builder.
     pub fn finish(&mut self) -> Values {
         if self.ends.is_empty() {
             self.text.clear();
@@ -128,11 +128,11 @@ impl Packer {
         }
         self.digits.push(width);
         self.ends.clear();
-        // Seven bits each are a text.
+        // 7-bit bytes are valid UTF-8.
         self.text.push_str(std::str::from_utf8(&self.digits).unwrap_or_default());
         let values = Values(self.text.clone());
         self.text.clear();
-        // One huge value must not cost its memory for ever after.
+        // Do not retain the capacity needed by one huge value.
         self.text.shrink_to(1 << 16);
         values
     }
@@ -150,33 +150,31 @@ impl<'a> Attributes<'a> {
         Attributes { shape, values }
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.shape.attributes().len()
     }
 
-    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The one at a position.
+    /// Returns the attribute at `index`.
     pub fn get(&self, index: usize) -> Option<Attribute<'a>> {
         let name = self.shape.attributes().get(index)?;
         Some(Attribute { name, value: self.values.value(self.len(), index) })
     }
 
-    /// The one of a name.
+    /// Returns the attribute with this name.
     pub fn named(&self, name: &str) -> Option<Attribute<'a>> {
         self.get(self.shape.position(name)?)
     }
 
-    /// Where the one of a name is.
+    /// Returns the index of the attribute with this name.
     pub fn position(&self, name: &str) -> Option<usize> {
         self.shape.position(name)
     }
 
-    /// All, in order.
+    /// Iterates in document order.
     pub fn iter(&self) -> AttributesIter<'a> {
         AttributesIter { of: *self, next: 0, end: self.len() }
     }

@@ -9,7 +9,7 @@ use std::fmt;
 use std::iter::FusedIterator;
 use std::ops::Range;
 
-/// Up to so many are a plain list.
+/// The maximum number of children stored in a plain `Vec`.
 const FEW: usize = 16;
 
 #[derive(Clone)]
@@ -38,7 +38,7 @@ impl Kids {
         }
     }
 
-    /// The children that lie next to that of a position in memory, and where they begin.
+    /// Returns the contiguous block that contains `index`, and the position of its first child.
     fn block_at(&self, index: usize) -> (&[Node], usize) {
         match self {
             Kids::Few(nodes) => (nodes, 0),
@@ -106,7 +106,7 @@ impl Kids {
         }
     }
 
-    /// Moves all nodes that are nobody else's out.
+    /// Moves out all uniquely owned nodes.
     pub fn dismantle(self, into: &mut Vec<Node>) {
         match self {
             Kids::Few(nodes) if into.is_empty() => *into = nodes,
@@ -121,50 +121,46 @@ impl Kids {
 pub struct Children<'a>(pub(super) &'a Kids);
 
 impl<'a> Children<'a> {
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The one at a position.
+    /// Returns the child at `index`.
     pub fn get(&self, index: usize) -> Option<&'a Node> {
         self.0.get(index)
     }
 
-    /// The first.
     pub fn first(&self) -> Option<&'a Node> {
         self.get(0)
     }
 
-    /// The last.
     pub fn last(&self) -> Option<&'a Node> {
         self.get(self.len().checked_sub(1)?)
     }
 
-    /// All, in order.
+    /// Iterates in document order.
     pub fn iter(&self) -> ChildrenIter<'a> {
         self.range(0..self.len())
     }
 
-    /// Those at some positions, in order.
+    /// Iterates over a range of positions, clamped to the length.
     pub fn range(&self, positions: Range<usize>) -> ChildrenIter<'a> {
         let end = positions.end.min(self.len());
         let begin = positions.start.min(end);
         ChildrenIter { kids: self.0, front: [].iter(), left: begin..end, back: [].iter() }
     }
 
-    /// All, as a list of its own (which shares the elements).
+    /// Copies the list. The elements stay shared.
     pub fn to_vec(&self) -> Vec<Node> {
         self.iter().cloned().collect()
     }
 
-    /// Where the first element of a name and `id` is among the positions given. Of many children, no other is looked
-    /// at than those that are very likely it.
+    /// Returns the position of the first element in `within` with this name and ID. Long lists compare hashes
+    /// first.
     pub fn position(&self, within: Range<usize>, name: &str, ids: Ids<'_>) -> Option<usize> {
         let wanted = Wanted::new(name, ids);
         match self.0 {
@@ -180,8 +176,8 @@ impl<'a> Children<'a> {
         }
     }
 
-    /// How many children at the begin are the very same in both, in memory (comments: in their text). What both share is
-    /// not looked at one by one.
+    /// Returns the length of the common prefix, comparing elements by pointer and comments by text. Shared
+    /// blocks are skipped whole.
     pub fn shared_begin(&self, other: Children<'_>) -> usize {
         let mut count = match (self.0, other.0) {
             (Kids::Many(a), Kids::Many(b)) => a.shared_begin(b),
@@ -192,7 +188,7 @@ impl<'a> Children<'a> {
         count
     }
 
-    /// The same at the end; never more than `most`.
+    /// Like [`Children::shared_begin`], for the common suffix, up to `most`.
     pub fn shared_end(&self, other: Children<'_>, most: usize) -> usize {
         let mut count = match (self.0, other.0) {
             (Kids::Many(a), Kids::Many(b)) => a.shared_end(b),
@@ -205,8 +201,7 @@ impl<'a> Children<'a> {
         count.min(most)
     }
 
-    /// The positions from `begin` to `end` at which the two differ in memory, in order. What both share is skipped as a
-    /// whole.
+    /// Iterates over the positions in `within` whose nodes are not shared. Shared blocks are skipped whole.
     pub fn unshared(&self, other: Children<'a>, within: Range<usize>) -> impl Iterator<Item = usize> {
         let (a, b) = (self.0, other.0);
         let mut next = within.start;
@@ -263,7 +258,7 @@ pub struct ChildrenIter<'a> {
 }
 
 impl<'a> ChildrenIter<'a> {
-    /// The children from the next one to the end of its block, or to the last that is left.
+    /// Loads the next block into `front`. Returns false if none remains.
     fn refill(&mut self) -> bool {
         if self.left.is_empty() {
             return false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Elements, their attributes and children, shared until changed.
+//! Copy-on-write elements and their child nodes.
 
 use super::attributes::{Attribute, Attributes, Packer, Values};
 use super::children::{Children, Elements, Kids};
@@ -11,14 +11,14 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-/// What an element can hold.
+/// A child of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Node {
     /// A child element.
     Element(Element),
     /// Text between elements (kept only where the parser was asked to, as in agents' meta-data).
     Text(Arc<str>),
-    /// A comment, without its marks.
+    /// A comment, without its delimiters.
     Comment(Arc<str>),
 }
 
@@ -38,7 +38,7 @@ impl Node {
         }
     }
 
-    /// True if both are the very same element in memory, or comments of the same text.
+    /// Whether both are pointer-equal elements, or comments with the same text.
     pub fn is_shared_with(&self, other: &Node) -> bool {
         match (self, other) {
             (Node::Element(one), Node::Element(other)) => one.ptr_eq(other),
@@ -59,15 +59,15 @@ struct Inner {
     shape: Arc<Shape>,
     values: Values,
     children: Kids,
-    /// The names of all elements below.
+    /// The cached filter of descendant names.
     below: Kept,
 }
 
-/// How deep names are looked for at a time. What is deeper counts as having all.
+/// The recursion limit for computing name filters. Deeper subtrees are assumed to contain every name.
 const MARKS_DEPTH: usize = 128;
 
 impl Drop for Inner {
-    /// Without recursion, so that no depth is too much for the stack.
+    /// Drops iteratively, so that a deep tree cannot overflow the stack.
     fn drop(&mut self) {
         if self.children.len() == 0 {
             return;
@@ -85,10 +85,10 @@ impl Drop for Inner {
     }
 }
 
-/// An element with all that is below it. Cloning shares; changing a clone leaves the original as it was.
+/// A copy-on-write XML element with its descendants.
 ///
-/// A clone copies a pointer. A change copies the element, its list of children (of many, the few blocks of that on the
-/// way), and the same of those above it. Elements that have the same name and attributes share these too.
+/// Cloning copies a pointer. A change copies the element and its ancestors with their child lists, or only
+/// the affected blocks of long lists. Elements with the same element and attribute names share those names.
 #[derive(Clone)]
 pub struct Element(Arc<Inner>);
 
@@ -103,12 +103,11 @@ impl Element {
         Element(Arc::new(Inner { shape, values, children: children.into(), below: Kept::default() }))
     }
 
-    /// Its name.
     pub fn name(&self) -> &str {
         self.0.shape.name().as_str()
     }
 
-    /// Its name, as it can be shared.
+    /// Returns the name in a form that is cheap to clone.
     pub fn name_shared(&self) -> &Name {
         self.0.shape.name()
     }
@@ -117,12 +116,12 @@ impl Element {
         self.0.shape.name_key()
     }
 
-    /// True if both are the very same element in memory, so surely equal without a look below.
+    /// Whether both point to the same allocation, which implies equality.
     pub fn ptr_eq(&self, other: &Element) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// The element alone, without what is in it.
+    /// Returns a copy with only the name and attributes.
     #[must_use]
     pub fn without_children(&self) -> Element {
         Element::of_shape(Arc::clone(&self.0.shape), self.0.values.clone(), Vec::new())
@@ -151,7 +150,7 @@ impl Element {
         Attributes::new(&self.0.shape, &self.0.values)
     }
 
-    /// Sets an attribute: in its old place if it was there, else as the last.
+    /// Sets an attribute. An existing one keeps its position; a new one is appended.
     pub fn set_attr(&mut self, name: impl Into<Name>, value: impl ToString) {
         self.set_text(name.into(), &value.to_string());
     }
@@ -211,7 +210,7 @@ impl Element {
             packer.push(value.as_ref());
         }
         self.put_attributes(names, packer);
-        // Whoever sets all at once makes many of the kind.
+        // Callers of this method tend to build many similar elements, so intern the shape.
         let shape = &mut self.inner_mut().shape;
         let names: Vec<&str> = shape.attributes().iter().map(Name::as_str).collect();
         *shape = Shape::shared(shape.name(), &names);
@@ -228,7 +227,7 @@ impl Element {
         inner.values = packer.finish();
     }
 
-    /// Removes an attribute; says whether it was there.
+    /// Removes an attribute, and returns whether it existed.
     pub fn remove_attr(&mut self, name: &str) -> bool {
         let there = self.0.shape.position(name).is_some();
         if there {
@@ -237,7 +236,7 @@ impl Element {
         there
     }
 
-    /// Keeps the attributes of which `keep` says so; it is asked once for each.
+    /// Keeps the attributes for which `keep` returns true. Calls it once for each.
     pub fn retain_attrs(&mut self, mut keep: impl FnMut(&Attribute<'_>) -> bool) {
         let mut names = Vec::new();
         let mut packer = Packer::default();
@@ -250,7 +249,7 @@ impl Element {
         }
     }
 
-    /// Puts the attributes into the order of their names.
+    /// Sorts the attributes by name.
     pub fn sort_attrs(&mut self) {
         if self.0.shape.attributes().is_sorted() {
             return;
@@ -263,7 +262,7 @@ impl Element {
         self.put_attributes(names, packer);
     }
 
-    /// Takes all attributes of `other`, with their order, in place of its own.
+    /// Replaces all attributes with those of `other`, in the same order.
     pub fn replace_attrs(&mut self, other: &Element) {
         let inner = self.inner_mut();
         if !inner.shape.has_same_attributes(&other.0.shape) {
@@ -277,7 +276,7 @@ impl Element {
         inner.values = other.0.values.clone();
     }
 
-    /// Itself with an attribute set; for building.
+    /// Builder form of [`Element::set_attr`].
     #[must_use]
     pub fn with_attr(mut self, name: impl Into<Name>, value: impl ToString) -> Element {
         self.set_attr(name, value);
@@ -314,7 +313,7 @@ impl Element {
         self.children().get(self.position(name, Ids::Is(id))?)?.element()
     }
 
-    /// Where among all children the first element of a name and `id` is.
+    /// Returns the position, among all children, of the first element with this name and ID.
     pub fn position(&self, name: &str, ids: Ids<'_>) -> Option<usize> {
         self.children().position(0..usize::MAX, name, ids)
     }
@@ -329,7 +328,7 @@ impl Element {
         path.iter().try_fold(self, |element, name| element.child(name))
     }
 
-    /// The text directly below, put together.
+    /// Concatenates the direct text children.
     pub fn text(&self) -> String {
         let texts = self.children().iter().filter_map(|node| match node {
             Node::Text(text) => Some(&**text),
@@ -343,7 +342,7 @@ impl Element {
         self.insert(usize::MAX, child);
     }
 
-    /// Adds a child before that at a position among all children; at the end, if there are not that many.
+    /// Inserts a child at `index`, or appends it if `index` is out of range.
     pub fn insert(&mut self, index: usize, child: impl Into<Node>) {
         self.children_mut().insert(index, child.into());
     }
@@ -362,40 +361,40 @@ impl Element {
         }
     }
 
-    /// Itself with a child added at the end; for building.
+    /// Builder form of [`Element::push`].
     #[must_use]
     pub fn with_child(mut self, child: impl Into<Node>) -> Element {
         self.push(child);
         self
     }
 
-    /// Itself with children added at the end; for building.
+    /// Builder form of [`Element::extend`].
     #[must_use]
     pub fn with_children<N: Into<Node>>(mut self, children: impl IntoIterator<Item = N>) -> Element {
         self.extend(children);
         self
     }
 
-    /// Removes the child at a position among all children; gives it back. `None` if there is none.
+    /// Removes and returns the child at `index`; `None` if out of range.
     pub fn remove(&mut self, index: usize) -> Option<Node> {
         self.children().get(index)?;
         self.children_mut().remove(index)
     }
 
-    /// Removes the last child; gives it back.
+    /// Removes and returns the last child.
     pub fn pop(&mut self) -> Option<Node> {
         self.remove(self.children().len().checked_sub(1)?)
     }
 
-    /// Puts another child in the place of the one at a position among all children; gives the old one back. `None` if
-    /// there is none, and nothing happens then.
+    /// Replaces the child at `index`, and returns the old one. If out of range, changes nothing and returns
+    /// `None`.
     pub fn replace(&mut self, index: usize, child: impl Into<Node>) -> Option<Node> {
         self.children().get(index)?;
         let slot = self.children_mut().get_mut(index)?;
         Some(std::mem::replace(slot, child.into()))
     }
 
-    /// Puts these in place of all children.
+    /// Replaces all children.
     pub fn set_children<N: Into<Node>>(&mut self, children: impl IntoIterator<Item = N>) {
         let nodes: Vec<Node> = children.into_iter().map(Into::into).collect();
         *self.children_mut() = nodes.into();
@@ -408,8 +407,8 @@ impl Element {
         }
     }
 
-    /// Keeps the children of which `keep` says so, which is asked once for each; says how many went. If all stay, all
-    /// stays shared.
+    /// Keeps the children for which `keep` returns true, calling it once for each. Returns the number
+    /// removed; if that is 0, nothing is copied.
     pub fn retain(&mut self, mut keep: impl FnMut(&Node) -> bool) -> usize {
         let gone: Vec<usize> =
             self.children().iter().enumerate().filter(|(_, node)| !keep(node)).map(|(at, _)| at).collect();
@@ -426,28 +425,28 @@ impl Element {
         gone.len()
     }
 
-    /// Removes the child elements of which `matches` says so; says how many they were.
+    /// Removes the matching child elements, and returns their number.
     pub fn remove_elements(&mut self, mut matches: impl FnMut(&Element) -> bool) -> usize {
         self.retain(|node| !node.element().is_some_and(&mut matches))
     }
 
-    /// The child elements, to be changed. Of the elements, only those really changed are copied; the list of them is in
-    /// any case.
+    /// Iterates mutably over the child elements. Always unshares the list, but copies only the elements that
+    /// are changed.
     pub fn elements_mut(&mut self) -> impl Iterator<Item = &mut Element> {
         self.children_mut().all_mut().into_iter().filter_map(Node::element_mut)
     }
 
-    /// The first child element of a name, to be changed.
+    /// Mutable form of [`Element::child`].
     pub fn child_mut(&mut self, name: &str) -> Option<&mut Element> {
         self.element_at_mut(self.position(name, Ids::Any)?)
     }
 
-    /// The first child element of a name and `id`, to be changed.
+    /// Mutable form of [`Element::child_with_id`].
     pub fn child_with_id_mut(&mut self, name: &str, id: &str) -> Option<&mut Element> {
         self.element_at_mut(self.position(name, Ids::Is(id))?)
     }
 
-    /// The first child element of a name, to be changed; made at the end if there is none.
+    /// Returns the first child element with this name, appending an empty one if there is none.
     pub fn child_or_insert(&mut self, name: &'static str) -> &mut Element {
         let index = self.position(name, Ids::Any).unwrap_or_else(|| {
             self.push(Element::new(name));
@@ -459,7 +458,7 @@ impl Element {
         }
     }
 
-    /// The element at a position among all children, to be changed; `None` if there is no element there.
+    /// Returns the child at `index` mutably; `None` if it is missing or not an element.
     pub fn element_at_mut(&mut self, index: usize) -> Option<&mut Element> {
         self.children().get(index)?.element()?;
         self.children_mut().get_mut(index)?.element_mut()
@@ -470,8 +469,8 @@ impl Element {
         Descendants { this: Some(self), levels: Vec::new() }
     }
 
-    /// Whether there may be an element of this name below, at any depth. False is certain; true is likely. Costs nothing
-    /// but for the first question after a change, and then little: so a search can leave out what has nothing for it.
+    /// Whether a descendant may have this name, for pruning searches. False positives are possible, false
+    /// negatives are not. The filter is cached, and partly recomputed on the first call after a change.
     pub fn may_hold(&self, name: &str) -> bool {
         self.may_hold_marked(Mark::of(name))
     }
@@ -488,7 +487,7 @@ impl Element {
         self.0.below.or_find(|| self.0.children.marks(depth))
     }
 
-    /// Its name and those below, down to a depth.
+    /// Returns the filter of this element's name and those of its descendants, down to `depth`.
     pub(super) fn marks(&self, depth: usize) -> Marks {
         self.marks_below(depth).with(Mark::of_key(self.name_key()))
     }
@@ -508,7 +507,7 @@ impl Element {
 /// Depth-first walk over elements, see [`Element::descendants`].
 pub struct Descendants<'a> {
     this: Option<&'a Element>,
-    /// What is left of the children of each level.
+    /// The remaining children at each level.
     levels: Vec<Elements<'a>>,
 }
 
@@ -535,7 +534,7 @@ impl<'a> Iterator for Descendants<'a> {
 }
 
 impl PartialEq for Element {
-    /// Without a look at what both share, and without recursion.
+    /// Compares iteratively, skipping shared subtrees.
     fn eq(&self, other: &Element) -> bool {
         let (mut first, mut waiting) = (Some((self, other)), Vec::new());
         while let Some((a, b)) = first.take().or_else(|| waiting.pop()) {
@@ -564,7 +563,7 @@ impl PartialEq for Element {
 impl Eq for Element {}
 
 impl fmt::Display for Element {
-    /// The compact form in today's escaping.
+    /// Formats as [`crate::write_compact`] does.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&crate::write_compact(self))
     }

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One word a child, by which it is found among thousands without a look at each: half of it says the name, half the id.
+//! 64-bit keys for finding a child among thousands: a hash of its name in one half, and of its ID in the
+//! other.
 //!
-//! A key only rules out. Where it fits, the child itself is asked, so two names or ids that come to the same key cost
-//! time and nothing else.
+//! A key match is always verified against the child, so collisions cost only time.
 
 use super::element::{Element, Node};
 use super::name::is_same;
 
-/// Of a child that may have been changed since its key was known.
+/// The key of a child that may have changed since it was hashed.
 pub(super) const UNKNOWN: u64 = 0;
-/// Of what is no element. (Names come with their highest bit set.)
+/// The key of text and comments. Name hashes have the top bit set, so they cannot collide with it.
 const NO_ELEMENT: u64 = 1;
 const NO_ID: u32 = 0;
 
-/// Which ids are looked for.
+/// A filter on the `id` attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ids<'a> {
-    /// Any, and none.
+    /// Any ID, or none.
     Any,
-    /// This one.
+    /// Exactly this ID.
     Is(&'a str),
-    /// None at all.
+    /// No `id` attribute.
     Missing,
 }
 
-/// What is looked for among the children of an element.
+/// A child lookup by name and ID, with its precomputed key.
 #[derive(Clone, Copy)]
 pub(super) struct Wanted<'a> {
     name: &'a str,
@@ -82,7 +82,7 @@ fn of_id(id: Option<&str>) -> u32 {
     id.map_or(NO_ID, |id| fold(id) | 1)
 }
 
-/// Eight bytes at a time. Always the same for the same text, so nothing here depends on chance.
+/// Hashes eight bytes at a time. Unseeded, so behaviour is deterministic.
 pub(super) fn fold(text: &str) -> u32 {
     const FACTOR: u64 = 0x9E37_79B9_7F4A_7C15;
     let mut sum = (text.len() as u64).wrapping_mul(FACTOR);

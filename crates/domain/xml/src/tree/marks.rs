@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which names there are below an element, roughly: so that a search from the root for what is in one section does not
-//! walk the others.
+//! A Bloom filter of the names below an element, which lets a search skip irrelevant subtrees.
 //!
-//! A name is one of 63 marks. Marks only rule out: a name whose mark is not there is surely not below. They are found
-//! out by whoever asks first, and forgotten where a change passes.
+//! Each name hashes to one of 63 bits. Filters are computed lazily, and invalidated along the path of a
+//! change.
 
 use super::key;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// A set of marks; the highest bit says that it is known.
+/// The bit that distinguishes a computed filter from an empty cache.
 const KNOWN: u64 = 1 << 63;
 
-/// The mark of a name.
+/// The filter bit of one name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Mark(u64);
 
@@ -25,7 +24,7 @@ impl Mark {
     }
 }
 
-/// The marks of some names.
+/// The filter for a set of names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Marks(u64);
 
@@ -46,7 +45,7 @@ impl Marks {
     }
 }
 
-/// Marks that are kept once they are known. All who find them out find the same, so it does not matter who comes first.
+/// A lazily computed filter. Races are harmless, because every thread computes the same value.
 #[derive(Default)]
 pub(super) struct Kept(AtomicU64);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a tree is, in memory: elements that share everything they have in common with others.
+//! The in-memory tree, with structural sharing.
 
 mod attributes;
 mod children;

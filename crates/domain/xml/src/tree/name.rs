@@ -9,19 +9,18 @@ use std::sync::Arc;
 /// The name of an element or attribute. Cheap to clone; compares by text.
 #[derive(Clone)]
 pub enum Name {
-    /// A name known when the program was written.
+    /// A name known at compile time.
     Static(&'static str),
-    /// A name that came from outside. Elements of one shape share theirs, see [`crate::Element`].
+    /// A name created at run time, and shared by similar elements; see [`crate::Element`].
     Shared(Arc<str>),
 }
 
 impl Name {
-    /// A name that is only known now.
+    /// Copies `text` into a shared name.
     pub fn new(text: &str) -> Name {
         Name::Shared(Arc::from(text))
     }
 
-    /// Its text.
     pub fn as_str(&self) -> &str {
         match self {
             Name::Static(text) => text,
@@ -61,7 +60,8 @@ impl Borrow<str> for Name {
     }
 }
 
-/// As `==`. Names are compared more often than anything else is done, and are too short to be worth a call of the C library.
+/// Equivalent to `==`. Name comparison is the hottest operation, and names are too short to justify calling
+/// `memcmp`.
 #[inline]
 pub(super) fn is_same(one: &str, other: &str) -> bool {
     fn at_both_ends<const N: usize>(one: &[u8], other: &[u8]) -> bool {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Many children, as a tree of shared blocks: a change copies the blocks on its way, and two versions have all others in
-//! common. With each child goes its key (see `key.rs`), in a row with those of its neighbours.
+//! A persistent B-tree for long child lists. A change copies only the blocks on its path. Each leaf stores
+//! its children's keys (see `key.rs`) contiguously.
 
 use super::element::Node;
 use super::key::{self, Wanted};
@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// How many children a block holds, and how many blocks a block of blocks.
+/// The maximum number of entries in a leaf or branch.
 pub(super) const WIDTH: usize = 32;
 
 #[derive(Clone)]
@@ -19,8 +19,7 @@ pub(super) enum Tree {
 }
 
 pub(super) struct Leaf {
-    /// A key that is not known is found out by whoever needs it first. All who do find the same, so it does not matter
-    /// who comes first, nor who sees it when.
+    /// Unknown keys are computed lazily. Races are harmless, because every thread computes the same value.
     keys: Vec<AtomicU64>,
     nodes: Vec<Node>,
     /// The names of the children and of all below them.
@@ -37,7 +36,7 @@ impl Clone for Leaf {
 #[derive(Clone)]
 pub(super) struct Branch {
     parts: Vec<Tree>,
-    /// How many children are in each part and those before it.
+    /// The cumulative child count at the end of each part.
     ends: Vec<usize>,
 }
 
@@ -102,7 +101,7 @@ impl Branch {
 }
 
 impl Tree {
-    /// All blocks full, but for the last ones.
+    /// Builds a tree in which only the last block of each level may be partly filled.
     pub fn of(nodes: Vec<Node>) -> Tree {
         let mut parts: Vec<Tree> = Vec::with_capacity(nodes.len().div_ceil(WIDTH).max(1));
         let mut nodes = nodes.into_iter();
@@ -144,7 +143,7 @@ impl Tree {
         }
     }
 
-    /// How many blocks or children are directly in it.
+    /// Returns the number of direct entries.
     fn width(&self) -> usize {
         match self {
             Tree::Leaf(leaf) => leaf.nodes.len(),
@@ -181,7 +180,7 @@ impl Tree {
         self.leaf_at(index).map_or((&[], 0), |(leaf, begin)| (leaf.nodes.as_slice(), begin))
     }
 
-    /// A child to be changed; what its key will be is not known then.
+    /// Returns a child mutably, and invalidates its key.
     pub fn node_mut(&mut self, index: usize) -> Option<&mut Node> {
         match self {
             Tree::Leaf(leaf) => {
@@ -217,7 +216,7 @@ impl Tree {
         }
     }
 
-    /// If there was no place left, the right half comes back.
+    /// Inserts a node. Returns the new right sibling if the block was split.
     fn insert_below(&mut self, index: usize, node: Node) -> Option<Tree> {
         match self {
             Tree::Leaf(leaf) => {
@@ -296,8 +295,7 @@ impl Tree {
         None
     }
 
-    /// How many children at the begin both have in common in memory; at least that many, where both are built
-    /// differently.
+    /// Returns the length of the shared prefix, or a lower bound if the trees differ in structure.
     pub fn shared_begin(&self, other: &Tree) -> usize {
         if self.is_same(other) {
             return self.len();
@@ -313,7 +311,7 @@ impl Tree {
         }
     }
 
-    /// The same at the end.
+    /// Like `shared_begin`, for the suffix.
     pub fn shared_end(&self, other: &Tree) -> usize {
         if self.is_same(other) {
             return self.len();
@@ -333,7 +331,7 @@ impl Tree {
         }
     }
 
-    /// Gives up its nodes, those at least that are nobody else's.
+    /// Moves out the nodes of all uniquely owned blocks.
     pub fn dismantle(self, into: &mut Vec<Node>) {
         match self {
             Tree::Leaf(leaf) => into.extend(Arc::into_inner(leaf).into_iter().flat_map(|leaf| leaf.nodes)),
@@ -365,13 +363,13 @@ fn shared_parts<'a>(
     count
 }
 
-/// Where a block that grew too large is divided: in the middle, unless it grows at its end, as most do.
+/// Returns the split point of an overfull block: the middle or, in the common case of appending, the end.
 fn split_at(index: usize) -> usize {
     if index >= WIDTH { WIDTH } else { WIDTH.div_ceil(2) }
 }
 
 impl Branch {
-    /// Takes away a part that is empty, and joins one that became small with a neighbour.
+    /// Removes an empty part, or merges a small one with a neighbour.
     fn join(&mut self, at: usize) {
         let width = |branch: &Branch, at: usize| branch.parts.get(at).map(Tree::width);
         match width(self, at) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Shapes: what elements have in common that differ in values only.
+//! Shapes: interned sequences of element and attribute names.
 //!
-//! Of the 64,000 operation results of a large cluster nearly all have the same attributes in the same order. They share
-//! one shape, wherever their text came from, so that an element itself costs little more than its values.
+//! Nearly all of a large cluster's 64,000 operation results have the same attributes in the same order. They
+//! share one shape, even across documents, so an element costs little more than its values.
 
 use super::key;
 use super::name::{Name, is_same};
@@ -14,15 +14,15 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 pub(crate) struct Shape {
     name: Name,
     attributes: Vec<Name>,
-    /// For each place that a name may lead to, the first attribute whose name does, plus one. Few do that are not it.
+    /// For each hash bucket, the index of its first attribute plus one; 0 if empty.
     places: [u8; PLACES],
     name_key: u32,
 }
 
 const PLACES: usize = 64;
 
-/// Where to look for an attribute: that depends on the length of its name and three of its bytes, so it is worked out by
-/// the compiler for names that the program knows.
+/// Hashes an attribute name by its length and three bytes. The compiler can constant-fold this for literal
+/// names.
 #[inline]
 pub(super) fn place(name: &str) -> usize {
     let bytes = name.as_bytes();
@@ -31,10 +31,10 @@ pub(super) fn place(name: &str) -> usize {
     (bytes.len() * 5 + byte(0) * 3 + byte(bytes.len() / 2) * 11 + byte(last) * 27) % PLACES
 }
 
-/// Remembers where an attribute is, if there is none before it for the same place.
+/// Records an attribute's index, unless its bucket is taken.
 fn note(places: &mut [u8; PLACES], name: &str, at: usize) {
     if let Some(first @ 0) = places.get_mut(place(name)) {
-        // From here on it is found, if not exactly here.
+        // Lookups scan forward from this index, so clamping is safe.
         *first = at.min(254) as u8 + 1;
     }
 }
@@ -65,7 +65,7 @@ impl Shape {
         self.position_by(place(name), name)
     }
 
-    /// Where an attribute is of which the place is known, see [`place`].
+    /// Returns an attribute's index, given its hash from [`place`].
     pub fn position_by(&self, place: usize, name: &str) -> Option<usize> {
         let from = usize::from(*self.places.get(place)?).checked_sub(1)?;
         let later = self.attributes.get(from..)?.iter();
@@ -88,8 +88,7 @@ impl Shape {
             && self.attributes.iter().zip(attributes).all(|(own, other)| is_same(own, other))
     }
 
-    /// The shape of a name and attributes, shared with all others that have the same, if they are not too many. The
-    /// names are known to be names, and to differ.
+    /// Returns the interned shape, or a private one if a limit is exceeded. Names must be valid and distinct.
     pub fn shared(name: &str, attributes: &[&str]) -> Arc<Shape> {
         let make =
             || Arc::new(Shape::new(Name::new(name), attributes.iter().map(|name| Name::new(name)).collect()));
@@ -98,7 +97,7 @@ impl Shape {
         {
             return make();
         }
-        // Whoever panicked while holding it left a table that is whole: each change of it is one call.
+        // Poisoning is harmless: each update of the table is a single call.
         TABLE.lock().unwrap_or_else(PoisonError::into_inner).find(name, attributes, make)
     }
 }
@@ -106,13 +105,13 @@ impl Shape {
 /// Shapes with more attributes, or more bytes of names, are not shared: no document of Pacemaker's has them.
 const WIDEST: usize = 64;
 const LONGEST: usize = 2_000;
-/// How many shapes are known at a time. Those that nobody uses any more make room.
+/// The capacity of the intern table. Unused shapes are evicted when it is full.
 const KNOWN: usize = 4_096;
-/// How many may come to the same sum, so that nobody can make the search long.
+/// The maximum number of shapes per hash, which bounds the cost of deliberate collisions.
 const ALIKE: usize = 8;
 
-/// The shapes in use in this process. They are not kept alive by being here, so a stranger's names are gone when his
-/// document is.
+/// The process-wide intern table. It holds weak references, so names from untrusted input are freed with
+/// their document.
 struct Table {
     known: BTreeMap<u64, Vec<Weak<Shape>>>,
     count: usize,
@@ -135,7 +134,7 @@ impl Table {
         }
         if self.count < KNOWN {
             let alike = self.known.entry(sum).or_default();
-            // A shape that comes and goes with each message would soon have no place left.
+            // Reuse dead entries, or a shape recreated for each message would fill its bucket.
             if let Some(dead) = alike.iter_mut().find(|known| known.strong_count() == 0) {
                 *dead = Arc::downgrade(&shape);
             } else if alike.len() < ALIKE {
@@ -146,8 +145,8 @@ impl Table {
         shape
     }
 
-    /// Forgets what nobody uses. If that is little, half of what is used is forgotten too, which costs memory later but
-    /// keeps this from being done over and over.
+    /// Evicts unused shapes. If the table stays over half full, also evicts half of the live ones, trading
+    /// memory for fewer sweeps.
     fn sweep(&mut self) {
         self.known.retain(|_, alike| {
             alike.retain(|shape| shape.strong_count() > 0);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What holders of trees rely on.
+//! Tests of tree operations and snapshot isolation.
 
 use super::*;
 use crate::parse;
@@ -123,7 +123,7 @@ fn no_depth_and_no_width_is_too_much() {
     drop(many(300_000));
 }
 
-/// What can be done to a list of children.
+/// An operation on a child list.
 #[derive(Clone, Debug)]
 enum Act {
     Insert(usize),

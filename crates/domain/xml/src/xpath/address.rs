@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Places in a tree as lists of child positions, and how Pacemaker writes them down.
+//! Access to nodes by paths of child positions, and their formatting as XPaths.
 
 use crate::{Element, Node};
 
 impl Element {
-    /// The element at the end of a path of positions among all children (comments and text count); the empty path is
-    /// the element itself. `None` if the path leads nowhere, or to something else than an element.
+    /// Returns the element at a path of child positions, counting comments and text; `None` if there is no
+    /// element there. The empty path is `self`.
     pub fn at(&self, path: &[usize]) -> Option<&Element> {
         path.iter().try_fold(self, |element, &index| element.children().get(index)?.element())
     }
 
-    /// The element at the end of a path, to be changed. Copies what is on the way only, and only if it is there.
+    /// Mutable form of [`Element::at`]. Unshares only the elements on the path, and only if the target
+    /// exists.
     pub fn at_mut(&mut self, path: &[usize]) -> Option<&mut Element> {
         self.at(path)?;
         path.iter().try_fold(self, |element, &index| element.element_at_mut(index))
     }
 
-    /// Removes the child of whatever sort at the end of a path; gives it back. The root cannot be removed.
+    /// Removes and returns the node at `path`; `None` if it is missing or the root.
     pub fn remove_at(&mut self, path: &[usize]) -> Option<Node> {
         let (&last, parents) = path.split_last()?;
         self.at(parents)?.children().get(last)?;

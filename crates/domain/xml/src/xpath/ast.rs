@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an expression is made of, once read.
+//! The XPath syntax tree.
 
 use super::functions::Function;
 use std::fmt;
 
-/// The four sorts of values.
+/// The type of an XPath value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A set of nodes.
     Nodes,
-    /// A text.
     String,
-    /// A number.
     Number,
-    /// A truth.
     Boolean,
 }
 
@@ -80,7 +76,7 @@ pub(super) struct Path {
 pub(super) enum Start {
     /// The context node.
     Context,
-    /// The document. The result is the same wherever in an evaluation it is asked for, so it is kept in this slot.
+    /// The document. The result is independent of context, so it is cached in this slot.
     Document { slot: usize },
     /// The result of another expression, filtered.
     Filter { primary: Expr, predicates: Vec<Predicate> },
@@ -131,7 +127,7 @@ impl Axis {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum NodeTest {
-    /// `*`: any node of the axis's own sort.
+    /// `*`: any node of the axis's principal type.
     Any,
     /// `prefix:*`, with the colon.
     Prefix(String),
@@ -156,7 +152,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// True if it can tell whether it takes a node without counting others.
+    /// Whether no predicate depends on the context position or size.
     pub fn is_position_free(&self) -> bool {
         self.predicates.iter().all(|predicate| !predicate.positional)
     }
@@ -187,7 +183,7 @@ impl Expr {
         }
     }
 
-    /// True if it asks for the position of the context node, or for how many there are.
+    /// Whether the expression uses the context position or size.
     fn counts(&self) -> bool {
         match self {
             Expr::Or(of) | Expr::And(of) | Expr::Union(of) => of.iter().any(Expr::counts),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Axes: from one node to those that a step takes, in the order of the axis.
+//! Traversal of the XPath axes.
 
 use super::XPathErrorKind;
 use super::ast::{Axis, NodeTest, Step};
@@ -11,11 +11,11 @@ use std::rc::Rc;
 
 type Places<'a> = Vec<Rc<Place<'a>>>;
 
-/// What a node that is kept costs of the budget, on top of being looked at: it is what needs memory.
+/// The extra budget charged for a matching node, which accounts for its memory.
 const KEPT: u64 = 15;
 
 impl Step {
-    /// True if the step's name and conditions on attributes fit; predicates are not looked at.
+    /// Whether a node passes the node test and the attribute conditions. Other predicates are not checked.
     fn takes(&self, item: Item<'_>) -> bool {
         let named = match item {
             Item::Element(_) => self.axis != Axis::Attribute,
@@ -36,7 +36,7 @@ impl Step {
 }
 
 impl Step {
-    /// The name and id of the children it takes, if it takes none of another.
+    /// Returns the name and ID if the step requires both.
     fn named_child(&self) -> Option<(&str, &str)> {
         let NodeTest::Name(name) = &self.test else { return None };
         let id = self.attributes.iter().find(|wanted| wanted.name == "id")?;
@@ -44,7 +44,7 @@ impl Step {
     }
 }
 
-/// Where the children of a name and id are.
+/// Iterates over the positions of the children with this name and ID.
 fn positions_of(parent: &Element, name: &str, id: &str) -> impl Iterator<Item = usize> {
     let mut next = 0;
     std::iter::from_fn(move || {
@@ -54,7 +54,7 @@ fn positions_of(parent: &Element, name: &str, id: &str) -> impl Iterator<Item = 
     })
 }
 
-/// Adds what the axis of a step leads to from a node and the step takes; predicates are left to the caller.
+/// Appends the matching nodes on the step's axis, in axis order. The caller applies the predicates.
 pub(super) fn walk<'a>(
     from: &Rc<Place<'a>>,
     step: &Step,
@@ -66,7 +66,7 @@ pub(super) fn walk<'a>(
         Axis::Child => match (from.item, step.named_child()) {
             (Item::Element(parent), Some((name, id))) => {
                 let positions = positions_of(parent, name, id);
-                // Of many children, those that are not it cost next to nothing.
+                // Keys make it cheap to skip the other children.
                 budget.spend(1 + parent.children().len() as u64 / 32)?;
                 children(from, positions, step, budget, into)
             }
@@ -93,7 +93,7 @@ pub(super) fn walk<'a>(
         },
         Axis::Following => following(from, step, budget, into),
         Axis::Preceding => preceding(from, step, budget, into),
-        // Of namespaces there are none.
+        // Namespaces are not supported.
         Axis::Namespace => Ok(()),
     }
 }
@@ -164,7 +164,7 @@ fn ancestors<'a>(
     Ok(())
 }
 
-/// One level of a walk downwards. Its place is made only when something below it is kept.
+/// One level of a descendant traversal. Its place is allocated only if a node in it matches.
 struct Level<'a> {
     item: Item<'a>,
     index: usize,
@@ -172,7 +172,7 @@ struct Level<'a> {
     place: Option<Rc<Place<'a>>>,
 }
 
-/// All below a node, parents before children. Costs no memory for what is not taken.
+/// Appends the matching descendants in pre-order, without allocating for the others.
 fn below<'a>(
     from: &Rc<Place<'a>>,
     step: &Step,
@@ -181,7 +181,7 @@ fn below<'a>(
 ) -> Result<(), XPathErrorKind> {
     let mut levels: Vec<Level<'a>> = Vec::new();
     let (mut item, mut next) = (from.item, 0);
-    // What has no element of the name below it is not walked.
+    // Skip subtrees that cannot contain the name.
     let mark = match &step.test {
         NodeTest::Name(name) => Some(Mark::of(name)),
         _ => None,
@@ -220,7 +220,7 @@ fn below<'a>(
     }
 }
 
-/// The place of the innermost level, made with all those above it that are not made yet.
+/// Returns the place of the innermost level, allocating it and its ancestors if necessary.
 fn place_of<'a>(levels: &mut [Level<'a>], from: &Rc<Place<'a>>) -> Rc<Place<'a>> {
     let made = levels.iter().rposition(|level| level.place.is_some()).map_or(0, |at| at + 1);
     let mut place = match made.checked_sub(1).and_then(|at| levels.get(at)?.place.as_ref()) {
@@ -234,7 +234,7 @@ fn place_of<'a>(levels: &mut [Level<'a>], from: &Rc<Place<'a>>) -> Rc<Place<'a>>
     place
 }
 
-/// All that begins after the end of a node.
+/// Traverses the `following` axis.
 fn following<'a>(
     from: &Rc<Place<'a>>,
     step: &Step,
@@ -261,7 +261,7 @@ fn following<'a>(
     Ok(())
 }
 
-/// All that ends before the begin of a node, the nearest first.
+/// Traverses the `preceding` axis, nearest node first.
 fn preceding<'a>(
     from: &Rc<Place<'a>>,
     step: &Step,

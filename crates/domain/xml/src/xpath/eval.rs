@@ -13,7 +13,7 @@ use std::rc::Rc;
 
 type Places<'a> = Vec<Rc<Place<'a>>>;
 
-/// How much work is left.
+/// The remaining work budget.
 pub(super) struct Budget {
     left: Cell<u64>,
     limit: u64,
@@ -30,7 +30,7 @@ impl Budget {
         }
     }
 
-    /// What a text costs that was made.
+    /// Charges for building a string.
     pub fn spend_text(&self, text: &str) -> Result<(), XPathErrorKind> {
         self.spend(1 + text.len() as u64 / 4)
     }
@@ -46,18 +46,18 @@ pub(super) struct Context<'c, 'a> {
 
 pub(super) struct Evaluator<'a> {
     pub document: Rc<Place<'a>>,
-    /// The place that is none, see [`Origin::Nowhere`].
+    /// The sentinel for a missing context node; see [`Origin::Nowhere`].
     nowhere: Rc<Place<'a>>,
     pub budget: Budget,
     kept: RefCell<Vec<Option<Rc<NodeSet<'a>>>>>,
 }
 
-/// Where an expression itself (not what is in its predicates) is evaluated.
+/// The context node of the top-level expression.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     /// At the document.
     Document,
-    /// At no node, as Pacemaker does it: a path that does not begin at the document leads to nothing.
+    /// No context node, as in Pacemaker: relative paths match nothing.
     Nowhere,
 }
 
@@ -128,7 +128,7 @@ impl<'a> Evaluator<'a> {
         })
     }
 
-    /// Whether any of the expressions is as wanted; those after it are not looked at.
+    /// Whether any expression evaluates to `wanted`. Short-circuits.
     fn first(&self, of: &[Expr], context: &Context<'_, 'a>, wanted: bool) -> Result<bool, XPathErrorKind> {
         for expr in of {
             if self.value(expr, context)?.boolean() == wanted {

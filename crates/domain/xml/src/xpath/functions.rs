@@ -9,7 +9,6 @@ use super::value::{NodeSet, Value, text_number, text_of};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-/// The functions there are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Function {
     Boolean,
@@ -43,7 +42,7 @@ pub(super) enum Function {
 
 const MANY: usize = usize::MAX;
 
-/// Name, function, how many arguments it takes at least and at most, what it gives.
+/// Name, function, minimum and maximum argument count, and result type.
 type Row = (&'static str, Function, usize, usize, Kind);
 
 const TABLE: [Row; 27] = [
@@ -217,14 +216,14 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split([' ', '\t', '\r', '\n']).filter(|word| !word.is_empty())
 }
 
-/// The nearest whole number, the greater one of two that are as near.
+/// Rounds to the nearest integer, with ties towards positive infinity.
 fn round(number: f64) -> f64 {
     let floor = number.floor();
     // A negative number that becomes zero becomes the negative zero.
     if number - floor >= 0.5 { (floor + 1.0).copysign(number) } else { floor }
 }
 
-/// Characters count from 1, and everything is rounded first, so that even odd numbers have a meaning.
+/// Implements `substring()`. Positions count from 1, and arguments are rounded first.
 fn substring(of: &Arguments<'_, '_, '_>) -> Result<String, XPathErrorKind> {
     let text = of.text(0)?;
     let first = round(of.number(1)?);
@@ -268,7 +267,7 @@ fn with_ids<'a>(of: &Arguments<'_, '_, 'a>) -> Result<Vec<Rc<Place<'a>>>, XPathE
                 open.push(Place::below(&place, Order::Child(index), item));
             }
         }
-        // Of several with one id only the first has it.
+        // Only the first element with a duplicate ID matches.
         if place.item.attr("xml:id").is_some_and(|id| wanted.remove(id)) {
             found.push(place);
         }

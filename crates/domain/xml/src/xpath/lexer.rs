@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Text to tokens, each with its column. Decides what `*` and words like `and` mean where they stand (XPath 1.0, 3.7).
+//! The XPath tokenizer. It disambiguates `*` and operator names by the preceding token (XPath 1.0, 3.7).
 
 use super::XPathErrorKind;
 use std::fmt;
@@ -14,7 +14,7 @@ pub(super) enum Token {
     Star,
     /// `and`, `or`, `mod`, `div`, `*` between operands, or a sign: the text is the operator.
     Operator(&'static str),
-    /// Brackets and the like.
+    /// Punctuation.
     Mark(&'static str),
 }
 

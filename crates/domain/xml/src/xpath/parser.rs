@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tokens to expressions: the grammar of XPath 1.0, with everything checked that can be without a tree.
+//! The XPath 1.0 parser, with static checks of types and argument counts.
 
 use super::ast::{
     Arithmetic, AttributeIs, Axis, Comparison, Expr, Kind, NodeTest, Path, Predicate, Start, Step,
@@ -8,7 +8,7 @@ use super::functions::Function;
 use super::lexer::{Token, tokens};
 use super::{MAX_EXPRESSION_BYTES, MAX_NESTING, XPathErrorKind};
 
-/// Reads an expression; also says how many slots for kept results it uses.
+/// Parses an expression, and returns it with its number of cache slots.
 pub(super) fn parse(text: &str) -> Result<(Expr, usize), XPathErrorKind> {
     if text.len() > MAX_EXPRESSION_BYTES {
         return Err(XPathErrorKind::TooMuch { what: "bytes", limit: MAX_EXPRESSION_BYTES });
@@ -68,12 +68,12 @@ impl Parser {
         if self.take_mark(mark) { Ok(()) } else { Err(self.expected(&format!("'{mark}'"))) }
     }
 
-    /// The first of these operators that comes next, taken.
+    /// Consumes the next token if it is one of `operators`.
     fn one_of<T: Copy>(&mut self, operators: &[(&'static str, T)]) -> Option<T> {
         operators.iter().find(|(text, _)| self.take_operator(text)).map(|&(_, operator)| operator)
     }
 
-    /// Goes a level down; what is not allowed to nest without end passes through here.
+    /// Runs `inner` one level deeper, enforcing the nesting limit.
     fn nested<T>(
         &mut self,
         inner: impl FnOnce(&mut Parser) -> Result<T, XPathErrorKind>,
@@ -226,7 +226,7 @@ impl Parser {
         Ok(path(Start::Filter { primary: nodes(primary, column)?, predicates }, steps))
     }
 
-    /// At the begin of a path, `///` and `////` have always been taken for `//`.
+    /// Accepts `///` and `////` for `//` at the start of a path, for compatibility.
     fn more_slashes(&mut self) {
         let _ = self.take_operator("/") || self.take_operator("//");
     }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Places: nodes together with the way that led to them, which stands in for the parent pointers that shared elements
-//! cannot have. Decides document order.
+//! XPath nodes with their ancestor chains, which replace the parent pointers that shared elements cannot have
+//! and define document order.
 
 use crate::{Attribute, ChildrenIter, Element, Name, Node};
 use std::rc::Rc;
 
-/// A node. Text that follows text is one node with it, as XPath has it.
+/// An XPath node. Adjacent text nodes count as one.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Item<'a> {
-    /// What is above the root element.
+    /// The document node, which `/` selects.
     Document(&'a Element),
     Element(&'a Element),
     Attribute(&'a Element, Attribute<'a>),
@@ -18,7 +18,7 @@ pub(super) enum Item<'a> {
 }
 
 impl<'a> Item<'a> {
-    /// How many positions there are below it.
+    /// Returns the number of child positions.
     pub fn width(self) -> usize {
         match self {
             Item::Document(_) => 1,
@@ -54,7 +54,7 @@ impl<'a> Item<'a> {
         }
     }
 
-    /// Its name; empty where there is none.
+    /// Returns the node's name; empty if it has none.
     pub fn name(self) -> &'a str {
         match self {
             Item::Element(element) => element.name(),
@@ -63,7 +63,7 @@ impl<'a> Item<'a> {
         }
     }
 
-    /// Its string-value (XPath 1.0, 5).
+    /// Returns the string-value (XPath 1.0, 5).
     pub fn text(self) -> String {
         let mut text = String::new();
         match self {
@@ -96,7 +96,7 @@ fn push_texts(mut run: ChildrenIter<'_>, text: &mut String) {
     }
 }
 
-/// Where a node is among those of its parent. Attributes come before children.
+/// A node's position in its parent. Attributes sort before children.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Order {
     Attribute(usize),
@@ -120,7 +120,7 @@ impl<'a> Place<'a> {
         Rc::new(Place { parent: Some(Rc::clone(parent)), order, item })
     }
 
-    /// The way from the document: compares in document order.
+    /// Returns the path from the document. Paths sort in document order.
     pub fn way(&self) -> Vec<Order> {
         let mut way = Vec::with_capacity(12);
         let mut place = self;
@@ -132,7 +132,7 @@ impl<'a> Place<'a> {
         way
     }
 
-    /// True if it comes before another, which is a cheap question among siblings.
+    /// Whether this node precedes `other` in document order. Cheap for siblings.
     pub fn is_before(&self, other: &Place<'a>) -> bool {
         match (&self.parent, &other.parent) {
             (Some(a), Some(b)) if Rc::ptr_eq(a, b) => self.order < other.order,
@@ -157,26 +157,22 @@ impl<'a> Place<'a> {
     }
 }
 
-/// What was selected.
+/// The content of a selected node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Target<'a> {
-    /// What is above the root element; `/` selects it.
+    /// The document node, which `/` selects.
     Document,
-    /// An element.
     Element(&'a Element),
     /// An attribute, with the element it is in.
     Attribute(&'a Element, Attribute<'a>),
-    /// A text.
     Text(String),
-    /// A comment.
     Comment(&'a str),
 }
 
-/// Where something is that was selected.
+/// The location of a selected node, which does not borrow the tree.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Found {
-    /// The positions among all children that lead from the root to it (for an attribute: to its element). Empty is the
-    /// root.
+    /// The child positions from the root to the node, or to an attribute's element. Empty for the root.
     pub path: Vec<usize>,
     /// The attribute's name, if it is an attribute that was found.
     pub attribute: Option<Name>,
@@ -197,7 +193,6 @@ impl<'a> Selected<'a> {
         &self.path
     }
 
-    /// What was selected.
     pub fn target(&self) -> &Target<'a> {
         &self.target
     }
@@ -210,8 +205,8 @@ impl<'a> Selected<'a> {
         }
     }
 
-    /// The element that Pacemaker works on where an expression selects something else: the root for the document, the
-    /// one around for attributes, text and comments. With its path.
+    /// Returns the path and element that Pacemaker operates on for this match: the element itself, the root
+    /// for the document, or the parent of any other node.
     pub fn nearest_element(&self) -> (&[usize], &'a Element) {
         match self.target {
             Target::Document => (&[], self.root),
@@ -223,7 +218,7 @@ impl<'a> Selected<'a> {
         }
     }
 
-    /// Where it is, without the tree.
+    /// Returns the node's location.
     pub fn found(&self) -> Found {
         let attribute = match self.target {
             Target::Attribute(_, attribute) => Some(attribute.name().clone()),

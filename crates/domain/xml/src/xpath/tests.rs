@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tables of expressions and what they give.
+//! Table-driven tests of XPath expressions.
 
 use super::*;
 use crate::{Limits, TextPolicy, parse, parse_with};
@@ -34,7 +34,7 @@ const CIB: &str = r#"<cib epoch="3" validate-with="pacemaker-4.0">
   </configuration>
 </cib>"#;
 
-/// What an expression gives, in a line: nodes as their ids, names or values, with the paths left to other tests.
+/// Formats an expression's result on one line, with nodes shown by ID, name or value.
 fn result(root: &Element, text: &str) -> String {
     let value = XPath::parse(text).and_then(|xpath| xpath.evaluate(root));
     match value {

@@ -14,7 +14,7 @@ use std::rc::Rc;
 #[derive(Debug, Default)]
 pub(super) struct NodeSet<'a> {
     places: Vec<Rc<Place<'a>>>,
-    /// Their string-values, once they were asked for: a set that is kept is compared with many others.
+    /// The cached string-values, because one set may be compared with many others.
     texts: OnceCell<BTreeSet<String>>,
 }
 
@@ -98,7 +98,8 @@ pub(super) fn number_text(number: f64) -> String {
     }
 }
 
-/// The number a text writes, or none: a sign, digits, a point, and blanks around, nothing else.
+/// Converts a string as `number()` does: optional minus, digits, decimal point, surrounding whitespace.
+/// Otherwise NaN.
 pub(super) fn text_number(text: &str) -> f64 {
     let text = text.trim_matches([' ', '\t', '\r', '\n']);
     let digits = text.strip_prefix('-').unwrap_or(text);
@@ -158,7 +159,7 @@ fn turned(operator: Comparison) -> Comparison {
     }
 }
 
-/// Whether any of the nodes compares so with a string or number.
+/// Whether the comparison with a string or number holds for any node.
 fn any(
     operator: Comparison,
     nodes: &[Rc<Place<'_>>],
@@ -181,7 +182,7 @@ fn any(
     Ok(false)
 }
 
-/// Whether any two nodes, one of each set, compare so; without looking at all pairs.
+/// Whether the comparison holds for any pair of nodes, computed without enumerating the pairs.
 fn both(
     operator: Comparison,
     left: &NodeSet<'_>,
@@ -197,12 +198,12 @@ fn both(
         budget.spend(few.len() as u64)?;
         return Ok(match operator {
             Comparison::Eq => few.iter().any(|text| many.contains(text)),
-            // Only if there is but one text in both, and the same, do no two differ.
+            // Some pair differs unless both sets hold the same single string.
             _ => many.len() > 1 || few != many,
         });
     }
     budget.spend((left.len() + right.len()) as u64)?;
-    // What is no number compares with nothing, and does not count for the least and the greatest.
+    // NaN fails every comparison, and is ignored by `min` and `max`.
     let least =
         |texts: &BTreeSet<String>| texts.iter().map(|text| text_number(text)).fold(f64::NAN, f64::min);
     let most = |texts: &BTreeSet<String>| texts.iter().map(|text| text_number(text)).fold(f64::NAN, f64::max);
