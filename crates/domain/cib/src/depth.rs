@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How deep elements may lie in each other.
+//! Limits on element nesting.
 //!
-//! What reads text has a limit (Pacemaker's XML library has the same), and operations can build what is deeper than any
-//! text that was read. Such a CIB could neither be stored nor sent: everybody would refuse to read it. So the operation
-//! is refused. Nor does anything that walks a CIB from here on need to fear for its stack.
+//! Our parser has the same depth limit as libxml2, but operations can build a deeper tree than any parsed
+//! input. Such a CIB could not be read back from disk or by a peer, so the operation is rejected. The limit
+//! also bounds the stack use of all code that recurses over a CIB.
 
 use xml::{Element, Node};
 
-/// A request's input: what can be read at all.
+/// The maximum depth of a request's input, equal to the parser's limit.
 pub(crate) const INPUT: usize = 256;
 
-/// A CIB. Less than what can be read, for the envelopes that it travels in.
+/// The maximum depth of a CIB, which leaves room for message envelopes.
 pub(crate) const CIB: usize = 240;
 
-/// Whether an element has more levels than that, itself included.
+/// Whether an element has more than `limit` levels, itself included.
 pub(crate) fn exceeds(element: &Element, limit: usize) -> bool {
     change_exceeds(None, element, limit)
 }
 
-/// Whether what became of an element has more levels than that. What both share is not looked at: it was there before.
+/// Whether `new` has more than `limit` levels, ignoring subtrees shared with `old`.
 pub(crate) fn change_exceeds(old: Option<&Element>, new: &Element, limit: usize) -> bool {
     let mut waiting = vec![(old, new, 1)];
     while let Some((old, new, depth)) = waiting.pop() {
@@ -36,7 +36,8 @@ pub(crate) fn change_exceeds(old: Option<&Element>, new: &Element, limit: usize)
         });
         for (at, node) in (begin..).zip(children.range(begin..children.len() - end)) {
             if let Node::Element(child) = node {
-                // The one in its place is most likely what it was made of; if it is not, it is looked at as a whole.
+                // The old child at this position is the likely original. If it is not, the whole subtree is
+                // checked.
                 let before = old.and_then(|old| old.children().get(at)?.element());
                 waiting.push((before, child, depth + 1));
             }
@@ -60,7 +61,7 @@ mod tests {
         let old = Element::new("x").with_children([nested(3), nested(20), nested(3)]);
         let mut new = old.clone();
         new.insert(1, nested(9));
-        // What was too deep before is nobody's fault.
+        // Existing excess depth does not count against the change.
         assert!(!change_exceeds(Some(&old), &new, 10) && exceeds(&new, 10));
         new.insert(0, nested(10));
         assert!(change_exceeds(Some(&old), &new, 10));

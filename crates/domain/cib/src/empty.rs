@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB of a cluster that has none yet.
+//! The initial CIB of a new cluster.
 
 use crate::schema::SchemaVersion;
 use model::CompatLevel;
 use xml::Element;
 
-/// A CIB with nothing in it. Its version is the lowest there is, so that any other wins against it.
+/// Returns an empty CIB. Its version is 0.0.0, so any other CIB supersedes it.
 pub fn empty(compat: CompatLevel) -> Element {
     let mut cib = Element::new("cib")
         .with_attr("crm_feature_set", compat.feature_set())

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB as data: operations on it, its versions, patches between two of them, and its form on disk.
+//! The Cluster Information Base: operations, versions, patchsets, ACLs, schema validation and upgrades. Only
+//! [`store`] does I/O. Authentication and replication belong to the CIB manager.
 //!
-//! Decides: what an operation makes of a CIB, which operations are refused and why, how two CIBs differ, what may be
-//! trusted on disk. Given: trees, requests, and the moment and origin of a change. Leaves to others: who may ask (the
-//! daemon), what a change means for the cluster (everybody else). Pure, but for [`store`], which reads and writes files.
-//!
-//! Every node of a cluster executes every change by itself, and all must come to the same bytes. So the rules here are
-//! Pacemaker's, to the bit: which element an operation finds, where new attributes and elements go, what counts as a
-//! change of configuration (and raises `epoch`) and what does not.
+//! Every node executes every change itself, and all must get byte-identical results. This crate therefore
+//! follows Pacemaker exactly in which element an operation matches, where new attributes and elements go, and
+//! which changes increment `epoch`.
 
 pub mod acl;
 mod change;

@@ -4,42 +4,41 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// What a CIB manager can be asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Operation {
-    /// Of old, never done.
+    /// A legacy operation that is always rejected.
     AbsDelete,
-    /// Apply a patch.
+    /// Apply a patchset.
     ApplyPatch,
-    /// Raise `epoch`.
+    /// Increment `epoch`.
     Bump,
-    /// Do a list of operations, all or none.
+    /// Apply a list of operations atomically.
     CommitTransaction,
-    /// Add elements that are not there.
+    /// Add elements that do not exist yet.
     Create,
     /// Remove elements.
     Delete,
-    /// Back to an empty CIB.
+    /// Reset to an empty CIB.
     Erase,
-    /// Is this node the primary?
+    /// Ask whether this node is the primary.
     IsPrimary,
-    /// Merge into elements that are there.
+    /// Merge into existing elements.
     Modify,
-    /// Nothing, in the order of all changes.
+    /// Do nothing, but in order with all changes.
     Noop,
-    /// The digest of the CIB.
+    /// Return the CIB's digest.
     Ping,
-    /// Be the primary.
+    /// Become the primary.
     Primary,
-    /// Read.
+    /// Read a section or the matches of an XPath.
     Query,
-    /// Put in place of what is there.
+    /// Replace an element or the whole CIB.
     Replace,
-    /// Schema files (for remote nodes).
+    /// Return schema files, for remote nodes.
     Schemas,
-    /// Be the primary no more.
+    /// Give up the primary role.
     Secondary,
-    /// Another node's manager is about to end.
+    /// Announce that a peer's CIB manager is shutting down.
     Shutdown,
     /// Send the whole CIB to all nodes.
     Sync,
@@ -73,12 +72,12 @@ impl Operation {
         (Operation::Upgrade, "cib_upgrade"),
     ];
 
-    /// Its name on the wire.
+    /// Returns the value of `cib_op` in messages.
     pub fn as_str(self) -> &'static str {
         Self::NAMES.iter().find(|(operation, _)| *operation == self).map_or("noop", |(_, name)| name)
     }
 
-    /// It changes the CIB, so all nodes do it, in one order.
+    /// Whether the operation changes the CIB, so that all nodes must execute it in the same order.
     pub const fn modifies(self) -> bool {
         use Operation::*;
         matches!(
@@ -97,22 +96,22 @@ impl Operation {
         )
     }
 
-    /// Not for those who may only read.
+    /// Whether the operation is forbidden to read-only clients.
     pub const fn privileged(self) -> bool {
         !matches!(self, Operation::Noop | Operation::Ping | Operation::Query | Operation::Schemas)
     }
 
-    /// Always done where it is asked for.
+    /// Whether the operation always runs on the node that receives it.
     pub const fn local(self) -> bool {
         matches!(self, Operation::Primary | Operation::Secondary | Operation::Schemas)
     }
 
-    /// Written to disk even if no change of configuration was noticed.
+    /// Whether the result is written to disk even if no configuration change was detected.
     pub const fn writes_through(self) -> bool {
         matches!(self, Operation::CommitTransaction | Operation::Replace | Operation::Upgrade)
     }
 
-    /// May be part of a transaction.
+    /// Whether the operation is allowed in a transaction.
     pub const fn in_transaction(self) -> bool {
         use Operation::*;
         matches!(self, ApplyPatch | Bump | Create | Delete | Erase | Modify | Replace | Upgrade)
@@ -125,7 +124,7 @@ impl fmt::Display for Operation {
     }
 }
 
-/// There is no operation of that name.
+/// An unknown operation name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{0}' is not a CIB operation")]
 pub struct ParseOperationError(pub String);
@@ -138,48 +137,46 @@ impl FromStr for Operation {
     }
 }
 
-/// The options of a call, as bits; those of the wire.
+/// The option flags of a call, with the bit values of `cib_callopt`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct CallOptions(u32);
 
 impl CallOptions {
     /// The section is an XPath.
     pub const XPATH: CallOptions = CallOptions(0x2);
-    /// All that the XPath finds, not only the first.
+    /// Operate on all XPath matches, not only the first.
     pub const MULTIPLE: CallOptions = CallOptions(0x4);
     /// Modify may create what it does not find.
     pub const CAN_CREATE: CallOptions = CallOptions(0x8);
-    /// Nobody waits for the reply.
+    /// The client does not wait for a reply.
     pub const DISCARD_REPLY: CallOptions = CallOptions(0x10);
     /// Query without children.
     pub const NO_CHILDREN: CallOptions = CallOptions(0x20);
-    /// Query for the paths of what the XPath finds.
+    /// Query for the paths of the XPath matches.
     pub const XPATH_ADDRESS: CallOptions = CallOptions(0x40);
     /// Modify also deletes every element with a `__delete__` attribute (`cib_mixed_update`).
     pub const MIXED_UPDATE: CallOptions = CallOptions(0x80);
     /// Only on this node.
     pub const SCOPE_LOCAL: CallOptions = CallOptions(0x100);
-    /// Say what would come out, change nothing.
+    /// Compute the result without committing it.
     pub const DRY_RUN: CallOptions = CallOptions(0x200);
     /// Part of a transaction.
     pub const TRANSACTION: CallOptions = CallOptions(0x400);
-    /// Values such as `x++` and `x+=5` are counted, not stored.
+    /// Expand increments such as `x++` and `x+=5`.
     pub const SCORE_UPDATE: CallOptions = CallOptions(0x800);
-    /// The reply is the response to the call.
+    /// The call is synchronous: the reply is sent as its response.
     pub const SYNC: CallOptions = CallOptions(0x1000);
-    /// Leave who changed the CIB and when as it is.
+    /// Do not update `cib-last-written` and the `update-*` attributes.
     pub const NO_MTIME: CallOptions = CallOptions(0x2000);
-    /// Tell no subscriber.
+    /// Do not notify subscribers.
     pub const INHIBIT_NOTIFY: CallOptions = CallOptions(0x10000);
     /// `cibadmin --no-bcast` of Pacemaker 2.1: every node makes the change, but none raises the version.
     pub const INHIBIT_BROADCAST: CallOptions = CallOptions(0x100_0000);
 
-    /// Any bits.
     pub const fn from_bits(bits: u32) -> CallOptions {
         CallOptions(bits)
     }
 
-    /// The bits.
     pub const fn bits(self) -> u32 {
         self.0
     }

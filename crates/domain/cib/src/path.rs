@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finding places in a tree, as positions among all children.
+//! Finds nodes in a tree and returns their paths.
 
 use xml::{Element, Ids, Node};
 
-/// A place: the position of a child (comments count), of its child, and so on. Empty is the root.
+/// Child positions from the root down, counting comments. The empty path is the root.
 pub(crate) type Path = Vec<usize>;
 
-/// Puts an element in place of what is there.
+/// Replaces the element at `path`. Returns whether it existed.
 pub(crate) fn put(root: &mut Element, path: &[usize], new: Element) -> bool {
     root.at_mut(path).map(|element| *element = new).is_some()
 }
 
-/// The place that child names lead to, if it is one alone.
+/// Resolves a sequence of child names; `None` unless exactly one element matches.
 pub(crate) fn by_names(root: &Element, names: &[&str]) -> Option<Path> {
     let mut found = Vec::new();
     collect(root, names, &mut Path::new(), &mut found);
     found.pop().filter(|_| found.is_empty())
 }
 
-/// The first place that child names lead to.
+/// Resolves a sequence of child names to the first match.
 pub(crate) fn first_by_names(root: &Element, names: &[&str]) -> Option<Path> {
     let mut found = Vec::new();
     collect(root, names, &mut Path::new(), &mut found);
     found.into_iter().next()
 }
 
-/// All places that child names lead to; of more than two, two.
+/// Collects the matches of a sequence of child names, stopping at two.
 fn collect(element: &Element, names: &[&str], path: &mut Path, found: &mut Vec<Path>) {
     let Some((first, rest)) = names.split_first() else { return found.push(path.clone()) };
     let all = element.children().len();
@@ -43,13 +43,13 @@ fn collect(element: &Element, names: &[&str], path: &mut Path, found: &mut Vec<P
     }
 }
 
-/// The first element (document order) of a name below `root` of which `matches` says so.
+/// Finds the first descendant, in document order, that has `name` and satisfies `matches`.
 pub(crate) fn first_below(root: &Element, name: &str, matches: &dyn Fn(&Element) -> bool) -> Option<Path> {
     let mut path = Path::new();
     descend(root, name, matches, &mut path).then_some(path)
 }
 
-/// The first element (document order), `root` itself first, of a name of which `matches` says so.
+/// Like [`first_below`], but tries `root` first.
 pub(crate) fn first_from(root: &Element, name: &str, matches: &dyn Fn(&Element) -> bool) -> Option<Path> {
     if root.name() == name && matches(root) { Some(Path::new()) } else { first_below(root, name, matches) }
 }

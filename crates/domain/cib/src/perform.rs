@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Performing a request: the operation, then everything that goes with a change.
+//! Executes a request: the operation, ACL checks, versioning, the patchset and validation.
 
 use crate::acl::{self, Acl};
 use crate::change::{self, Touched};
@@ -10,22 +10,22 @@ use model::{CompatLevel, FeatureSet};
 use std::cmp::Ordering;
 use xml::{Element, Escaping, Name};
 
-/// What an operation needs to know besides the CIB and the request. The same on all nodes, but for `last_written`, which
-/// no digest covers.
+/// The inputs to an operation besides the CIB and the request. Identical on all nodes except for
+/// `last_written`, which no digest covers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Context {
-    /// Which Pacemaker we pass for.
+    /// The Pacemaker release whose behaviour to follow.
     pub compat: CompatLevel,
-    /// CIBs that need more than this are refused; `None` for files, which may be anybody's.
+    /// The newest feature set accepted; `None` for CIB files, which have no limit.
     pub feature_set: Option<FeatureSet>,
-    /// When the change happens, as [`crate::last_written`] writes it.
+    /// The time of the change, formatted by [`crate::last_written`].
     pub last_written: String,
-    /// What ACLs depend on besides the CIB.
+    /// The time and group memberships for ACL evaluation.
     pub acl: acl::Facts,
-    /// The CIB is known to be valid under the schema it claims, so that what a change leaves alone needs no second look;
-    /// see [`Outcome::is_valid`].
+    /// Whether the CIB is known to be valid, so that only changed parts need validation. See
+    /// [`Outcome::is_valid`].
     pub cib_is_valid: bool,
-    /// The version may fall: what was changed without quorum gives way to what was changed with it.
+    /// Whether the version may decrease, as when changes made with quorum override those made without it.
     pub may_go_back: bool,
     /// Pacemaker's nodes execute the request too, so the version must come out as theirs does.
     pub has_pacemaker_peers: bool,
@@ -37,30 +37,30 @@ impl Context {
     }
 }
 
-/// What a request came to.
+/// The result of a successful request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
-    /// The CIB now. With [`CallOptions::DRY_RUN`], what it would be.
+    /// The resulting CIB, also with [`CallOptions::DRY_RUN`].
     pub cib: Element,
-    /// What changed; `None` if nothing did.
+    /// The patchset; `None` if nothing changed.
     pub patch: Option<Element>,
     /// The configuration counts as changed.
     pub configuration_changed: bool,
-    /// What is on disk is out of date.
+    /// Whether the copy on disk is out of date.
     pub must_be_written: bool,
-    /// The new CIB is known to be valid, see [`Context::cib_is_valid`]. (It may be so without being known to be: where only
-    /// the status is concerned, nobody looks.)
+    /// Whether the new CIB is known to be valid; see [`Context::cib_is_valid`]. False means unknown: status
+    /// updates skip full validation.
     pub is_valid: bool,
-    /// What was decided by ACLs.
+    /// The ACL decisions, for logging.
     pub notes: Vec<acl::Note>,
-    /// What happened on the way to another schema.
+    /// The events of a schema upgrade.
     pub events: Vec<Event>,
 }
 
-/// Something that makes changes as [`perform`] does.
+/// The signature of [`perform`].
 pub type Perform = fn(&Element, &Request, &Context) -> Result<Outcome, Refusal>;
 
-/// Reads what the asking user may see.
+/// Runs a query on the part of the CIB that the requesting user may read.
 pub fn query(cib: &Element, request: &Request, context: &Context) -> Result<Element, Refusal> {
     match Acl::enforced(cib, request.origin.user.as_deref(), &context.acl) {
         None => change::query(cib, request, context.compat),
@@ -71,8 +71,8 @@ pub fn query(cib: &Element, request: &Request, context: &Context) -> Result<Elem
     }
 }
 
-/// Does what is asked for to a copy of the CIB, if the asking user may, raises its version, says what changed and checks
-/// what came out.
+/// Applies a request to a copy of the CIB, checks ACLs, increments the version, creates the patchset and
+/// validates the result.
 pub fn perform(cib: &Element, request: &Request, context: &Context) -> Result<Outcome, Refusal> {
     if request.input.as_ref().is_some_and(|input| depth::exceeds(input, depth::INPUT)) {
         return Err(Refusal::TooDeep { limit: depth::INPUT });
@@ -81,7 +81,7 @@ pub fn perform(cib: &Element, request: &Request, context: &Context) -> Result<Ou
     match Acl::enforced(cib, user, &context.acl) {
         None => change_and_finish(cib, request, context, None),
         Some(acl) => change_and_finish(cib, request, context, Some(&acl)).map_err(|refusal| match refusal {
-            // What would have come out is shown as far as the user may see it.
+            // Return only the readable part of the invalid result.
             Refusal::Invalid { issues, cib } => {
                 Refusal::Invalid { issues, cib: cib.and_then(|cib| acl::filter(&acl, &cib)).map(Box::new) }
             }
@@ -124,7 +124,7 @@ fn change_and_finish(
         keep_version(cib, &mut new, counted, request.operation);
     }
     if !touched.any {
-        // What has only moved has moved all the same.
+        // Moves do not count as changes, but they take effect and may affect validity.
         let is_valid = context.cib_is_valid && schema::stays_valid(cib, &new);
         let (configuration_changed, must_be_written) = (false, false);
         return Ok(Outcome {
@@ -166,7 +166,7 @@ fn change_and_finish(
     })
 }
 
-/// A patch that says what must come out is not that patch any more when parts of it are denied.
+/// Returns the error for an ACL denial. A partly denied patchset with a digest fails as a digest mismatch.
 fn denied(acl: &Acl, request: &Request, notes: Vec<acl::Note>) -> Refusal {
     let expected = request.input.as_ref().filter(|_| request.operation == Operation::ApplyPatch);
     match expected.and_then(|patch| patch.attr("digest")) {
@@ -177,7 +177,7 @@ fn denied(acl: &Acl, request: &Request, notes: Vec<acl::Note>) -> Refusal {
     }
 }
 
-/// What is no version at all is not newer than ours.
+/// Rejects a feature set newer than ours. An unparsable one is accepted.
 fn check_feature_set(new: &Element, context: &Context) -> Result<(), Refusal> {
     let (Some(ours), Some(text)) = (context.feature_set, new.attr("crm_feature_set")) else { return Ok(()) };
     match rules::compare_versions(text, &ours.to_string()) {
@@ -186,8 +186,8 @@ fn check_feature_set(new: &Element, context: &Context) -> Result<(), Refusal> {
     }
 }
 
-/// Neither `admin_epoch` nor, within one, `epoch` may fall. (What `num_updates` does is nobody's concern.) What is not
-/// there any more counts as it was.
+/// Rejects a decrease of (`admin_epoch`, `epoch`); `num_updates` is ignored. A removed field keeps its old
+/// value.
 fn check_version(old: &Element, new: &Element) -> Result<(), Refusal> {
     let current = Version::of(old);
     let field = |name| match new.attr(name) {
@@ -202,8 +202,8 @@ fn check_version(old: &Element, new: &Element) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A number of the version that was taken away cannot be raised; so it is there again before it is: in its old place
-/// after a patch (which takes things away from where they are), last after a replacement.
+/// Restores removed version fields that are about to be incremented: at their old position after a patchset,
+/// otherwise as the last attributes.
 fn keep_version(old: &Element, new: &mut Element, touched: Touched, operation: Operation) {
     let raised: &[&'static str] =
         if touched.configuration { &["num_updates", "epoch"] } else { &["num_updates"] };
@@ -232,7 +232,7 @@ fn raise_version(new: &mut Element, touched: Touched) {
     }
 }
 
-/// Writes down when and by whom the configuration was changed.
+/// Records the time and origin of a configuration change.
 fn stamp(new: &mut Element, request: &Request, context: &Context) -> Result<(), Refusal> {
     let schema = new.attr("validate-with").ok_or(Refusal::NoSchema)?;
     // Older schemas have no place for the origin.
@@ -260,7 +260,7 @@ fn stamp(new: &mut Element, request: &Request, context: &Context) -> Result<(), 
     Ok(())
 }
 
-/// On disk is the configuration with its version, so any of these being other than before matters there.
+/// Whether the configuration or its version, which are stored on disk, have changed.
 fn is_out_of_date(old: &Element, new: &Element, touched: Touched) -> bool {
     let version = |cib: &Element| (Version::of(cib).admin_epoch, Version::of(cib).epoch);
     touched.configuration

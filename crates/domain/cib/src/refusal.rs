@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why an operation was not done.
+//! Errors from CIB operations.
 
 use crate::acl::{Acl, Note, NoteKind};
 use crate::schema::Issue;
@@ -8,85 +8,62 @@ use crate::{Operation, Version};
 use model::{FeatureSet, LegacyRc};
 use xml::Element;
 
-/// Why an operation was not done. The CIB is as it was.
+/// The reason why an operation failed. The CIB is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// There is no such operation.
     #[error("'{0}' is not a CIB operation")]
     UnknownOperation(String),
-    /// It needs something to work with.
+    /// The operation requires XML input.
     #[error("{0} needs an XML element to work with, and none was given")]
     NoInput(Operation),
-    /// Nobody could read what came out.
+    /// The input or result exceeds the nesting limit.
     #[error("elements would lie in each other more than {limit} levels deep")]
-    TooDeep {
-        /// The most there may be.
-        limit: usize,
-    },
-    /// Nobody has heard of the section.
+    TooDeep { limit: usize },
+    /// The section name is unknown.
     #[error("'{0}' is not a section of the CIB")]
     UnknownSection(String),
-    /// What should be read, changed or replaced is not there.
+    /// The target of the operation does not exist.
     #[error("{operation}: nothing in the CIB matches {what}")]
     NotFound {
-        /// What was to be done.
         operation: Operation,
-        /// To what.
+        /// A description of the target.
         what: String,
     },
-    /// What should be made is there.
+    /// The element to create already exists.
     #[error("<{name}{}> already exists in <{parent}>", .id.as_ref().map(|id| format!(" id=\"{id}\"")).unwrap_or_default())]
     Exists {
-        /// The element.
         name: String,
-        /// Its id.
         id: Option<String>,
-        /// Where.
         parent: String,
-        /// The elements that failed, in the form of the wire.
+        /// The `<failed>` element for the reply.
         failed: Element,
     },
-    /// The XPath cannot be read.
+    /// The XPath cannot be parsed or evaluated.
     #[error("{0}")]
     XPath(xml::XPathError),
     /// The whole CIB cannot be deleted.
     #[error("'{0}' addresses the whole CIB, which cannot be deleted (it can be erased)")]
     WholeCib(String),
-    /// The input was damaged on its way.
+    /// The input does not match the request's digest.
     #[error("the digest of the replacement is {found}, expected {expected}")]
-    Digest {
-        /// What it should be.
-        expected: String,
-        /// What it is.
-        found: String,
-    },
-    /// What is here is newer.
+    Digest { expected: String, found: String },
+    /// The current CIB is newer.
     #[error("version {offered} is older than ours, {current}")]
     Old {
-        /// Ours.
         current: Version,
-        /// What was offered, or would have come out.
+        /// The version of the input or result.
         offered: Version,
     },
-    /// What is here has a lower number perhaps, but is what nodes with quorum have agreed on.
+    /// The current CIB was changed more recently with quorum, although its version may be lower.
     #[error("nodes with quorum have changed ours, {current}, later than version {offered}")]
-    Outvoted {
-        /// Ours.
-        current: Version,
-        /// What was offered.
-        offered: Version,
-    },
-    /// The patch is not good.
+    Outvoted { current: Version, offered: Version },
+    /// The patchset cannot be applied.
     #[error("{0}")]
     Patch(#[from] crate::patch::PatchError),
     /// The CIB would need software newer than ours.
     #[error("the CIB would have feature set {found}, newer than ours, {ours}")]
-    FeatureSet {
-        /// The CIB's.
-        found: String,
-        /// Ours.
-        ours: FeatureSet,
-    },
+    FeatureSet { found: String, ours: FeatureSet },
     /// The result has a schema that the cluster's compatibility level lacks.
     #[error(
         "schema {found} is newer than those of compatibility level {level}; use an older schema, or raise the level with \
@@ -98,58 +75,45 @@ pub enum Refusal {
         /// The cluster's level.
         level: model::CompatLevel,
     },
-    /// The outcome says not which schema it follows.
+    /// The result has no `validate-with`.
     #[error("the CIB would have no 'validate-with'")]
     NoSchema,
-    /// The outcome is not a valid CIB.
+    /// The result fails schema validation.
     #[error("the CIB would not be valid: {}", .issues.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     Invalid {
-        /// What is wrong with it.
         issues: Vec<Issue>,
-        /// It, as far as who asked may see it.
+        /// The invalid result, filtered by the user's ACLs; `None` if none of it is readable.
         cib: Option<Box<Element>>,
     },
-    /// The user may not do (or see) that.
+    /// ACLs deny the request.
     #[error("ACLs do not let user '{user}' do that{}", because(.notes))]
-    Denied {
-        /// Who.
-        user: String,
-        /// What was decided.
-        notes: Vec<Note>,
-    },
-    /// The user may not do all that the patch says.
+    Denied { user: String, notes: Vec<Note> },
+    /// ACLs deny part of a patchset that has a digest.
     #[error(
         "ACLs do not let user '{user}' do all of the patch{}, and the rest of it does not come to its digest, {digest}",
         because(.notes)
     )]
     DeniedPatch {
-        /// Who.
         user: String,
-        /// What should have come out.
+        /// The digest of the expected result.
         digest: String,
-        /// What was decided.
         notes: Vec<Note>,
     },
     /// Not possible inside a transaction.
     #[error("{0} cannot be part of a transaction")]
     NotInTransaction(Operation),
-    /// Not possible for one node alone inside a transaction.
+    /// A command in a transaction is addressed to a single node.
     #[error("{0} for one node ({1}) cannot be part of a transaction")]
     HostInTransaction(Operation, String),
-    /// The input of a commit is no transaction.
+    /// The input of a commit is not a `<cib_transaction>`.
     #[error("there is no <cib_transaction> to commit")]
     NoTransaction,
-    /// Not done here (yet).
+    /// This crate does not implement the operation.
     #[error("{0} is not supported")]
     Unsupported(Operation),
-    /// It follows no schema, or cannot be made to follow a newer one.
+    /// The schema upgrade failed.
     #[error("the schema stays as it is: {trouble}")]
-    Upgrade {
-        /// Why.
-        trouble: Trouble,
-        /// What happened on the way.
-        events: Vec<Event>,
-    },
+    Upgrade { trouble: Trouble, events: Vec<Event> },
     /// The newest schema is already in use.
     #[error("the schema {0} is the newest")]
     SchemaUnchanged(String),
@@ -165,7 +129,7 @@ impl Refusal {
         Refusal::Denied { user: acl.user().to_owned(), notes }
     }
 
-    /// What was decided by ACLs.
+    /// Returns the ACL decisions behind a denial; empty for other errors.
     pub fn notes(&self) -> &[Note] {
         match self {
             Refusal::Denied { notes, .. } | Refusal::DeniedPatch { notes, .. } => notes,
@@ -173,7 +137,7 @@ impl Refusal {
         }
     }
 
-    /// The number that travels.
+    /// Returns the code to send in a reply.
     pub fn rc(&self) -> LegacyRc {
         match self {
             Refusal::NoInput(_)
@@ -206,7 +170,7 @@ impl Refusal {
         }
     }
 
-    /// What goes with the number in a reply.
+    /// Returns the XML to send with the error code, if any.
     pub fn output(&self) -> Option<Element> {
         match self {
             Refusal::Exists { failed, .. } => Some(failed.clone()),

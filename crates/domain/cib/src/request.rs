@@ -1,45 +1,42 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A request as the operations see it.
+//! CIB requests, and their parsing from messages.
 
 use crate::{CallOptions, Operation, Refusal};
 use xml::Element;
 
-/// Who wants a change: it is written into the CIB.
+/// The originator of a change, recorded in the CIB's `update-*` attributes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
     /// The node that the request came in on.
     pub node: Option<String>,
-    /// What the client calls itself.
+    /// The client's self-reported name.
     pub client: Option<String>,
-    /// On whose behalf.
+    /// The user whose ACLs apply.
     pub user: Option<String>,
 }
 
-/// What is asked for.
+/// A CIB operation with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// What to do.
     pub operation: Operation,
     /// A section's name, or an XPath with [`CallOptions::XPATH`].
     pub section: Option<String>,
-    /// How to do it.
     pub options: CallOptions,
-    /// With what.
+    /// The XML payload (`cib_calldata`).
     pub input: Option<Element>,
-    /// The node that is to do it alone (none of a transaction's may have one).
+    /// The only node that should execute the request. Not allowed inside a transaction.
     pub host: Option<String>,
-    /// What the digest of the input must be.
+    /// The expected digest of the input.
     pub digest: Option<String>,
-    /// The version is that of the input, not raised (a copy of another node's CIB).
+    /// Whether to keep the input's version instead of incrementing it, as in a sync from a peer.
     pub keeps_version: bool,
     /// The newest schema that all nodes know, for an upgrade.
     pub schema_max: Option<String>,
-    /// Who wants it.
     pub origin: Origin,
 }
 
 impl Request {
-    /// A request with nothing but an operation.
+    /// Creates a request with no section, options or input.
     pub fn new(operation: Operation) -> Request {
         Request {
             operation,
@@ -54,34 +51,34 @@ impl Request {
         }
     }
 
-    /// In a section.
+    /// Restricts the request to a section.
     #[must_use]
     pub fn section(mut self, section: &str) -> Request {
         self.section = Some(section.to_owned());
         self
     }
 
-    /// At what an XPath finds.
+    /// Targets the matches of an XPath.
     #[must_use]
     pub fn xpath(self, xpath: &str) -> Request {
         self.section(xpath).with(CallOptions::XPATH)
     }
 
-    /// With input.
+    /// Sets the XML payload.
     #[must_use]
     pub fn input(mut self, input: Element) -> Request {
         self.input = Some(input);
         self
     }
 
-    /// With further options.
+    /// Adds call options.
     #[must_use]
     pub fn with(mut self, options: CallOptions) -> Request {
         self.options = self.options | options;
         self
     }
 
-    /// From a message of the wire (`<cib_command>`, or what a CIB manager made of one).
+    /// Parses a `<cib_command>`, or a CIB manager's forwarded form of one. Fails on an unknown operation.
     pub fn from_message(message: &Element) -> Result<Request, Refusal> {
         let attr = |name| message.attr(name).map(str::to_owned);
         let name = message.attr("cib_op").unwrap_or_default();

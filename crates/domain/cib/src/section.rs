@@ -4,7 +4,7 @@
 use crate::path::{self, Path};
 use xml::Element;
 
-/// Where every section is, below the root.
+/// The path of each section below the root.
 const SECTIONS: [(&str, &[&str]); 14] = [
     ("cib", &[]),
     ("all", &[]),
@@ -32,13 +32,14 @@ pub fn section_names() -> impl Iterator<Item = &'static str> {
     SECTIONS.iter().map(|(name, _)| *name)
 }
 
-/// A section of a CIB; the root for `None`. `None` if the name is not known, or the section is not there, or there twice.
+/// Returns a section, or the root if `section` is `None`. Returns `None` if it is unknown, missing or
+/// duplicated.
 pub fn find_section<'a>(cib: &'a Element, section: Option<&str>) -> Option<&'a Element> {
     let path = locate(cib, section)?;
     cib.at(&path)
 }
 
-/// Where a section is.
+/// Returns the path of a section.
 pub(crate) fn locate(cib: &Element, section: Option<&str>) -> Option<Path> {
     if cib.name() != "cib" {
         return None;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How the CIB says when it was written.
+//! The timestamp format of `cib-last-written`.
 
 use model::WallTime;
 
-/// The value of `cib-last-written`: `Sun Nov 22 04:39:53 2026`, in the zone that is `utc_offset_secs` east of Greenwich.
+/// Formats `cib-last-written`, such as `Sun Nov 22 04:39:53 2026`, in the zone `utc_offset_secs` east of UTC.
 pub fn last_written(now: WallTime, utc_offset_secs: i32) -> String {
     const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
     const MONTHS: [&str; 12] =

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The version of a CIB: three numbers, the first that differs decides.
+//! CIB version numbers.
 
 use std::fmt;
 use std::num::ParseIntError;
@@ -9,35 +9,34 @@ use xml::Element;
 /// The three attributes, most significant first.
 pub(crate) const FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 
-/// How new a CIB is.
+/// A CIB's version, ordered lexicographically by its fields.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
-    /// Raised by people who want their CIB to win.
+    /// Incremented by an administrator to make a CIB take precedence.
     pub admin_epoch: i32,
-    /// Raised with every change of configuration.
+    /// Incremented by every configuration change.
     pub epoch: i32,
-    /// Raised with every other change; zero again when the configuration changes.
+    /// Incremented by every other change, and reset by a configuration change.
     pub num_updates: i32,
 }
 
 impl Version {
-    /// From its three numbers.
     pub const fn new(admin_epoch: i32, epoch: i32, num_updates: i32) -> Version {
         Version { admin_epoch, epoch, num_updates }
     }
 
-    /// A CIB's. What is missing or no number is zero.
+    /// Reads a CIB's version. Missing or invalid fields are 0.
     pub fn of(cib: &Element) -> Version {
         Version::of_or(cib, 0)
     }
 
-    /// A CIB's, with something else for what is missing or no number.
+    /// Reads a CIB's version, using `missing` for missing or invalid fields.
     pub(crate) fn of_or(cib: &Element, missing: i32) -> Version {
         let field = |name| number(cib, name).unwrap_or(missing);
         Version::new(field(FIELDS[0]), field(FIELDS[1]), field(FIELDS[2]))
     }
 
-    /// A version that is wholly there; `None` otherwise.
+    /// Reads a version; `None` if any field is missing or invalid.
     pub(crate) fn strict(element: &Element) -> Option<Version> {
         Some(Version::new(
             number(element, FIELDS[0])?,
@@ -50,7 +49,7 @@ impl Version {
 impl FromStr for Version {
     type Err = ParseIntError;
 
-    /// As it is displayed; what is missing is zero.
+    /// Parses `admin_epoch.epoch.num_updates`. Omitted fields are 0.
     fn from_str(text: &str) -> Result<Version, ParseIntError> {
         let mut numbers = text.splitn(3, '.').map(str::parse);
         let mut next = || numbers.next().unwrap_or(Ok(0));
@@ -69,7 +68,7 @@ pub(crate) fn number(element: &Element, name: &str) -> Option<i32> {
     element.attr(name)?.trim().parse().ok()
 }
 
-/// Raises one of the numbers; what is missing or no number counts as zero.
+/// Increments a version field. A missing or invalid one counts as 0.
 pub(crate) fn raise(cib: &mut Element, field: &'static str) {
     let next = number(cib, field).unwrap_or(0).saturating_add(1);
     cib.set_attr(field, next);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clients get wrong, by mistake or on purpose: each is refused with its reason, and the CIB is as it was. The same
-//! whether or not the CIB is known to be valid, and inside a transaction as outside.
+//! Tests that invalid requests are rejected with a reason and leave the CIB unchanged, with both full and
+//! incremental validation, and inside and outside transactions.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -62,7 +62,7 @@ fn in_transaction(request: &Request) -> Request {
     Request::new(Operation::CommitTransaction).input(transaction)
 }
 
-/// Refused by the schema with these words, alone and in a transaction.
+/// Asserts a schema violation with this message, alone and in a transaction.
 fn invalid(request: &Request, words: &str) {
     for request in [request.clone(), in_transaction(request)] {
         let refusal = run(&request).unwrap_err();
@@ -177,7 +177,7 @@ fn patches_for_others_and_patches_to_nowhere_say_so() {
             let result = "<change-list/><change-result><x/></change-result>";
             let change = change.to_string().replace("/>", &format!(" position='0'>{result}</change>"));
             if operation == "delete" && path.starts_with("/") {
-                // What is not there need not be deleted any more.
+                // Deleting a missing element succeeds.
                 continue;
             }
             let refusal = run(&patch(&change)).unwrap_err();
@@ -216,7 +216,7 @@ fn nothing_grows_deeper_than_what_can_be_read() {
             );
         }
     }
-    // Nor step by step: the status holds anything, but not anything at all.
+    // The depth limit also applies to a status section that grows step by step.
     let first = Request::new(Operation::Modify).section("status").with(CallOptions::CAN_CREATE);
     let mut cib = run(&first.input(nested(100))).unwrap().cib;
     let mut path = "/cib/status".to_owned();
@@ -249,7 +249,7 @@ fn numbers_that_are_too_large_stay_numbers() {
     assert_eq!(value("value+=-INFINITY"), "-1000000");
     assert_eq!(value("value+="), "1");
     assert_eq!(value(&format!("value+={}", "9".repeat(100_000))), "1000000");
-    // Versions end where their numbers do.
+    // Version fields saturate.
     let last = cib().with_attr("epoch", i32::MAX).with_attr("num_updates", i32::MAX);
     let node = request(Operation::Modify, "nodes", "<node id='1' uname='n1' type='member'/>");
     let outcome = run_on(&last, &node).unwrap();
@@ -321,10 +321,10 @@ fn a_huge_transaction_is_done_in_time_or_not_at_all() {
     };
     let outcome = commit(steps(0..500)).unwrap();
     assert_eq!(outcome.cib.descend(&["configuration", "resources"]).unwrap().children().len(), 502);
-    // The last of many asks for what is there.
+    // The last step creates a duplicate.
     let refusal = commit(steps(0..500).with_child(step(0))).unwrap_err();
     assert_eq!(refusal.rc(), LegacyRc::EEXIST);
-    // A transaction in a transaction is none.
+    // Transactions cannot be nested.
     let nested = Element::new("cib_command").with_attr("cib_op", "cib_commit_transact");
     let nested = nested.with_child(Element::new("cib_calldata").with_child(steps(0..1)));
     let refusal = commit(Element::new("cib_transaction").with_child(nested)).unwrap_err();

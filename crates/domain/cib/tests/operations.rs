@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Operations on a CIB, as a client asks for them: what comes out, with which version, and what is refused.
+//! Tests of the results, versions and errors of CIB operations.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -78,7 +78,7 @@ fn configuration_raises_epoch_and_says_who() {
     ] {
         assert_eq!(outcome.cib.attr(name), Some(value));
     }
-    // The patch speaks of the change, not of who made it.
+    // The patchset omits the origin of the change.
     assert!(!outcome.patch.unwrap().to_string().contains("update-origin"));
 }
 
@@ -246,7 +246,7 @@ fn erase_bump_and_upgrade() {
     let upgraded = run(&Request::new(Operation::Upgrade)).unwrap();
     assert_eq!(upgraded.cib.attr("validate-with"), Some("pacemaker-4.0"));
     assert!(!upgraded.events.is_empty());
-    // As far as all agreed to go; what is there already is no refusal, only nothing new.
+    // The upgrade stops at the agreed schema, and repeating it is a no-op.
     let mut agreed = Request::new(Operation::Upgrade);
     agreed.schema_max = Some("pacemaker-3.10".into());
     let upgraded = run(&agreed).unwrap();
@@ -367,7 +367,7 @@ fn input() -> impl Strategy<Value = Element> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 600, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Whatever is asked for is refused, or done so that who has only the patch comes to the same CIB.
+    /// Every request is either rejected or yields a patchset that reproduces the result.
     #[test]
     fn any_request_is_refused_or_can_be_followed(requests in prop::collection::vec((
         prop::sample::select(vec![Operation::Create, Operation::Modify, Operation::Delete, Operation::Replace, Operation::Erase, Operation::Bump]),

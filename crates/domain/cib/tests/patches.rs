@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patches: whatever two trees, the patch between them leads from the one to the other.
+//! Tests that the patchset between any two trees turns one into the other.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -169,7 +169,7 @@ fn bad_patches_are_refused_by_name() {
         refuse("<diff format='2'><change operation='move' path='/cib/status' position='7'/></diff>")
             .contains("there are fewer elements")
     );
-    // What is gone already needs no deleting.
+    // Deleting a missing element succeeds.
     let gone = "<diff format='2'><change operation='delete' path='/cib/zoo'/></diff>";
     assert!(!apply_unversioned(&parse(OLD), &parse(gone), Escaping::Modern).unwrap().changed);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Sequences of operations on real configurations, under their schemas: one by one or in a transaction they come to the
-//! same; what is refused leaves everything as it was; whoever has only the patches follows; and users under ACLs change
-//! what they may change and nothing else.
+//! Operation sequences on real configurations. Checks that transactions match single requests, that rejected
+//! requests change nothing, that patchsets reproduce the result, and that ACLs allow exactly the permitted
+//! changes.
 
 #![allow(
     clippy::unwrap_used,
@@ -29,7 +29,7 @@ fn digest(cib: &Element) -> String {
     digest_v2(cib, Escaping::Modern)
 }
 
-/// Without what each change writes down about itself.
+/// Strips the bookkeeping attributes that every change updates.
 fn bare(cib: &Element) -> Element {
     let mut bare = cib.clone();
     for name in [
@@ -74,7 +74,7 @@ impl Ground {
         self.examples[*chance.pick(&self.valid)].tree.clone()
     }
 
-    /// What somebody may ask for: mostly what a damaged copy says.
+    /// Returns a random request, usually built from a mutated copy of the CIB.
     fn request(&self, cib: &Element, chance: &mut Chance) -> Request {
         // As it is read: text between elements is no part of a CIB.
         let damaged =
@@ -284,7 +284,7 @@ fn users_change_what_they_may_and_nothing_else() {
     for number in 0..800 {
         let cib = chance.pick(&cibs);
         let request = ground.request(cib, &mut chance);
-        // What the superuser would get is what there is to be judged.
+        // The result for root determines which access is needed.
         let Ok(outcome) = run(cib, &request) else { continue };
         let as_user = |user: &str| {
             let mut request = request.clone();
@@ -294,7 +294,7 @@ fn users_change_what_they_may_and_nothing_else() {
         let shown = || format!("number {number}: {request:?} of {cib}");
         let master = as_user("master").unwrap_or_else(|refusal| panic!("{refusal}; {}", shown()));
         assert_eq!(digest(&bare(&master.cib)), digest(&bare(&outcome.cib)), "{}", shown());
-        // What is put in the place of an element is written, even if it is the like of it; and a patch writes the version.
+        // An XPath replacement is a write even if the content is equal, and a patchset writes the version.
         let is_written = request.operation == Operation::ApplyPatch
             || request.operation == Operation::Replace && request.options.has(CallOptions::XPATH);
         let [reader, writer, nobody] = ["reader", "writer", "nobody"].map(as_user);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB on disk: what a crash, an editor or a bad disk can do to it.
+//! Tests of the CIB store under crashes, manual edits and disk errors.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -42,7 +42,7 @@ fn what_is_written_is_read() {
     let loaded = store.read().unwrap();
     assert_eq!(loaded.source, Source::Live);
     assert_eq!(loaded.warnings, Vec::<String>::new());
-    // The status, the DC and the count of updates belong to the past.
+    // The status, the DC and `num_updates` are not restored.
     assert_eq!(loaded.cib.attr("num_updates"), Some("0"));
     assert_eq!(loaded.cib.attr("dc-uuid"), None);
     assert_eq!(loaded.cib.attr("cib-last-written"), Some(WHEN));
@@ -51,7 +51,7 @@ fn what_is_written_is_read() {
     assert_eq!((signature.len(), signature.trim().len()), (32, 32));
 }
 
-/// Nodes come and go more often than people change anything.
+/// Membership changes are far more frequent than configuration changes.
 #[test]
 fn notes_alone_take_no_backups_place() {
     let (folder, store) = store();
@@ -114,7 +114,7 @@ fn an_edited_file_is_neither_used_nor_overwritten() {
         "{:?}",
         loaded.warnings
     );
-    // What was edited is kept aside, and writing works again.
+    // The edited file is archived, and writing works again.
     assert!(folder.path().join("cib.auto.000/cib.xml").exists());
     store.write(&numbered(3), WHEN).unwrap();
     assert_eq!(store.read().unwrap().cib.attr("epoch"), Some("3"));
@@ -133,7 +133,7 @@ fn a_torn_file_falls_back_to_the_newest_good_backup() {
     let loaded = store.read().unwrap();
     assert_eq!(loaded.cib.attr("epoch"), Some("1"));
     assert_eq!(loaded.warnings.len(), 4, "{:?}", loaded.warnings);
-    // Perhaps somebody was about to write it.
+    // The file may be an unfinished edit, so it is archived.
     let aside = folder.path().join("cib.auto.000/cib.xml");
     assert_eq!(fs::read_to_string(aside).unwrap(), "<cib epoch=\"3\"");
     store.write(&numbered(4), WHEN).unwrap();
@@ -173,11 +173,10 @@ fn a_folder_that_cannot_be_written_is_named() {
     assert!(refusal.starts_with("create /nonexistent/cib/cib.new: "), "{refusal}");
 }
 
-/// Where a run of this program under a limit finds its folder.
+/// The variable that passes the store's directory to the size-limited child process.
 const LIMITED: &str = "SYSTOLE_LIMITED_STORE";
 
-/// The system itself refuses to write more than half of a CIB. (A limit on the size of files is there for everybody; a full
-/// disk would need the right to mount one.)
+/// Makes a real write fail halfway. A file size limit needs no privileges, unlike mounting a full disk.
 #[test]
 fn a_file_that_stays_half_written_leaves_the_old_cib() {
     let large = || {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Upgrades of configurations made at random: what always holds, and what Debian's Pacemaker makes of the same.
+//! Property tests of upgrades, and a comparison with Debian's Pacemaker, on random configurations.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
@@ -20,8 +20,8 @@ use xml::Element;
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// An upgrade never panics; what it comes to follows what it claims, and is no older; to upgrade it again changes
-    /// nothing; and where it goes nowhere, nothing has changed.
+    /// An upgrade never panics, never lowers the schema, gives a valid result and is idempotent. If the
+    /// schema stays the same, so does the CIB.
     #[test]
     fn an_upgrade_keeps_its_word(cib in random_cib::cib(), pick in 0..30usize, claim in 0..26usize) {
         for compat in [CompatLevel::NEWEST, CompatLevel::V2_1_5] {
@@ -74,7 +74,7 @@ fn most_valid_configurations_reach_the_newest_schema() {
 
 const DEBIAN: &str = "/usr/sbin/cibadmin";
 
-/// What a file is after Debian's `cibadmin --upgrade`; none if that refuses.
+/// Returns the result of Debian's `cibadmin --upgrade`; `None` if it fails.
 fn upgraded_by_debian(cib: &Element, folder: &Path) -> Option<Element> {
     let file = folder.join("cib.xml");
     std::fs::write(&file, xml::write_document(cib)).unwrap();
@@ -87,7 +87,7 @@ fn upgraded_by_debian(cib: &Element, folder: &Path) -> Option<Element> {
     output.status.success().then(|| xml::parse(&std::fs::read_to_string(&file).unwrap()).unwrap())
 }
 
-/// Without what says when and by whom.
+/// Strips the time and origin of the last change.
 fn anonymous(mut cib: Element) -> Element {
     for attribute in ["cib-last-written", "update-origin", "update-client", "update-user"] {
         cib.remove_attr(attribute);

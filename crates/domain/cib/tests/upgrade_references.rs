@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every reference of Pacemaker's own tests of schema upgrades (release 3.0.2), found by `SYSTOLE_CORPUS` or beside the
-//! workspace at `../shared/corpus`.
+//! Checks upgrades against the expected outputs of Pacemaker 3.0.2's schema tests, found through
+//! `SYSTOLE_CORPUS` or at `../shared/corpus`.
 //!
-//! A case `xml/NAME.xml` is taken through the steps of one series, and after each the outcome is compared with
-//! `ref/NAME.ref-N`, N being the last number in the name of Pacemaker's transform (`upgrade-3.10-4.xsl`: 4). Ours has
-//! the same steps under the same names, three for `test-2` (0, 1, 2: to 3.0) and six for `test-3` (0 to 4 and 99: to
-//! 4.0). `ref.err/NAME.ref.err-N` is what a step says. The last reference of a case is what its upgrade comes to.
+//! Each `xml/NAME.xml` runs through one pipeline. The result of each step is compared with `ref/NAME.ref-N`,
+//! and its messages with `ref.err/NAME.ref.err-N`, where N is the last number in the transform's name (4 for
+//! `upgrade-3.10-4.xsl`). `test-2` has steps 0 to 2 (to 3.0), and `test-3` has 0 to 4 and 99 (to 4.0). The
+//! last reference is the final result.
 //!
-//! Compared are trees with the order of attributes, without text between elements. Between steps the marks are left out,
-//! with which Pacemaker's transforms tell the next ones what was changed and dropped: it marks what is original, ours
-//! what is not.
+//! Trees are compared with attribute order and without text. Temporary markers are ignored, because Pacemaker
+//! marks original elements and we mark the others.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 

@@ -1,38 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a user may do with every element of a CIB, to be shown to people.
+//! Annotates every element of a CIB with a user's access level, for display.
 
 use super::Acl;
 use super::marks::{Marks, Rights, Verdict};
 use xml::Element;
 
-/// What may be done with an element and its attributes.
+/// A user's access to an element and its attributes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Level {
-    /// Read and changed.
     Writable,
-    /// Read only.
     Readable,
-    /// Nothing.
     Denied,
 }
 
-/// The level of an element, and of the elements in it, in order.
+/// The access levels of an element and its descendants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Annotated {
-    /// Its own.
     pub level: Level,
-    /// Those of its child elements.
+    /// The annotations of the child elements, in document order.
     pub children: Vec<Annotated>,
 }
 
-/// The levels of all elements of a tree.
+/// Computes the access level of every element of a tree.
 pub fn annotate(acl: &Acl, root: &Element) -> Annotated {
     let marks = (!acl.is_empty()).then(|| Marks::of(acl, root));
     Annotator { marks, chain: Vec::new(), path: Vec::new() }.element(root, Rights::default())
 }
 
 struct Annotator<'a> {
-    /// None if nothing is allowed at all.
+    /// `None` if the user has no permissions.
     marks: Option<Marks<'a>>,
     chain: Vec<&'a Element>,
     path: Vec<usize>,

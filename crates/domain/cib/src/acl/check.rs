@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a change is a user's to make.
+//! Checks a change against a user's ACLs by comparing the old and new trees. Shared subtrees are skipped.
 //!
-//! Old and new tree are compared; every difference takes its right: an attribute set, changed or removed that to write
-//! its element; an element (or comment) removed that to write it; one made that to write it, or none for scaffolding.
-//! To move takes none. What both trees share is not looked at.
+//! Setting, changing or removing an attribute requires write access to its element. Removing or creating an
+//! element or comment requires write access to it, except for creating scaffolding. Moves require no access.
 
 use super::marks::{Mark, Marks, Rights, Verdict};
 use super::{Acl, Note, NoteKind};
@@ -12,29 +11,29 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use xml::{Element, Node};
 
-/// How a change was made: it says by which tree elements are judged.
+/// The kind of change, which determines whether permissions are matched against the old or the new tree.
 #[derive(Clone, Debug)]
 pub(crate) enum Change {
-    /// To elements in their places, so they are what they were before. What is removed at these places is removed, even if
-    /// the like of it is there afterwards; what is written at those places is written, even with what was there before.
-    /// `merged` is what is made by merging, attribute by attribute.
+    /// An in-place edit, matched against the old tree. Paths in `removed` and `written` require write access
+    /// even if the result there is identical. `merged` is set if new elements were built by merging, one
+    /// attribute at a time.
     InPlace { removed: Vec<Path>, written: Vec<Path>, merged: bool },
-    /// By putting something else in the place of an element. What is in it is judged as it is then (so an element can be
-    /// made one's own by what it is called; Pacemaker decides so, and all nodes must decide alike).
+    /// A replacement of the element at `at`, matched against the new tree. A user can thus gain access to an
+    /// element by the name they give it. Pacemaker behaves this way, and all nodes must agree.
     Replaced { at: Path },
 }
 
 impl Change {
-    /// In place, and this is removed.
+    /// Returns an in-place change that removes these paths.
     pub fn removing(removed: Vec<Path>) -> Change {
         Change::InPlace { removed, written: Vec::new(), merged: false }
     }
 }
 
-/// No more decisions than this are told.
+/// The maximum number of decisions recorded.
 const MAX_NOTES: usize = 1_000;
 
-/// Whether a user may turn `old` into `new`, and what was decided on the way.
+/// Returns whether the user may change `old` into `new`, and the individual decisions.
 pub(crate) fn check(acl: &Acl, old: &Element, new: &Element, change: &Change) -> (bool, Vec<Note>) {
     let (removed, written, replaced) = match change {
         Change::InPlace { removed, written, .. } => (removed.as_slice(), written.as_slice(), None),
@@ -63,7 +62,7 @@ pub(crate) fn check(acl: &Acl, old: &Element, new: &Element, change: &Change) ->
     (checker.allowed, checker.notes)
 }
 
-/// A place in a tree: the elements that lead to it, and their positions.
+/// A location in a tree: the elements from the root down, and their child positions.
 #[derive(Clone)]
 struct At<'a> {
     chain: Vec<&'a Element>,
@@ -99,7 +98,7 @@ impl<'a> At<'a> {
     }
 }
 
-/// The rights to what was there before, and (with all marks there are) to what is made below it.
+/// The rights to existing content, and the rights to content created below it (from all applicable marks).
 #[derive(Clone, Copy, Default)]
 struct Judged {
     present: Rights,
@@ -114,14 +113,15 @@ struct Checker<'a> {
     replaced: Option<&'a [usize]>,
     merged: bool,
     allowed: bool,
-    /// All differences have been seen; what was made is judged (in a replacement: once more, as Pacemaker does and logs).
+    /// Set in the final pass, which checks creations. For a replacement this is their second check, as in
+    /// Pacemaker's logs.
     finishing: bool,
     notes: Vec<Note>,
-    /// What was made, to be judged when all else is done, with the rights above it.
+    /// Creations to check in the final pass, each with its inherited rights.
     made: Vec<(Made<'a>, Rights)>,
 }
 
-/// Something that was not there before.
+/// A newly created node.
 #[derive(Clone)]
 enum Made<'a> {
     Element(At<'a>),
@@ -177,7 +177,7 @@ impl<'a> Checker<'a> {
     fn children(&mut self, old_at: &At<'a>, new_at: &At<'a>, judged: Judged) {
         let (Some(old), Some(new)) = (old_at.element(), new_at.element()) else { return };
         let pairs = self.pairs(old, new, &old_at.path);
-        // What is the same before and after needs no look.
+        // Skip the unchanged prefix and suffix.
         let (olds, news) = (pairs.begin..pairs.old_end, pairs.begin..pairs.new_end);
         for (index, node) in olds.clone().zip(old.children().range(olds)) {
             match (node, pairs.new_of_old.get(&index)) {
@@ -209,7 +209,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// The removal, or a change, of what is at a place of the old tree.
+    /// Requires write access to the node at `place` in the old tree.
     fn take_write_at(&mut self, old: &'a Element, place: &[usize]) {
         let mut at = At::root(old);
         let mut rights = Rights::default().below(self.old_marks.on(&at.chain, &at.path));
@@ -228,7 +228,7 @@ impl<'a> Checker<'a> {
         let mark = if self.in_place() {
             self.old_marks.on(&old_at.chain, &old_at.path)
         } else {
-            // It is judged as if it were in its new parent still.
+            // Check it as if it were still a child of the new parent.
             let mut chain = new_parent.chain.clone();
             chain.extend(old_at.element());
             self.new_marks.on_pattern(&chain) | self.old_marks.on_found(&old_at.path)
@@ -244,7 +244,7 @@ impl<'a> Checker<'a> {
         let Some(element) = at.element() else { return };
         let rights = above.below(self.new_marks.on(&at.chain, &at.path));
         if self.merged && self.acl.is_empty() {
-            // To set an attribute takes some right, even where any would do.
+            // A user without any permission cannot set attributes, even on scaffolding.
             for attribute in element.attributes() {
                 self.take_write(&at, Some(attribute.name()), rights);
             }
@@ -279,7 +279,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// What was refused the first time is not there the second time.
+    /// Whether this is the second check of a replacement, which does not report denials again.
     fn is_repetition(&self) -> bool {
         self.finishing && !self.in_place()
     }
@@ -289,7 +289,7 @@ impl<'a> Checker<'a> {
         self.decide(address, rights.below(Mark::default()).write);
     }
 
-    /// Says no if an element is not to be written.
+    /// Records a denial unless the element is writable.
     fn take_write(&mut self, at: &At<'a>, attribute: Option<&str>, rights: Rights) {
         let suffix = attribute.map(|name| format!("[@{name}]")).unwrap_or_default();
         self.decide(|| at.address() + &suffix, rights.write);
@@ -326,19 +326,19 @@ fn scaffolding(described: &str) -> String {
     format!("Creation of {name} scaffolding with {id} is implicitly allowed")
 }
 
-/// Which child of the old element is which of the new one, where they are not the same anyway.
+/// The pairing of old and new children, outside their shared prefix and suffix.
 struct Pairs {
     new_of_old: BTreeMap<usize, usize>,
     news_paired: BTreeSet<usize>,
-    /// Children before this are the same in both.
+    /// The length of the shared prefix.
     begin: usize,
-    /// So are the old ones from here on, and the new ones from there on.
+    /// The start of the shared suffix among the old children; `new_end` is its start among the new ones.
     old_end: usize,
     new_end: usize,
 }
 
 impl Checker<'_> {
-    /// Children of one name and id go together, in their order. Those both share are the same anyway.
+    /// Pairs unshared children by name and ID, in document order.
     fn pairs(&self, old: &Element, new: &Element, path: &[usize]) -> Pairs {
         let (olds, news) = (old.children(), new.children());
         let begin = olds.shared_begin(news);
@@ -371,7 +371,7 @@ impl Checker<'_> {
         pairs
     }
 
-    /// By what a child is told from others. Comments of a replacement have to be in the same place.
+    /// Returns the key for pairing a child. In a replacement, a comment's key includes its position.
     fn key<'n>(&self, node: &'n Node, index: usize) -> Option<Key<'n>> {
         match node {
             Node::Element(element) => Some(Key::Element(element.name(), element.id())),
@@ -382,8 +382,8 @@ impl Checker<'_> {
     }
 }
 
-/// Whether the children are the same ones in the same places, but that some have no id any more. `within` are those that
-/// are not the same in memory.
+/// Whether the children match by position, except that some have lost their ID. `within` is the unshared
+/// range.
 fn only_ids_removed(old: &Element, new: &Element, within: Range<usize>) -> bool {
     let mut removed = false;
     let mut same = |(old, new): (&Node, &Node)| match (old, new) {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a user can see of a CIB.
+//! Filters a CIB down to the parts that a user may read.
 
 use super::Acl;
 use super::marks::{Marks, Rights, Verdict};
 use xml::{Element, Node};
 
-/// The parts of a tree that a user may read; `None` if that is nothing at all. Elements that only lead to something
-/// readable are there with their `id` alone. What is seen whole is shared with the original.
+/// Returns the readable parts of a tree, or `None` if there are none. Unreadable ancestors of readable
+/// elements keep only their `id`. Fully readable subtrees are shared with the original.
 pub(crate) fn filter(acl: &Acl, root: &Element) -> Option<Element> {
     if acl.is_empty() {
         return None;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The marks that permissions lay on elements, and what follows from them for those below.
+//! The marks that permissions put on elements, and their inheritance by descendants.
 
 use super::Acl;
 use super::permission::Selector;
@@ -28,20 +28,20 @@ impl BitOr for Mark {
     }
 }
 
-/// What an element may be used for, and on whose word.
+/// An access decision and its origin.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Nothing was said of it or those above.
+    /// No permission applies to the element or its ancestors.
     #[default]
     Unsaid,
     Allowed,
-    /// Said of the element itself.
+    /// Denied on the element itself.
     Denied,
-    /// Said of one above.
+    /// Denied on an ancestor.
     ParentDenied,
 }
 
-/// What may be done to an element.
+/// The effective read and write access to an element.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Rights {
     pub read: Verdict,
@@ -49,7 +49,7 @@ pub(super) struct Rights {
 }
 
 impl Rights {
-    /// Those of a child with these marks.
+    /// Returns the rights of a child that has these marks.
     pub fn below(self, mark: Mark) -> Rights {
         let inherited = |verdict| if verdict == Verdict::Denied { Verdict::ParentDenied } else { verdict };
         if mark.has(Mark::DENY) {
@@ -63,10 +63,10 @@ impl Rights {
     }
 }
 
-/// The marks of one user on one tree. Only expressions that are more than patterns are searched for, once.
+/// One user's marks on one tree. XPaths that are not simple patterns are evaluated once, up front.
 pub(super) struct Marks<'a> {
     acl: &'a Acl,
-    /// For every permission, the places that were found for it.
+    /// The matching paths of each permission.
     found: Vec<BTreeSet<Vec<usize>>>,
 }
 
@@ -76,7 +76,8 @@ impl<'a> Marks<'a> {
             Selector::Pattern(_) | Selector::Nothing => BTreeSet::new(),
             Selector::XPath(xpath) => match xpath.select(root) {
                 Ok(selected) => selected.iter().map(|one| one.nearest_element().0.to_vec()).collect(),
-                // What takes too long to find is denied whole, if it is to be denied, and not allowed otherwise.
+                // Fail closed if evaluation exceeds its work limit: a denial covers the whole CIB, a grant
+                // nothing.
                 Err(_) if permission.mark.has(Mark::DENY) => BTreeSet::from([Vec::new()]),
                 Err(_) => BTreeSet::new(),
             },
@@ -84,17 +85,17 @@ impl<'a> Marks<'a> {
         Marks { acl, found: found.collect() }
     }
 
-    /// The marks on the last of a chain from the root, which is at that path.
+    /// Returns the marks on the last element of `chain`, which is at `path`.
     pub fn on(&self, chain: &[&Element], path: &[usize]) -> Mark {
         self.on_pattern(chain) | self.on_found(path)
     }
 
-    /// Those by patterns alone, wherever it is.
+    /// Returns only the marks from patterns, which do not depend on position.
     pub fn on_pattern(&self, chain: &[&Element]) -> Mark {
         self.sum(|selector, _| matches!(selector, Selector::Pattern(pattern) if pattern.selects(chain)))
     }
 
-    /// Those by expressions alone, whatever it is.
+    /// Returns only the marks from evaluated XPaths, which depend only on position.
     pub fn on_found(&self, path: &[usize]) -> Mark {
         self.sum(|_, found| found.contains(path))
     }

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who may read and change what (ACLs).
+//! Access control lists: a user's permissions, read filtering and write checks. The caller authenticates the
+//! user and supplies group memberships.
 //!
-//! Decides: which permissions a user has, what of a CIB they can see, and whether a change is theirs to make. Given: the
-//! CIB whose `acls` section counts, a user's name, and who is a member of which group. Leaves to others: who a client
-//! really is (the daemon), and what an operation does.
-//!
-//! A permission lays a mark (read, write or deny) on the elements it selects; what is not marked has what its nearest
-//! marked ancestor has, and nothing if there is none. Of several marks on one element deny counts before write, and write
-//! before read. Attributes and comments have no marks of their own. To make an element takes the right to write it, but
-//! for mere scaffolding: elements with no attribute but an `id`, outside of the `acls` section. See Pacemaker Explained,
-//! "Access Control Lists".
+//! A permission marks the elements it selects as read, write or deny. Unmarked elements inherit from their
+//! nearest marked ancestor; the default is no access. On one element, deny overrides write, and write
+//! overrides read. Attributes and comments have no marks of their own. Creating an element requires write
+//! access to it, except for scaffolding: elements outside the `acls` section with no attribute other than
+//! `id`. See Pacemaker Explained, "Access Control Lists".
 
 mod annotate;
 mod check;
@@ -39,22 +36,22 @@ use xml::Element;
 /// The account that Pacemaker's own daemons run under.
 const DAEMON_USER: &str = "hacluster";
 
-/// Whether ACLs can concern a user at all: not the superuser, nor the daemons' own account, nor nobody in particular.
+/// Whether ACLs apply to a user. They do not apply to `root`, `hacluster` or an empty user name.
 pub fn is_restricted(user: &str) -> bool {
     !user.is_empty() && user != "root" && user != DAEMON_USER
 }
 
-/// What a user may do.
+/// A user's permissions.
 #[derive(Clone, Debug)]
 pub struct Acl {
     user: String,
     permissions: Vec<Permission>,
-    /// Not everything that decides is known yet, so nothing is allowed.
+    /// Set if a group has not been looked up yet, which denies all access.
     unknown: bool,
 }
 
 impl Acl {
-    /// The permissions of a user by the `acls` section of a CIB, whether or not they are enforced.
+    /// Collects a user's permissions from the `acls` section, regardless of `enable-acl`.
     pub fn of(cib: &Element, user: &str, groups: &Groups) -> Acl {
         let mut acl = Acl { user: user.to_owned(), permissions: Vec::new(), unknown: false };
         let Some(section) = section(cib) else { return acl };
@@ -76,13 +73,12 @@ impl Acl {
         acl
     }
 
-    /// The permissions to be enforced for what a user asks; `None` if there is nothing to enforce.
+    /// Returns the permissions to enforce; `None` if ACLs are disabled or the user is unrestricted.
     pub(crate) fn enforced(cib: &Element, user: Option<&str>, facts: &Facts) -> Option<Acl> {
         let user = user.filter(|user| is_restricted(user))?;
         is_enabled(cib, facts).then(|| Acl::of(cib, user, &facts.groups))
     }
 
-    /// Whose they are.
     pub fn user(&self) -> &str {
         &self.user
     }
@@ -92,7 +88,7 @@ impl Acl {
     }
 }
 
-/// The one `acls` section. More than one is none.
+/// Returns the `acls` section; `None` unless there is exactly one.
 fn section(cib: &Element) -> Option<&Element> {
     let mut sections = find_section(cib, Some("configuration"))?.elements_named("acls");
     sections.next().filter(|_| sections.next().is_none())

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is said of decisions, in the words that Pacemaker's logs have for them.
+//! Log messages for ACL decisions, worded as in Pacemaker.
 
 use std::fmt;
 
-/// Which decision was made. By these names logs can be asked for (`PCMK_trace_functions`).
+/// The kind of an ACL decision, selectable with `PCMK_trace_functions`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoteKind {
-    /// Whether something may be used.
+    /// An access check.
     Check,
-    /// Whether something may be made.
+    /// A creation check.
     Creation,
 }
 
@@ -22,12 +22,10 @@ impl NoteKind {
     }
 }
 
-/// One decision.
+/// The log message for one ACL decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// Which.
     pub kind: NoteKind,
-    /// In words.
     pub text: String,
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! XPaths that can be decided for one element by looking at it and its ancestors alone.
+//! XPaths that can be matched against an element using only the element and its ancestors.
 //!
-//! Nearly all that ACLs use are such: names from the root (`/cib/status`), names anywhere (`//primitive`), with conditions
-//! on attributes (`//nvpair[@name='target-role' and @value]`). A change of one operation result in a large CIB must not
-//! cost a search through all of it, so these are not searched for: they are compared with what was changed.
+//! Nearly all ACLs use this subset: absolute paths (`/cib/status`), descendants (`//primitive`) and attribute
+//! predicates (`//nvpair[@name='target-role' and @value]`). Matching them against the changed elements avoids
+//! searching a large CIB for every operation result.
 
 use xml::Element;
 
-/// Such an XPath. It selects what the expression selects, to the element.
+/// A parsed pattern, which selects exactly the same elements as its XPath.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Pattern {
     steps: Vec<Step>,
@@ -30,7 +30,7 @@ struct Condition {
 }
 
 impl Pattern {
-    /// Reads an expression; `None` if it is not of this sort (or not an XPath at all).
+    /// Parses an expression; `None` if it is invalid or outside the subset.
     pub fn parse(text: &str) -> Option<Pattern> {
         let mut rest = text.trim();
         let mut steps: Vec<Step> = Vec::new();
@@ -52,13 +52,13 @@ impl Pattern {
         (!steps.is_empty()).then_some(Pattern { steps })
     }
 
-    /// Whether it selects the last of `chain`, which leads from the root to it.
+    /// Whether the pattern selects the last element of `chain`, which starts at the root.
     pub fn selects(&self, chain: &[&Element]) -> bool {
         leads(&self.steps, chain)
     }
 }
 
-/// Whether steps lead to the last of a chain. Tries the places for each `//`; there are few of either.
+/// Whether the steps match `chain`. Backtracks at each `//`, which is cheap because both are short.
 fn leads(steps: &[Step], chain: &[&Element]) -> bool {
     let (Some((step, before)), Some((element, ancestors))) = (steps.split_last(), chain.split_last()) else {
         return steps.is_empty() && chain.is_empty();
@@ -122,7 +122,7 @@ fn condition(text: &str) -> Option<(Condition, &str)> {
     Some((Condition { attribute, value: Some(value.to_owned()) }, rest))
 }
 
-/// A plain name: what XPath could take for something else (prefixes, functions, axes) is left to XPath.
+/// Parses a plain name. Prefixes, functions and axes are left to the full XPath engine.
 fn name(text: &str) -> Option<(&str, &str)> {
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
     let end = text.find(|c| !plain(c)).unwrap_or(text.len());
@@ -137,7 +137,7 @@ fn name(text: &str) -> Option<(&str, &str)> {
 mod tests {
     use super::*;
 
-    /// The places of all elements that a pattern selects.
+    /// Returns the paths of all elements that a pattern selects.
     fn selected(pattern: &Pattern, root: &Element) -> Vec<Vec<usize>> {
         fn walk(
             pattern: &Pattern,

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One permission: what it allows or denies, and how it selects elements.
+//! Parses `acl_permission` elements into an access mark and a selector.
 
 use super::marks::Mark;
 use super::pattern::Pattern;
 use std::fmt::Write;
 use xml::{Element, XPath};
 
-/// A permission as it is applied.
+/// A parsed `acl_permission`.
 #[derive(Clone, Debug)]
 pub(super) struct Permission {
     pub mark: Mark,
     pub selector: Selector,
 }
 
-/// How elements are selected.
+/// The elements that a permission applies to.
 #[derive(Clone, Debug)]
 pub(super) enum Selector {
-    /// By themselves and their ancestors, which needs no search.
+    /// Matched against an element and its ancestors, without a search.
     Pattern(Pattern),
-    /// By an expression that has to be searched for.
+    /// Evaluated over the whole tree.
     XPath(XPath),
-    /// By something that is no expression: nothing.
+    /// An invalid expression, which selects nothing.
     Nothing,
 }
 
-/// The permissions of a user or group: those of the roles it names, and (as old configurations have it) its own.
+/// Returns the permissions of a user or group: those of its roles and, in old configurations, its own.
 pub(super) fn of_holder<'a>(
     holder: &'a Element,
     acls: &'a Element,
@@ -42,7 +42,7 @@ pub(super) fn of_holder<'a>(
     })
 }
 
-/// Reads an `acl_permission`. One that cannot be understood is as if it were not there.
+/// Parses an `acl_permission`; `None` if it is malformed.
 fn read(element: &Element) -> Option<Permission> {
     let mark = match element.attr("kind")? {
         "read" => Mark::READ,

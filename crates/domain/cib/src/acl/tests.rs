@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What users see and may do, by examples: every operation, as users with different roles.
+//! Tests of read filtering and of every operation, for users with different roles.
 
 use super::{Facts, Groups, Note, NoteKind, group_names};
 use crate::{CallOptions, Context, Operation, Refusal, Request, patch, perform, query};
@@ -116,7 +116,7 @@ fn nothing_is_enforced_unless_acls_are_enabled() {
         let seen = query(&cib, &as_user(Request::new(Operation::Query), "stranger"), &context());
         assert_eq!(seen.is_err(), enforced, "{value}");
     }
-    // A rule can say from when on they are.
+    // A rule can enable ACLs from a given date.
     let rule =
         r#"<rule id="r"><date_expression id="d" operation="gt" start="2030-01-01"/></rule><nvpair id="e""#;
     let cib = xml::parse(&cib().to_string().replace(r#"<nvpair id="e""#, rule)).unwrap();

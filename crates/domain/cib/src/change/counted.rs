@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The part of a change for which Pacemaker's nodes raise the CIB's version.
 //!
-//! Before 2.1.8 they overlook some added elements. The version is part of the digest, so we overlook the same while such
-//! nodes are in the cluster. Without them every change counts: nodes compare CIBs by their versions.
+//! Before 2.1.8 they overlook some added elements. The version is part of the digest, so we overlook the same
+//! while such nodes are in the cluster. Without them every change counts: nodes compare CIBs by their
+//! versions.
 
 use super::{Touched, create, input, modify};
 use crate::{CallOptions, Context, Operation, Request};
 use xml::{Element, Node};
 
-/// Returns what counts for the version, of a change that has made `new` of `old` and touched this much.
+/// Returns the part of `touched` that counts for the version.
 pub(crate) fn counted(
     old: &Element,
     new: &Element,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Create: adds what must not be there yet.
+//! The create operation: adds elements that must not exist yet.
 
 use super::merge::created;
 use super::modify::in_section;
@@ -12,7 +12,7 @@ pub(super) fn create(cib: &Element, request: &Request, context: &Context) -> Res
     let mut input = required_input(request, context.compat)?;
     let section = request.section.as_deref();
     let Some(section) = section.filter(|_| !is_modification(section, &input)) else {
-        // Without a section, it has always been a modification.
+        // Without a section, create acts as modify.
         return in_section(cib, request, None, &input, context);
     };
     if !context.compat.has_reworked_cib_operations() {
@@ -24,7 +24,7 @@ pub(super) fn create(cib: &Element, request: &Request, context: &Context) -> Res
     } else {
         vec![input.into()]
     };
-    // Nothing to make is no change, wherever it would go.
+    // Empty input is a no-op, even for an unknown section.
     if made.is_empty() {
         return Ok(cib.clone());
     }
@@ -38,7 +38,7 @@ pub(super) fn create(cib: &Element, request: &Request, context: &Context) -> Res
     Ok(new)
 }
 
-/// Whether a creation is for no section.
+/// Whether a create request targets the whole CIB, and so acts as a modify request.
 pub(super) fn is_modification(section: Option<&str>, input: &Element) -> bool {
     let whole = |section: &str| section.eq_ignore_ascii_case("all") || section.eq_ignore_ascii_case("cib");
     section.is_none_or(whole) || input.name() == "cib"
@@ -68,7 +68,7 @@ fn add(parent: &mut Element, node: &Node) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Pacemaker before 2.1.8 makes elements of comments that it adds, by the name that comments go by.
+/// Turns comments into `<comment>` elements, as Pacemaker before 2.1.8 does when it adds them.
 fn with_named_comments(element: &Element) -> Element {
     let children = element.children().iter().map(|node| match node {
         Node::Element(child) => with_named_comments(child).into(),
@@ -79,7 +79,7 @@ fn with_named_comments(element: &Element) -> Element {
     element.without_children().with_children(children)
 }
 
-/// The report that goes with the refusal.
+/// Builds the `<failed>` element for the error reply.
 fn failed(element: &Element) -> Element {
     let mut update = Element::new("failed_update").with_child(element.clone());
     update.set_attr_opt("id", element.id());
@@ -89,7 +89,7 @@ fn failed(element: &Element) -> Element {
     Element::new("failed").with_child(update)
 }
 
-/// An attribute `replace` was an instruction once and is still not stored.
+/// Strips the `replace` attribute, a legacy directive that is never stored.
 fn without_replace(element: &Element) -> Element {
     if !element.descendants().any(|element| element.attr("replace").is_some()) {
         return element.clone();

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Delete: removes the first element that has the input's name and attributes. What is gone already is no error.
+//! The delete operation: removes the first element with the input's name and attributes. No match is not an
+//! error.
 
 use super::{remove, required_input, targets};
 use crate::path;
@@ -20,7 +21,7 @@ pub(super) fn delete(cib: &Element, request: &Request, context: &Context) -> Res
         for child in input.children() {
             match child {
                 Node::Element(child) => remove_first(&mut new, &place, child),
-                // A comment was the description of any comment.
+                // At these levels, a comment in the input matches any comment.
                 Node::Comment(_) if !context.compat.has_reworked_cib_operations() => {
                     remove_first_comment(&mut new, &place)
                 }
@@ -33,7 +34,7 @@ pub(super) fn delete(cib: &Element, request: &Request, context: &Context) -> Res
     Ok(new)
 }
 
-/// The first below the place, never the place itself.
+/// Removes the first matching descendant of `place`, never `place` itself.
 fn remove_first(cib: &mut Element, place: &[usize], search: &Element) {
     let Some(root) = cib.at(place) else { return };
     let has_all = |element: &Element| {

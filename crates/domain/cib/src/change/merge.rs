@@ -7,21 +7,21 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Ids, Name, Node};
 
-/// How values are set.
+/// The treatment of increment expressions in attribute values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Values {
-    /// As they are.
+    /// Values are stored verbatim.
     Literal,
-    /// `x++` and `x+=5` as a value of `x` add to what is there.
+    /// `x++` and `x+=5` as the value of `x` add to its existing value.
     Counted,
-    /// And where nothing is there, to zero.
+    /// Like `Counted`, and a missing attribute counts as zero.
     CountedFromZero,
-    /// The same, and children are told from each other by `id` alone.
+    /// Like `CountedFromZero`, and children are matched by `id` only.
     CountedFromZeroById,
 }
 
 impl Values {
-    /// As a request wants them. Before 2.1.8, values were always counted.
+    /// Returns the mode for a request. Before 2.1.8, increments were always expanded.
     pub(super) fn of(request: &Request, context: &Context) -> Values {
         if !context.compat.expands_scores_on_request() {
             Values::CountedFromZero
@@ -33,7 +33,7 @@ impl Values {
     }
 }
 
-/// The target with the update merged into it; `None` if that changes nothing. What is not changed stays shared.
+/// Merges `update` into a copy of `target`; `None` if nothing changes. Unchanged subtrees stay shared.
 pub(super) fn merged(target: &Element, update: &Element, values: Values) -> Option<Element> {
     let mut out: Option<Element> = None;
     let mut changes: Vec<(Name, Cow<'_, str>)> = Vec::new();
@@ -59,7 +59,7 @@ pub(super) fn merged(target: &Element, update: &Element, values: Values) -> Opti
     out
 }
 
-/// Who a child is: its name, and its `id` or `id-ref`; those without either match any child of the name.
+/// A child's name, and its `id` or `id-ref`. A key with neither matches any child of that name.
 type Key<'a> = (&'a str, Option<(&'static str, &'a str)>);
 
 fn key(element: &Element, values: Values) -> Key<'_> {
@@ -68,15 +68,15 @@ fn key(element: &Element, values: Values) -> Key<'_> {
     (element.name(), id.or_else(|| id_ref.map(|id| ("id-ref", id))))
 }
 
-/// To merge more children than this, tables are made instead of looking at all children for each.
+/// Above this number of children to merge, an index replaces the linear search.
 const MANY: usize = 16;
 
 /// Index of the target's existing children.
 #[derive(Default)]
 struct Known<'a> {
-    /// The first child for every key that can lead to it.
+    /// The position of the first child that matches each key.
     first: BTreeMap<Key<'a>, usize>,
-    /// Comments, in small letters.
+    /// Comment texts, in lower case.
     comments: BTreeSet<String>,
 }
 
@@ -140,7 +140,7 @@ fn children(target: &Element, out: &mut Option<Element>, update: &Element, value
                         out.children().len() - 1
                     }
                 };
-                // By an `id-ref` that it was given now, it is found from now on.
+                // Index the child under any `id-ref` that the merge gave it.
                 if let Some(known) = &mut known {
                     known.add(child, place);
                 }
@@ -154,12 +154,13 @@ fn has_comment(element: &Element, text: &str) -> bool {
     element.children().iter().any(same)
 }
 
-/// Returns the element that a create operation adds: the input itself. Before 2.1.8, it was merged into nothing.
+/// Returns the element that a create operation adds: the input or, before 2.1.8, its merge into an empty
+/// element.
 pub(super) fn created(input: Element, compat: CompatLevel) -> Element {
     if compat.has_reworked_cib_operations() { input } else { fresh(&input, Values::CountedFromZeroById) }
 }
 
-/// Returns the element that a replace operation inserts: the input itself. Before 2.1.8, its values were counted.
+/// Returns the element that a replace operation inserts: the input, with increments expanded before 2.1.8.
 pub(super) fn replacement(input: Element, compat: CompatLevel) -> Element {
     let counts = |attribute: &xml::Attribute<'_>| counted(attribute.name(), "0", attribute.value()).is_some();
     if compat.expands_scores_on_request()
@@ -199,8 +200,8 @@ fn position(parent: &Element, wanted: Key<'_>) -> Option<usize> {
     }
 }
 
-/// Evaluates `name++` or `name+=n`; `None` for any other value. All nodes must count alike, so `5s` counts as
-/// 5 here, as it does for them.
+/// Evaluates `name++` or `name+=n`; `None` for any other value. Parses `5s` as 5, to agree with Pacemaker
+/// peers.
 fn counted(name: &str, old: &str, value: &str) -> Option<String> {
     let sum = value.strip_prefix(name)?.strip_prefix('+')?;
     let leading_score = |text: &str| lenient::parse_score(text).unwrap_or(Score::ZERO);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The operations: what each makes of a CIB. Versions, checks of the outcome and patches are `perform`'s.
+//! The effect of each operation on a CIB. `perform` adds versioning, validation and patchsets.
 
 mod counted;
 mod create;
@@ -37,23 +37,24 @@ impl Changed {
     }
 }
 
-/// The parts that count as changed, even if their content is the same. They decide which version fields rise, on all nodes alike.
+/// The parts that count as changed, even if their content is the same. They decide which version fields rise,
+/// on all nodes alike.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Touched {
-    /// Anything.
+    /// Any part of the CIB.
     pub any: bool,
     /// The configuration.
     pub configuration: bool,
 }
 
 impl Touched {
-    /// By what was copied: a change copies its way, and nothing else does.
+    /// Compares by pointer: only a write copies an element.
     pub(crate) fn by_copies(old: &Element, new: &Element) -> Touched {
         let same = |a: &Element, b: &Element| a.ptr_eq(b);
         Touched { any: !old.ptr_eq(new), configuration: !both(old, new, same) }
     }
 
-    /// By what is really other than before.
+    /// Compares by content.
     pub(crate) fn by_content(old: &Element, new: &Element) -> Touched {
         Touched { any: old != new, configuration: !both(old, new, |a, b| a == b) }
     }
@@ -67,7 +68,7 @@ fn both(old: &Element, new: &Element, same: impl Fn(&Element, &Element) -> bool)
     }
 }
 
-/// Does what is asked to a copy.
+/// Applies a request to a copy of the CIB.
 pub(crate) fn change(cib: &Element, request: &Request, context: &Context) -> Result<Changed, Refusal> {
     let copied = |new: Element| {
         let touched = Touched::by_copies(cib, &new);
@@ -94,7 +95,7 @@ pub(crate) fn change(cib: &Element, request: &Request, context: &Context) -> Res
     }
 }
 
-/// How an operation makes its changes, which ACLs judge by.
+/// Classifies a request for the ACL check.
 pub(crate) fn seen_by_acl(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Change, Refusal> {
     let removed = match request.operation {
         Operation::Replace => return replace::seen_by_acl(cib, request, compat),
@@ -117,8 +118,8 @@ pub(crate) fn seen_by_acl(cib: &Element, request: &Request, compat: CompatLevel)
     Ok(Change::removing(removed))
 }
 
-/// The input of a request. Of a whole CIB, only the section that was asked for counts (and since 3.0.1, an XPath is the name
-/// of no section).
+/// Returns a request's input. A whole CIB is reduced to the requested section; since 3.0.1, an XPath counts
+/// as an unknown section here.
 pub(crate) fn input(request: &Request, compat: CompatLevel) -> Option<Element> {
     let input = request.input.as_ref()?;
     let Some(section) = request.section.as_deref().filter(|_| input.name() == "cib") else {
@@ -162,12 +163,12 @@ fn targets(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Vec<
     Ok(found)
 }
 
-/// The places of the elements and comments among these.
+/// Returns the paths of the matches that are not attributes.
 fn places(found: Vec<Found>) -> Vec<Path> {
     found.into_iter().filter(|found| found.attribute.is_none()).map(|found| found.path).collect()
 }
 
-/// Takes away what was found.
+/// Removes a matched node or attribute. Returns whether it existed.
 fn remove(cib: &mut Element, found: &Found) -> bool {
     match &found.attribute {
         Some(attribute) => cib.at_mut(&found.path).is_some_and(|element| element.remove_attr(attribute)),
@@ -179,7 +180,7 @@ fn not_found(request: &Request, what: &str) -> Refusal {
     Refusal::NotFound { operation: request.operation, what: what.to_owned() }
 }
 
-/// How people name an element.
+/// Formats an element's name and ID for a message.
 fn described(element: &Element) -> String {
     match element.id() {
         Some(id) => format!("<{} id=\"{id}\">", element.name()),

@@ -19,7 +19,7 @@ pub(super) fn modify(cib: &Element, request: &Request, context: &Context) -> Res
     in_section(cib, request, request.section.as_deref(), &input, context)
 }
 
-/// In the first element, from the section itself on, that has the input's name and id.
+/// Merges the input into the first element with its name and ID, starting at the section element.
 pub(super) fn in_section(
     cib: &Element,
     request: &Request,
@@ -55,7 +55,8 @@ pub(super) fn in_section(
     Ok(new)
 }
 
-/// Deletes the marked elements of the whole CIB, not only those of the input, as `cib_process_modify()` of Pacemaker 2.1 does.
+/// Deletes the marked elements of the whole CIB, not only those of the input, as `cib_process_modify()` of
+/// Pacemaker 2.1 does.
 fn delete_marked(parent: &mut Element) {
     let is_marked = |element: &Element| element.attr(model::DELETE_MARKER).is_some();
     if parent.elements().any(is_marked) {
@@ -91,7 +92,7 @@ fn same(element: &Element, input: &Element) -> bool {
     element.name() == input.name() && element.id() == input.id()
 }
 
-/// A section that is known but not there is made, where its place is first.
+/// Creates a known but missing section under its first possible parent.
 fn add_section(cib: &mut Element, section: Option<&str>) -> Result<Path, Refusal> {
     let name = section.unwrap_or("cib");
     let unknown = || Refusal::UnknownSection(name.to_owned());
@@ -116,7 +117,7 @@ fn at_xpath(
     let mut new = cib.clone();
     let mut missed = false;
     for found in found {
-        // What is no element is not what is looked for; and what was missed once stays missed.
+        // Only elements can match. One miss fails the request, even if a later match succeeds.
         let root = new.at(&found.path).filter(|_| found.attribute.is_none()).cloned();
         let below = root
             .as_ref()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Query: reads a section, or what an XPath finds.
+//! The query operation: returns a section or the matches of an XPath.
 
 use super::not_found;
 use crate::section::find_section;
@@ -29,12 +29,12 @@ fn at_xpath(cib: &Element, request: &Request, compat: CompatLevel) -> Result<Ele
     let mut wrapper = Element::new("xpath-query");
     let mut wrapped = selected.len() > 1;
     for one in &selected {
-        // Since 3.0.1, what is no element is answered as what it is.
+        // Since 3.0.1, a match that is not an element is returned itself, instead of its parent.
         if !addresses && compat.has_exact_xpath_results() && one.element().is_none() {
             wrapped = true;
             match one.target() {
                 Target::Attribute(_, attribute) => {
-                    // Of several of a name the last is shown, and in its place.
+                    // The last attribute of a name determines both value and position.
                     wrapper.remove_attr(attribute.name());
                     wrapper.set_attr(attribute.name().clone(), attribute.value());
                 }

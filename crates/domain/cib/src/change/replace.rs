@@ -28,13 +28,13 @@ pub(super) fn replace(cib: &Element, request: &Request, context: &Context) -> Re
     }
     let mut touched = Touched { any: true, ..Touched::by_copies(cib, &new) };
     if let ([_], Some("configuration")) = (place.as_slice(), new.at(&place).map(Element::name)) {
-        // The configuration itself: only if it is another one. (Parts of it count as changed even if they are equal.)
+        // Replacing the whole configuration counts only if it differs. Replacing a part of it always counts.
         touched.configuration = Touched::by_content(cib, &new).configuration;
     }
     Ok(Changed::new(new, touched))
 }
 
-/// What the input goes in the place of.
+/// Finds the element that the input replaces.
 fn place(cib: &Element, request: &Request, input: &Element, compat: CompatLevel) -> Result<Path, Refusal> {
     let section = request.section.as_deref();
     let anywhere =
@@ -82,7 +82,7 @@ fn whole(cib: &Element, request: &Request, input: Element, context: &Context) ->
     }
     let mut new = replacement(input, context.compat);
     if !context.compat.requires_schema_name() && new.attr("validate-with").is_none() {
-        // What it follows it then follows still.
+        // Keep the current schema.
         new.set_attr_opt("validate-with", cib.attr("validate-with"));
     }
     let mut touched = Touched::by_content(cib, &new);
@@ -90,7 +90,7 @@ fn whole(cib: &Element, request: &Request, input: Element, context: &Context) ->
     Ok(Changed::new(new, touched))
 }
 
-/// Where there is nothing to be put in its place, what was found is only taken away.
+/// Replaces the matches of an XPath. Without input, only removes them.
 fn at_xpath(
     cib: &Element,
     request: &Request,
@@ -101,7 +101,7 @@ fn at_xpath(
     let first = targets.first();
     let first = first.ok_or_else(|| not_found(request, request.section.as_deref().unwrap_or_default()))?;
     if first.path.is_empty() && first.attribute.is_none() {
-        // Nothing is older than anything.
+        // Missing input counts as older than any version.
         let nothing = Version::new(-1, -1, -1);
         let input =
             input.ok_or_else(|| Refusal::Old { current: Version::of_or(cib, -1), offered: nothing })?;
@@ -109,7 +109,8 @@ fn at_xpath(
     }
     let mut new = cib.clone();
     for found in targets {
-        // The replacement comes last among its siblings, as it always has; that of an attribute into its element.
+        // The replacement is appended to the parent of a matched node, or to the element of a matched
+        // attribute.
         let parent = match (&found.attribute, found.path.split_last()) {
             (None, Some((_, parent))) => parent,
             (Some(_), _) => found.path.as_slice(),

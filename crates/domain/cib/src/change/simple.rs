@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Erase, bump, upgrade, apply a patch.
+//! The erase, bump, upgrade and apply-patch operations.
 
 use super::merge::replacement;
 use super::{Changed, Touched, required_input};
@@ -9,8 +9,8 @@ use crate::{Context, Refusal, Request, patch, upgrade};
 use model::CompatLevel;
 use xml::Element;
 
-/// An empty CIB with the attributes of this one, and the next `admin_epoch`. (Before 3.0.2, those come first that every CIB
-/// has.)
+/// Returns an empty CIB with the same root attributes and the next `admin_epoch`. Before 3.0.2, the standard
+/// attributes come first.
 pub(super) fn erase(cib: &Element, compat: CompatLevel) -> Element {
     let mut new = if compat.erases_in_place() {
         cib.clone()
@@ -33,15 +33,15 @@ pub(super) fn bump(cib: &Element) -> Element {
 }
 
 pub(super) fn apply_patch(cib: &Element, request: &Request, context: &Context) -> Result<Changed, Refusal> {
-    // What it makes is in the patch as it is, so that only the values of what is made can be counted.
+    // Created elements appear verbatim in the patchset, so only their increments can be expanded.
     let patch = replacement(required_input(request, context.compat)?, context.compat);
     let applied = patch::apply_managed(cib, &patch, context.escaping())?;
     let touched = Touched { any: applied.changed, configuration: applied.configuration_changed };
     Ok(Changed::new(applied.cib, touched))
 }
 
-/// To the newest schema that the CIB can follow, or the one that was agreed on. That nothing changes is no refusal: on all
-/// nodes the same comes of it.
+/// Upgrades to the newest possible schema, or to the agreed maximum. An unchanged schema is not an error: all
+/// nodes get the same result.
 pub(super) fn upgrade(cib: &Element, request: &Request, context: &Context) -> Result<Changed, Refusal> {
     let wanted = request.schema_max.as_deref().and_then(|name| name.parse().ok());
     let upgraded = upgrade::upgrade(cib, wanted, context.compat);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A transaction: operations one after another, all or none. Each raises versions by itself.
+//! Transactions: operations applied in order and atomically. Each one increments the version separately.
 
 use super::{Changed, Touched, required_input};
 use crate::acl::is_restricted;
@@ -22,7 +22,7 @@ pub(super) fn commit(cib: &Element, request: &Request, context: &Context) -> Res
         if let Some(host) = command.host {
             return Err(Refusal::HostInTransaction(command.operation, host));
         }
-        // Nobody becomes somebody else by what is inside their own transaction.
+        // A restricted user must not impersonate another user through a command inside the transaction.
         if request.origin.user.as_deref().is_some_and(is_restricted) {
             command.origin.user.clone_from(&request.origin.user);
         }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Doing what a patch says, if it is for this CIB.
+//! Checks a patchset's version and applies it.
 //!
-//! First everything is deleted and modified, in the order of the patch, and what moves is put last among its siblings;
-//! then, in the order of their positions, what is made and what moves gets its place. A few changes are made to the
-//! tree itself (`few`), many to an index of it (`many`), with the same outcome.
+//! The first pass deletes and modifies in patchset order, and moves each moved node to the end of its
+//! siblings. The second inserts created and moved nodes in order of position. Small patchsets edit the tree
+//! directly (`few`); large ones use an index (`many`). The results are identical.
 
 use super::error::PatchError;
 use super::few::{self, Few};
@@ -13,31 +13,30 @@ use crate::Version;
 use crate::path::Path;
 use xml::{Element, Escaping, Node, digest_v2};
 
-/// More changes than this are many.
+/// The maximum number of changes applied without an index.
 const FEW: usize = 32;
 
-/// What came of a patch.
+/// The result of applying a patchset.
 #[derive(Clone, Debug)]
 pub struct Applied {
-    /// The new CIB.
     pub cib: Element,
-    /// Something other than the places of elements changed.
+    /// Whether there was any change other than a move.
     pub changed: bool,
-    /// And that in the configuration.
+    /// Whether such a change was in the configuration.
     pub configuration_changed: bool,
 }
 
-/// In which order attributes are after they were modified.
+/// The order of attributes after a modification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Order {
-    /// As the patch has them.
+    /// The patchset's order.
     AsPatched,
-    /// Those that were there stay in their places: so in the CIB manager (where Pacemaker removes attributes only when all
-    /// is done, and so finds them in their old places when it sets them again).
+    /// Existing attributes keep their positions. Pacemaker's CIB manager behaves this way, because it defers
+    /// the removal of attributes to the end.
     AsBefore,
 }
 
-/// The versions a patch leads from and to; `None` where it does not say.
+/// Returns a patchset's source and target versions, each `None` if absent. Fails on a bad format or version.
 pub fn versions(patch: &Element) -> Result<(Option<Version>, Option<Version>), PatchError> {
     check_format(patch)?;
     let of = |name: &'static str| match patch.child("version").and_then(|version| version.child(name)) {
@@ -67,26 +66,26 @@ fn check_version(cib: &Element, patch: &Element) -> Result<(), PatchError> {
     if current > from {
         return Err(PatchError::Behind { current, from, to });
     }
-    // Any number that rose is enough, even below one that fell.
+    // An increase in any field suffices, even if a more significant one decreased.
     if to.admin_epoch <= from.admin_epoch && to.epoch <= from.epoch && to.num_updates <= from.num_updates {
         return Err(PatchError::NoProgress(from, to));
     }
     Ok(())
 }
 
-/// The CIB that a patch makes of this one, if it is for it.
+/// Applies a patchset to a copy of the CIB. Fails if its version, a path or its digest does not match.
 pub fn apply(cib: &Element, patch: &Element, escaping: Escaping) -> Result<Applied, PatchError> {
     check_version(cib, patch)?;
     apply_unversioned(cib, patch, escaping)
 }
 
-/// The same without a look at versions.
+/// Like [`apply`], without the version check.
 pub fn apply_unversioned(cib: &Element, patch: &Element, escaping: Escaping) -> Result<Applied, PatchError> {
     check_format(patch)?;
     apply_ordered(cib, patch, escaping, Order::AsPatched)
 }
 
-/// The same as an operation of the CIB manager.
+/// Like [`apply`], with the CIB manager's attribute order.
 pub(crate) fn apply_managed(
     cib: &Element,
     patch: &Element,
@@ -122,7 +121,7 @@ pub(super) fn changes(patch: &Element) -> impl Iterator<Item = (usize, &Element)
     (1..).zip(patch.elements().filter(|change| change.attr("operation").is_some()))
 }
 
-/// One change, read as far as all operations need it.
+/// The parsed fields common to all kinds of change.
 pub(super) struct Change<'a> {
     pub index: usize,
     pub operation: &'a str,
@@ -150,12 +149,12 @@ impl<'a> Change<'a> {
         PatchError::Incomplete { index: self.index, operation: self.operation.to_owned(), what }
     }
 
-    /// The position of the comment it is about, if it is about one.
+    /// Returns the position that identifies the target if that is a comment.
     pub fn comment_position(&self) -> Option<usize> {
         self.position.and_then(|position| usize::try_from(position).ok())
     }
 
-    /// The attributes that a modified element is to have, by an element that has them. (A comment has none.)
+    /// Returns the element that holds the new attributes of a modification; `None` for a comment.
     pub fn result(&self) -> Result<Option<&'a Element>, PatchError> {
         let result = self.element.child("change-result");
         let first =
@@ -163,13 +162,13 @@ impl<'a> Change<'a> {
         first.map(Node::element).ok_or_else(|| self.incomplete("<change-result>"))
     }
 
-    /// What is to be made.
+    /// Returns the node to create.
     pub fn made(&self) -> Result<&'a Node, PatchError> {
         let made = self.element.children().iter().find(|node| !matches!(node, Node::Text(_)));
         made.ok_or_else(|| self.incomplete("element"))
     }
 
-    /// What is put where it belongs later.
+    /// Returns the target position for the second pass.
     pub fn placement(&self) -> Position {
         Position {
             index: self.index,
@@ -178,7 +177,7 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// Takes note that something was changed.
+    /// Records this change in the flags of `applied`.
     pub fn note(&self, applied: &mut Applied) {
         applied.changed = true;
         let mut names = self.steps.iter().map(|step| step.name.as_str());
@@ -190,12 +189,12 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Where something is to be among its siblings.
+/// A node's target position among its siblings.
 #[derive(Clone, Copy)]
 pub(super) struct Position {
     /// The change's number.
     pub index: usize,
-    /// When its turn is.
+    /// The sort key for the second pass.
     pub sorts: i64,
     pub position: i64,
 }
@@ -205,12 +204,12 @@ impl Position {
         PatchError::Incomplete { index: self.index, operation: operation.to_owned(), what }
     }
 
-    /// Where to put what is new among so many siblings. What lies beyond them is after the last.
+    /// Returns the index for a created node. A position out of range appends.
     pub fn among(self, siblings: usize) -> usize {
         usize::try_from(self.position).map_or(siblings, |position| position.min(siblings))
     }
 
-    /// Where to put what moves, one of so many siblings.
+    /// Returns the index for a moved node. A position out of range is an error.
     pub fn of_moved(self, siblings: usize) -> Result<usize, PatchError> {
         let position = usize::try_from(self.position).ok().filter(|position| *position < siblings);
         position.ok_or_else(|| self.incomplete("move", "position (there are fewer elements)"))
@@ -231,7 +230,7 @@ pub(super) fn set_attributes(element: &mut Element, result: Option<&Element>, or
     }
 }
 
-/// The places in a CIB of what a patch deletes and of what it modifies, as far as they are there.
+/// Returns the paths of the existing nodes that a patchset deletes, and of those that it modifies.
 pub(crate) fn places(cib: &Element, patch: &Element) -> (Vec<Path>, Vec<Path>) {
     let (mut deleted, mut modified) = (Vec::new(), Vec::new());
     for (index, element) in changes(patch) {

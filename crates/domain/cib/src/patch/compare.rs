@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What became of an element's attributes and children.
+//! Compares the attributes and children of two versions of an element.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use xml::{Element, Ids, Node};
 
-/// One attribute of which something changed.
+/// A change to one attribute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum AttrChange<'a> {
     Set(&'a str, &'a str),
     Unset(&'a str),
 }
 
-/// What changed about attributes: new, changed or moved ones in their new order, then those that are gone. Their order
-/// counts, as digests depend on it; of those that changed places, as few as possible are said to have moved.
+/// Lists added, changed and moved attributes in their new order, then removed ones. Order matters because
+/// digests depend on it. The number of moves is minimal.
 pub(super) fn attributes<'a>(old: &'a Element, new: &'a Element) -> Vec<AttrChange<'a>> {
     if old.attributes() == new.attributes() {
         return Vec::new();
@@ -37,13 +37,12 @@ pub(super) fn attributes<'a>(old: &'a Element, new: &'a Element) -> Vec<AttrChan
     changes
 }
 
-/// What became of children, by position.
+/// The changes to an element's children, by position.
 #[derive(Debug, Default)]
 pub(super) struct Children {
-    /// Old children that are gone, rising.
+    /// The old positions of deleted children, ascending.
     pub deleted: Vec<usize>,
-    /// For every new child that may be other than before, rising: its position, the old one it was, and whether it
-    /// changed its place among those that stayed. All others are old ones, untouched.
+    /// The new position and origin of each child that may have changed, ascending. All others are untouched.
     pub changed: Vec<(usize, Fate)>,
 }
 
@@ -54,11 +53,11 @@ pub(super) enum Fate {
     Moved { old: usize },
 }
 
-/// Up to so many children that differ are looked for among the others one by one.
+/// The maximum number of differing children for which a linear search is used.
 const FEW: usize = 16;
 
-/// Compares the children of two elements. Of many, only those between the first and the last that are not shared are
-/// looked at closely; if each of them is still who it was, only those that differ.
+/// Compares the children of two elements, skipping their shared prefix and suffix. If the rest keep their
+/// names and IDs, only the unshared ones are examined.
 pub(super) fn children(old: &Element, new: &Element) -> Children {
     let begin = old.children().shared_begin(new.children());
     let rest = old.children().len().min(new.children().len()) - begin;
@@ -74,7 +73,7 @@ pub(super) fn children(old: &Element, new: &Element) -> Children {
     middle.compared()
 }
 
-/// The children that changed, if they are few, each is by name and id the one it was, and no other child goes by these.
+/// Fast path: returns the changed children if they are few and each keeps a unique name and ID.
 fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Option<Vec<(usize, Fate)>> {
     if old.children().len() != new.children().len() {
         return None;
@@ -92,7 +91,7 @@ fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Optio
     Some(changed)
 }
 
-/// Whether a path to the element may lead to one of these children of the parent, or the other way round.
+/// Whether a patchset path could confuse `element` with a child at one of `positions`.
 fn may_be_at(parent: &Element, positions: Range<usize>, element: &Element) -> bool {
     let there = |ids| parent.children().position(positions.clone(), element.name(), ids).is_some();
     match element.id() {
@@ -101,7 +100,7 @@ fn may_be_at(parent: &Element, positions: Range<usize>, element: &Element) -> bo
     }
 }
 
-/// The children in question, and how many are before them.
+/// The children under comparison, and their offset in the parent.
 struct Span<'a> {
     old: Vec<&'a Node>,
     new: Vec<&'a Node>,
@@ -119,7 +118,7 @@ impl<'a> Span<'a> {
         self.old.iter().chain(&self.new).filter_map(|node| node.element())
     }
 
-    /// Whether a path to one of these may lead to one of the others.
+    /// Whether a path to a child in the span could match one outside it.
     fn may_be_taken_for(&self, parent: &Element, others: [Range<usize>; 2]) -> bool {
         if self.elements().nth(FEW).is_none() {
             return self
@@ -148,12 +147,12 @@ impl<'a> Span<'a> {
     }
 }
 
-/// Children that a path may take for each other.
+/// A class of children that a path cannot distinguish.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Family<'a> {
-    /// Of one name and id.
+    /// The same name and ID.
     Id(&'a str, &'a str),
-    /// Of one name, as one of them has no id: its path leads to the first of that name, whatever its id.
+    /// The same name, where one has no ID: its path matches the first of that name, regardless of ID.
     Name(&'a str),
     /// Comments have no names at all.
     Comments,
@@ -163,7 +162,7 @@ struct Families<'a> {
     span: Span<'a>,
     /// Names of which one child, old or new, has no id.
     without_id: BTreeSet<&'a str>,
-    /// The positions of its members, old and new.
+    /// The old and new positions of each family's members.
     members: BTreeMap<Family<'a>, (Vec<usize>, Vec<usize>)>,
 }
 
@@ -210,7 +209,8 @@ impl<'a> Families<'a> {
         }
     }
 
-    /// Ambiguous children can only stay all together, untouched and unmoved.
+    /// Pairs old and new children. An ambiguous family is kept only if all its members are unchanged and
+    /// unmoved.
     fn matched(&self, keep_ambiguous: bool) -> Children {
         let Span { old, new, begin } = &self.span;
         let mut pairs: Vec<Option<usize>> = vec![None; new.len()];
@@ -246,12 +246,13 @@ impl<'a> Families<'a> {
     }
 }
 
-/// For every number, whether it belongs to a longest rising selection (always the same one for the same numbers).
+/// Marks the members of a longest increasing subsequence, chosen deterministically.
 fn longest_rising(numbers: &[usize]) -> Vec<bool> {
     if numbers.is_sorted() {
         return vec![true; numbers.len()];
     }
-    // tails[n] is where the selection of n + 1 numbers that ends lowest ends; before[i] is what precedes i in its own.
+    // tails[n] indexes the smallest tail of any subsequence of length n + 1; before[i] is the predecessor of
+    // i.
     let mut tails: Vec<usize> = Vec::new();
     let mut before: Vec<Option<usize>> = Vec::with_capacity(numbers.len());
     for (at, number) in numbers.iter().enumerate() {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patches as lines for people, in Pacemaker's form: `++` was made, `+ ` changed, `+~` moved, `--` is gone.
+//! Formats patchsets as Pacemaker does: `++` created, `+ ` modified, `+~` moved, `--` deleted.
 
 use super::versions;
 use xml::{Element, Node, Style, write_with};
 
-/// The lines, each ended by a line feed; none if the patch says nothing. What makes no sense in a patch is passed over.
+/// Formats a patchset as newline-terminated lines. Malformed changes are skipped, so the result may be empty.
 pub fn describe(patch: &Element) -> String {
     let mut lines = Lines(String::new());
     lines.header(patch);
@@ -51,7 +51,7 @@ impl Lines {
         }
     }
 
-    /// The element itself stands beside its path, what is in it below that.
+    /// Prints the element beside its path, and its content below.
     fn created(&mut self, change: &Element, path: &str) {
         let Some(made) = change.children().iter().find(|node| !matches!(node, Node::Text(_))) else { return };
         let element = match made {

@@ -1,89 +1,65 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a patch is not applied: each reason by itself, with the place in the patch.
+//! Errors from applying a patchset.
 
 use crate::Version;
 use model::LegacyRc;
 
-/// Why a patch was not applied.
+/// The reason why a patchset was not applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
     /// Not a patch of format 2.
     #[error("the patch has format {0:?}, expected \"2\"")]
     Format(Option<String>),
-    /// A version in it is not whole.
+    /// The source or target version is incomplete.
     #[error("the patch's <{0}> lacks admin_epoch, epoch or num_updates (or has no numbers there)")]
     BadVersion(&'static str),
-    /// It is for a newer CIB: something was missed.
+    /// The patchset is for a newer CIB: an update was missed.
     #[error("the patch is from {from} to {to}, but the CIB is at {current} only")]
-    Ahead {
-        /// Where the CIB is.
-        current: Version,
-        /// What the patch is for.
-        from: Version,
-        /// What it leads to.
-        to: Version,
-    },
-    /// It is for an older CIB: it was applied already, or something else was.
+    Ahead { current: Version, from: Version, to: Version },
+    /// The patchset is for an older CIB: it or another change was already applied.
     #[error("the patch is from {from} to {to}, but the CIB is at {current} already")]
-    Behind {
-        /// Where the CIB is.
-        current: Version,
-        /// What the patch is for.
-        from: Version,
-        /// What it leads to.
-        to: Version,
-    },
-    /// It leads to no newer version.
+    Behind { current: Version, from: Version, to: Version },
+    /// The target version is not newer than the source.
     #[error("the patch leads from {0} to {1}, which is not newer")]
     NoProgress(Version, Version),
-    /// A path in it is none.
+    /// A path is malformed.
     #[error("change {index}: '{path}' is not a path such as /cib/status/node_state[@id='1']")]
     BadPath {
-        /// Which change, from 1.
+        /// The number of the change, from 1.
         index: usize,
-        /// Its path.
         path: String,
     },
-    /// A path leads to nothing.
+    /// A path matches nothing.
     #[error("change {index}: {operation} of '{path}': nothing there")]
     NoMatch {
-        /// Which change, from 1.
+        /// The number of the change, from 1.
         index: usize,
-        /// What was to be done.
         operation: String,
-        /// Where.
         path: String,
     },
-    /// Not an operation of patches.
+    /// A change has an unknown `operation`.
     #[error("change {index}: '{operation}' is not create, modify, move or delete")]
     UnknownOperation {
-        /// Which change, from 1.
+        /// The number of the change, from 1.
         index: usize,
-        /// What it says.
         operation: String,
     },
-    /// A change lacks what it needs.
+    /// A change lacks a required part.
     #[error("change {index}: {operation} lacks its {what}")]
     Incomplete {
-        /// Which change, from 1.
+        /// The number of the change, from 1.
         index: usize,
-        /// What was to be done.
         operation: String,
-        /// What is not there.
+        /// The missing part.
         what: &'static str,
     },
-    /// The outcome is not what it should be.
+    /// The result does not match the patchset's digest.
     #[error("the patched CIB has digest {found}, expected {expected}")]
-    Digest {
-        /// What it should be.
-        expected: String,
-        /// What it is.
-        found: String,
-    },
+    Digest { expected: String, found: String },
 }
 
 impl PatchError {
-    /// The number that travels.
+    /// Returns the code to send in a reply.
     pub fn rc(&self) -> LegacyRc {
         match self {
             PatchError::Format(_) | PatchError::BadVersion(_) => LegacyRc::EINVAL,
@@ -98,7 +74,7 @@ impl PatchError {
         }
     }
 
-    /// True if what the patch says is known already, so that a follower need not ask for the whole CIB.
+    /// Whether the patchset is stale, so that a subscriber can ignore it without fetching the whole CIB.
     pub const fn is_old_news(&self) -> bool {
         matches!(self, PatchError::Behind { .. } | PatchError::NoProgress(..))
     }

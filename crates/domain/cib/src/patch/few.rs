@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes made to the tree itself, one after another. Costs the square of their number, and little for one in a large
-//! tree.
+//! Applies a small patchset directly to the tree. The cost is quadratic in the number of changes, but low for
+//! a single change to a large tree.
 
 use super::apply::{Applied, Change, Order, Position, changes, set_attributes};
 use super::error::PatchError;
@@ -9,11 +9,11 @@ use crate::path::Path;
 use std::cmp::Ordering;
 use xml::{Element, Ids, Node};
 
-/// What is put in its place when all deletions and modifications are done.
+/// A creation or move, deferred until all deletions and modifications are done.
 struct Placement<'a> {
     position: Position,
-    /// Where the parent (of what is made) or the element itself (that moves) is at the moment; `None` if it has been
-    /// deleted since.
+    /// The current path of the parent (for a creation) or the node (for a move); `None` if it has been
+    /// deleted.
     place: Option<Path>,
     what: Placed<'a>,
 }
@@ -37,7 +37,7 @@ impl<'a> Few<'a> {
         Few { applied, order, later: Vec::new() }
     }
 
-    /// Does all that can be done; of what cannot, the last is told.
+    /// Attempts every change, and returns the last error if any fails.
     pub fn apply(mut self, patch: &'a Element) -> Result<Applied, PatchError> {
         let mut ended = Ok(());
         for (index, element) in changes(patch) {
@@ -53,7 +53,7 @@ impl<'a> Few<'a> {
     fn change(&mut self, change: &Change<'a>) -> Result<(), PatchError> {
         let position = change.comment_position().filter(|_| change.operation == "delete");
         let Some(found) = find(&self.applied.cib, &change.steps, position) else {
-            // What is gone already needs no deleting.
+            // Deleting a missing node succeeds.
             return if change.operation == "delete" { Ok(()) } else { Err(change.no_match()) };
         };
         match change.operation {
@@ -80,7 +80,7 @@ impl<'a> Few<'a> {
         Ok(())
     }
 
-    /// What moves is put at the end for now, out of the way of positions.
+    /// Parks a moved node at the end of its siblings, where it does not affect other positions.
     fn move_later(&mut self, change: &Change<'_>, found: &[usize]) -> Result<(), PatchError> {
         let (_, parent) = found.split_last().ok_or_else(|| change.no_match())?;
         let end = self.applied.cib.at(parent).map_or(0, |parent| parent.children().len().saturating_sub(1));
@@ -90,7 +90,7 @@ impl<'a> Few<'a> {
         Ok(())
     }
 
-    /// Moves a child to another position (counted without it); what is remembered goes with it.
+    /// Moves a child to `to` (counted without the child), and adjusts the deferred paths.
     fn relocate(&mut self, from: &[usize], to: usize) -> Option<()> {
         let (&at, parent) = from.split_last()?;
         let node = self.applied.cib.remove_at(from)?;
@@ -138,7 +138,7 @@ impl<'a> Few<'a> {
         Some(())
     }
 
-    /// In the order of positions, so that all before a position is right when it is filled.
+    /// Inserts in ascending position order, so that all earlier siblings are already in place.
     fn place(&mut self) -> Result<(), PatchError> {
         self.later.sort_by_key(|placement| placement.position.sorts);
         let mut ended = Ok(());
@@ -174,12 +174,12 @@ impl<'a> Few<'a> {
     }
 }
 
-/// The step of a place that is just below a parent, if the place is there.
+/// Returns the component of `place` just below `parent`; `None` if it is not a descendant.
 fn step_below<'p>(place: &'p mut Path, parent: &[usize]) -> Option<&'p mut usize> {
     if place.starts_with(parent) { place.get_mut(parent.len()) } else { None }
 }
 
-/// Where steps lead: always to the first that fits. `position` is for the last step, if that is a comment.
+/// Resolves a path, taking the first match at each step. `position` selects a comment in the last step.
 pub(super) fn find(root: &Element, steps: &[Step], position: Option<usize>) -> Option<Path> {
     let (first, rest) = steps.split_first()?;
     if first.name != root.name() || first.id.as_deref().is_some_and(|id| root.id() != Some(id)) {

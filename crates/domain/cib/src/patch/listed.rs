@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Saying what changed as Pacemaker says it, change for change: for people and programs that compare patches as text.
+//! Creates patchsets that match Pacemaker's change for change, for users who compare them as text.
 //!
-//! Decides: which changes are listed, in which order. Every child that is not where it was among those that stayed is said
-//! to have moved, though fewer moves would do, and so are attributes. [`super::make()`] says the same in less, and at the
-//! cost of the change alone; this walks both trees.
+//! Every child or attribute whose relative position changed is listed as moved, even if fewer moves would
+//! suffice. This walks both trees; [`super::make()`] gives a shorter patchset in time proportional to the
+//! change.
 
 use super::apply::apply_unversioned;
 use super::make::{change, make, patch_of};
@@ -14,16 +14,16 @@ use xml::{Element, Escaping, Node};
 /// Whether the order of attributes counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttributeOrder {
-    /// One that stands elsewhere among the others has changed.
+    /// A reordered attribute counts as changed.
     Counts,
-    /// It does not.
+    /// Only names and values are compared.
     Ignored,
 }
 
-/// The patch that turns `old` into `new`, as Pacemaker lists it. `None` if there is nothing to say.
+/// Returns the patchset from `old` to `new` as Pacemaker lists it; `None` if there are no changes.
 ///
-/// There are trees for which such a list does not lead to `new` (comments that move, elements that no path can tell apart);
-/// what is said of these is what [`super::make()`] says.
+/// Falls back to [`super::make()`] if that list would not produce `new`, as with moved comments or ambiguous
+/// paths.
 pub fn listed(old: &Element, new: &Element, order: AttributeOrder) -> Option<Element> {
     let mut lister = Lister { order, deletes: Vec::new(), changes: Vec::new() };
     let root = steps::below("", new);
@@ -47,7 +47,7 @@ struct Lister {
 
 // All recursion here is bounded by the depth that the parser accepts.
 impl Lister {
-    /// In the order of the old tree, of which paths are the same until something was deleted.
+    /// Lists deletions in the old tree's document order.
     fn list_deletes(&mut self, old: &Element, new: &Element, path: &str) {
         if old.ptr_eq(new) {
             return;
@@ -59,7 +59,7 @@ impl Lister {
             let Some(now) = now.and_then(|at| news.get(at)) else {
                 self.deletes.push(match before {
                     Node::Element(element) => change("delete", &steps::below(path, element)),
-                    // Comments have no names: their place is told, without those deleted before.
+                    // Comments are identified by position, not counting earlier deletions.
                     _ => change("delete", &format!("{path}/comment")).with_attr("position", stayed),
                 });
                 continue;
@@ -71,7 +71,7 @@ impl Lister {
         }
     }
 
-    /// In the order of the new tree; that something moved is said after what changed in it.
+    /// Lists changes in the new tree's document order. An element's move follows the changes inside it.
     fn list_changes(&mut self, old: &Element, new: &Element, path: &str) {
         if old.ptr_eq(new) {
             return;
@@ -145,8 +145,7 @@ fn changed_attributes(old: &Element, new: &Element, order: AttributeOrder) -> Ve
     set
 }
 
-/// What moved is passed over from now on where it stands further back, so that what it moved past counts as having
-/// stayed.
+/// Drops a moved item from the list in which it comes later, so that the items it passed count as unmoved.
 fn pass_over(olds: &mut Places, old_at: usize, news: &mut Places, new_at: usize) {
     if olds.before(old_at) > news.before(new_at) { olds.remove(old_at) } else { news.remove(new_at) }
 }
@@ -155,8 +154,8 @@ fn nodes(element: &Element) -> Vec<&Node> {
     element.children().iter().filter(|node| !matches!(node, Node::Text(_))).collect()
 }
 
-/// Which child is which: elements by name and id (the first by the first, where there are several), comments by what they
-/// say and where they stand.
+/// The pairing of old and new children: elements by name and ID (duplicates in order), comments by text and
+/// position.
 struct Pairs {
     new_of_old: Vec<Option<usize>>,
     old_of_new: Vec<Option<usize>>,
@@ -212,7 +211,7 @@ impl Pairs {
     }
 }
 
-/// Places in a row, of which some are taken out, and how many are left before one: each in the logarithm of their number.
+/// A set of positions with removal and rank queries in O(log n).
 struct Places {
     /// A Fenwick tree: entry `n` counts what is left of the last `n & -n` places up to the `n`-th.
     counts: Vec<usize>,
@@ -283,7 +282,7 @@ mod tests {
     #[test]
     fn changes_are_those_pacemaker_lists() {
         use AttributeOrder::{Counts, Ignored};
-        // What crm_diff 3.0.2 says of the same.
+        // Expected values are from crm_diff 3.0.2.
         let all = |old: &str, new: &str| changes(old, new, Counts);
         assert_eq!(all("<a x='1' y='2' z='3'/>", "<a x='1' z='3' y='2'/>"), ["modify /a @z @y"]);
         assert_eq!(changes("<a x='1' y='2'/>", "<a y='2' x='1'/>", Ignored), [] as [&str; 0]);

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Saying what changed.
+//! Creates the patchset between two trees.
 
 use super::compare::{self, AttrChange, Fate};
 use super::steps;
 use crate::version::FIELDS;
 use xml::{Element, Escaping, Node, digest_v2};
 
-/// The patch that turns `old` into `new`. What both share in memory is not looked at, so that a patch costs what the
-/// change costs. `None` if they are equal.
+/// Returns the patchset from `old` to `new`; `None` if they are equal. Shared subtrees are skipped, so the
+/// cost is proportional to the change.
 pub fn make(old: &Element, new: &Element) -> Option<Element> {
     let mut maker = Maker::default();
-    // A path leads to the root whatever its id, if it says none.
+    // A path without an ID matches the root regardless of its ID.
     let root = if old.id() == new.id() { steps::below("", new) } else { format!("/{}", new.name()) };
     if maker.element(old, new, &root).is_err() {
-        // Nothing above the root can be made anew: the paths are written as they are.
+        // The root has no parent to recreate, so write the unaddressable paths anyway.
         maker = Maker { forced: true, ..Maker::default() };
         let _ = maker.element(old, new, &root);
     }
@@ -23,12 +23,12 @@ pub fn make(old: &Element, new: &Element) -> Option<Element> {
     Some(maker.patch(old, new))
 }
 
-/// The same, and where nothing changed, a patch that says so.
+/// Like [`make`], but returns an empty patchset for equal trees.
 pub(crate) fn make_always(old: &Element, new: &Element) -> Element {
     make(old, new).unwrap_or_else(|| Maker::default().patch(old, new))
 }
 
-/// The patch with the digest of what must come out.
+/// Adds the digest of the expected result to a patchset.
 pub fn with_digest(patch: Element, new: &Element, escaping: Escaping) -> Element {
     patch.with_attr("digest", digest_v2(new, escaping))
 }
@@ -60,11 +60,11 @@ struct Maker {
     /// Come first in the patch.
     deletes: Vec<Element>,
     changes: Vec<Element>,
-    /// Also paths that lead elsewhere are written.
+    /// Whether to write paths even for unaddressable elements.
     forced: bool,
 }
 
-/// No path leads to what changed, so that what is around it has to be made anew.
+/// No path can address the changed element, so its parent must be deleted and recreated.
 struct Unaddressable;
 
 impl Maker {
@@ -170,7 +170,7 @@ impl Maker {
             self.deletes.push(change("delete", &steps::below(path, element)));
         }
         for (before, (position, node)) in positions.iter().filter_map(gone).enumerate() {
-            // A comment's position is that when all deleted before it are gone.
+            // A comment's position does not count the siblings deleted before it.
             if matches!(node, Node::Comment(_)) {
                 let comment = change("delete", &format!("{path}/comment"));
                 self.deletes.push(comment.with_attr("position", position - before));

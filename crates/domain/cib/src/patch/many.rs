@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes made to an index of the tree: opened is what changes lead to, and of the children of what is opened it is
-//! known where which of a name and id is. Costs what is opened, and little for each of many changes.
+//! Applies a large patchset through an index. Each element on a change's path is opened once, which indexes
+//! its children by name and ID; each change is then cheap.
 
 use super::apply::{Applied, Change, Order, Position, changes, set_attributes};
 use super::error::PatchError;
@@ -14,10 +14,10 @@ pub(super) struct Many<'a> {
     /// The first is the root.
     opened: Vec<Opened>,
     order: Order,
-    /// Its tree is made at the end.
+    /// The result, whose tree is rebuilt at the end.
     applied: Applied,
     later: Vec<Placement<'a>>,
-    /// By parent and slot: the placements of what is there and moves.
+    /// The indices into `later` of pending moves, by parent and slot.
     moved: BTreeMap<(usize, usize), Vec<usize>>,
 }
 
@@ -34,14 +34,14 @@ enum Placed<'a> {
     Moved(usize),
 }
 
-/// An element whose children are looked at one by one.
+/// An element with indexed children.
 struct Opened {
-    /// The element without them.
+    /// The element without its children.
     shell: Element,
     parent: Option<usize>,
     gone: bool,
     slots: Vec<Slot>,
-    /// The slots in the order of the children. Until things are put in their places, that is the order of their numbers.
+    /// The slots in child order, which is numeric order until the second pass.
     list: Ranked,
     index: Index,
 }
@@ -53,7 +53,7 @@ enum Slot {
     Opened(usize),
 }
 
-/// The slots of children by what leads to them.
+/// Child slots by name and ID.
 #[derive(Default)]
 struct Index {
     named: HashMap<String, Named>,
@@ -66,7 +66,7 @@ struct Named {
     by_id: HashMap<String, Vec<usize>>,
 }
 
-/// What a path leads to.
+/// The target of a path.
 #[derive(Clone, Copy)]
 struct Found {
     /// The parent and the slot; none for the root.
@@ -118,7 +118,7 @@ impl Opened {
         Opened { shell: element.without_children(), parent, gone: false, slots, list, index }
     }
 
-    /// The slot of the first child that a step leads to. `position` is that of a comment, if it has to be there.
+    /// Returns the slot of the first child that matches a step. `position` restricts which comment matches.
     fn slot(&self, step: &Step, position: Option<usize>) -> Option<usize> {
         let named = self.index.named.get(&step.name);
         let element = named.and_then(|named| match &step.id {
@@ -156,7 +156,7 @@ impl<'a> Many<'a> {
         }
     }
 
-    /// Does all that can be done; of what cannot, the last is told.
+    /// Attempts every change, and returns the last error if any fails.
     pub fn apply(mut self, patch: &'a Element) -> Result<Applied, PatchError> {
         let mut ended = Ok(());
         for (index, element) in changes(patch) {
@@ -173,7 +173,7 @@ impl<'a> Many<'a> {
     fn change(&mut self, change: &Change<'a>) -> Result<(), PatchError> {
         let position = change.comment_position().filter(|_| change.operation == "delete");
         let Some(found) = self.find(&change.steps, position) else {
-            // What is gone already needs no deleting.
+            // Deleting a missing node succeeds.
             return if change.operation == "delete" { Ok(()) } else { Err(change.no_match()) };
         };
         match change.operation {
@@ -221,7 +221,7 @@ impl<'a> Many<'a> {
         Some(found)
     }
 
-    /// The child in a slot, opened; none if it is no element.
+    /// Opens the child in a slot; `None` if it is not an element.
     fn open(&mut self, parent: usize, slot: usize) -> Option<usize> {
         let next = self.opened.len();
         let element = match self.opened.get(parent)?.slots.get(slot)? {
@@ -254,8 +254,7 @@ impl<'a> Many<'a> {
         Some(std::mem::replace(parent.slots.get_mut(slot)?, Slot::Gone))
     }
 
-    /// What moves is put at the end for now, out of the way of positions: in a slot of its own, so that slots stay in
-    /// order.
+    /// Parks a moved node at the end of its siblings, in a new slot so that slots stay ordered.
     fn put_last(&mut self, found: Found) -> Option<(usize, usize)> {
         let (parent, old_slot) = found.child?;
         let taken = self.take(found)?;
@@ -274,7 +273,7 @@ impl<'a> Many<'a> {
             None => drop(home.index.comments.insert(slot)),
         }
         home.list.insert(home.list.len(), slot);
-        // What was to be moved before is moved from where it is now.
+        // Redirect earlier moves of this node to its new slot.
         if let Some(placements) = self.moved.remove(&(parent, old_slot)) {
             for placement in &placements {
                 if let Some(placement) = self.later.get_mut(*placement) {
@@ -301,7 +300,7 @@ impl<'a> Many<'a> {
         Some(())
     }
 
-    /// In the order of positions, so that all before a position is right when it is filled.
+    /// Inserts in ascending position order, so that all earlier siblings are already in place.
     fn place(&mut self) -> Result<(), PatchError> {
         let mut later = std::mem::take(&mut self.later);
         later.sort_by_key(|placement| placement.position.sorts);
@@ -353,7 +352,7 @@ impl<'a> Many<'a> {
         false
     }
 
-    /// The tree again. Recursion is bounded by the depth that the parser accepts.
+    /// Rebuilds the tree. Recursion is bounded by the parser's depth limit.
     fn closed(&self, opened: usize) -> Element {
         let Some(element) = self.opened.get(opened) else { return Element::new("cib") };
         let children = element.list.iter().filter_map(|slot| match element.slots.get(slot)? {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patches between two CIBs, in the form that travels (`<diff format="2">`).
+//! Patchsets (`<diff format="2">`): [`make()`] creates one, and [`apply()`] applies one that may be
+//! untrusted.
 //!
-//! Decides: how to say what changed ([`make()`]) and how to do what was said ([`apply()`]). Given: two trees, or a tree and a
-//! patch that may be anything. A patch names elements by path, `/cib/configuration/nodes/node[@id='1']`, so elements that
-//! no path can tell apart are deleted and made again instead of changed.
+//! A patchset addresses elements by path, such as `/cib/configuration/nodes/node[@id='1']`. Elements with
+//! ambiguous paths are deleted and recreated instead of modified.
 
 mod apply;
 mod compare;
@@ -29,8 +29,7 @@ pub use make::{make, with_digest};
 
 use xml::Element;
 
-/// Whether a patch changes (makes, deletes, moves) anything at or below the elements that lead from the root to a
-/// place, such as `["cib", "status"]`.
+/// Whether a patchset changes anything at or below a path of element names, such as `["cib", "status"]`.
 pub fn touches(patch: &Element, place: &[&str]) -> bool {
     patch.elements_named("change").any(|change| {
         let Some(steps) = change.attr("path").and_then(steps::parse) else { return false };
@@ -40,7 +39,7 @@ pub fn touches(patch: &Element, place: &[&str]) -> bool {
         if named(place) {
             return true;
         }
-        // Making the element itself is said of its parent.
+        // A creation has the path of the parent.
         let Some((last, parents)) = place.split_last() else { return true };
         steps.len() == parents.len()
             && named(parents)

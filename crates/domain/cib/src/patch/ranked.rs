@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A list that knows where each of its items is, and can put one anywhere, at a cost of about the square root of its
-//! length.
+//! A list with positional lookup, insertion and removal in about O(sqrt n).
 
 /// Blocks grow no longer than twice this.
 const BLOCK: usize = 256;
@@ -44,7 +43,7 @@ impl Ranked {
         None
     }
 
-    /// Where an item is.
+    /// Returns an item's position.
     #[cfg(test)]
     pub fn position(&self, item: usize) -> Option<usize> {
         let home = *self.block_of.get(item)?;
@@ -59,7 +58,7 @@ impl Ranked {
         None
     }
 
-    /// Takes an item out; says whether it was there.
+    /// Removes an item, and returns whether it was present.
     pub fn remove(&mut self, item: usize) -> bool {
         let block = self.block_of.get(item).and_then(|block| self.blocks.get_mut(*block));
         let Some(block) = block else { return false };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The paths inside patches: a step is an element's name, with its `id` if it has one.
+//! Paths in patchsets. Each step is an element name with an optional `id`.
 //!
-//! They are read as Pacemaker reads them, which knows no quoting: a slash ends a step, an apostrophe an id, and white space
-//! (but in the first step) the path. What an id with such signs leads to is anybody's guess, but all nodes must guess
-//! alike; so no path that we write leads through one (see [`is_addressable`]).
+//! Parsing follows Pacemaker, which has no quoting: a slash ends a step, an apostrophe ends an ID, and
+//! whitespace after the first step ends the path. All nodes must misread IDs with these characters in the
+//! same way. The paths that we write avoid such IDs (see [`is_addressable`]).
 
 use xml::{Element, Node};
 
@@ -42,7 +42,7 @@ pub(super) fn parse(path: &str) -> Option<Vec<Step>> {
     let rest = rest.split(is_space).next().unwrap_or_default();
     let mut steps = vec![step(first)?];
     for text in rest.split('/').skip(1) {
-        // What comes after an empty step is not looked at.
+        // Everything after an empty step is ignored.
         if text.is_empty() {
             break;
         }

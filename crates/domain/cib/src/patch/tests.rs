@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Few changes and many are made in two ways, which must come to the same, whatever the patch is.
+//! Tests that direct and indexed application give the same result for any patchset.
 
 use super::apply::Order;
 use super::few::Few;

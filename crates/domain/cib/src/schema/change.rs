@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a CIB is still valid after a change, without a second look at what the change left as it was.
+//! Incremental validation of a change to a valid CIB.
 //!
-//! Trees share what they have in common, so what is the very same in memory as in a valid CIB is valid. Ids and references
-//! concern the whole, though. A change that brings no id and no reference, and takes no id, cannot break them; for any
-//! other, one quick walk looks for the few that it did bring or take, and for nothing else.
-//!
-//! Decides: that a changed CIB is valid. Given: a valid CIB and what became of it. Leaves to others: what is wrong with one
-//! of which that cannot be said (`validator` looks at everything then).
+//! Subtrees shared with the valid CIB are skipped. IDs and references are global: if the change adds either,
+//! or removes an ID, one pass over the tree checks just those values. If validity cannot be shown, the caller
+//! falls back to `validator`.
 
 use super::compiled::{Compiled, CompiledKind};
 use super::datatype::trimmed;
@@ -16,7 +13,7 @@ use super::validator::MAX_DEPTH;
 use std::collections::{BTreeMap, VecDeque};
 use xml::{Element, Node};
 
-/// True if the new CIB is surely valid because the old one is; false says nothing.
+/// Returns true if `new` is valid, given that `old` is. False is inconclusive.
 pub(super) fn is_surely_valid(
     old: &Element,
     new: &Element,
@@ -42,18 +39,18 @@ struct Mark<'a> {
     id: &'a str,
 }
 
-// --- what elements look like ------------------------------------------------------------------------------------
+// --- content models ---------------------------------------------------------------------------------------------
 
 struct Walk<'a, 'm> {
     compiled: &'m Compiled,
     machine: &'m mut Machine,
-    /// The marks in the parts that are not the same in both: in the old tree, and in the new one.
+    /// The marks in the unshared parts of the old tree; `came` has those of the new tree.
     gone: Vec<Mark<'a>>,
     came: Vec<Mark<'a>>,
 }
 
 impl<'a> Walk<'a, '_> {
-    /// An element of a kind in the place of another of the same kind that was valid.
+    /// Validates an element that replaces a valid one of the same kind.
     fn changed(&mut self, old: &'a Element, new: &'a Element, id: KindId, depth: usize) -> bool {
         let kind = self.compiled.kind(id);
         if old.ptr_eq(new) || kind.holds_anything {
@@ -65,7 +62,7 @@ impl<'a> Walk<'a, '_> {
         let begin = before.shared_begin(after);
         let end = before.shared_end(after, before.len().min(after.len()) - begin);
         let mut replaced = Replaced::new(before.range(begin..before.len() - end));
-        // What comes before and after has not changed, but what may come between depends on it.
+        // Shared siblings are valid, but they determine which children are allowed between them.
         for (index, node) in after.iter().enumerate() {
             let Some((child, next)) = self.step(node, state) else { return false };
             state = next;
@@ -83,7 +80,7 @@ impl<'a> Walk<'a, '_> {
         self.machine.is_complete(state)
     }
 
-    /// An element of a kind in no other's place.
+    /// Validates a new element.
     fn fresh(&mut self, new: &'a Element, id: KindId, depth: usize) -> bool {
         if self.compiled.kind(id).holds_anything {
             return true;
@@ -99,14 +96,14 @@ impl<'a> Walk<'a, '_> {
         self.machine.is_complete(state)
     }
 
-    /// An element that was in one of a kind is not there any more, with all that was in it.
+    /// Records the marks of a removed subtree.
     fn taken(&mut self, old: &'a Element, parent: KindId) {
         if let Some(kind) = self.compiled.child(parent, old) {
             self.gone.extend(all_marks(old, kind, self.compiled));
         }
     }
 
-    /// What can come after the attributes of an element; `None` if something is wrong with them.
+    /// Returns the state after an element's attributes; `None` if they are invalid.
     fn begin(&mut self, new: &'a Element, id: KindId, depth: usize) -> Option<State> {
         if depth >= MAX_DEPTH {
             return None;
@@ -124,7 +121,7 @@ impl<'a> Walk<'a, '_> {
         self.machine.opened(state)
     }
 
-    /// What can come after a child, which is told with its kind if it is an element; `None` if it may not be there.
+    /// Returns the child with its kind (if it is an element) and the next state; `None` if it is not allowed.
     fn step(&mut self, node: &'a Node, state: State) -> Option<(Option<(&'a Element, KindId)>, State)> {
         match node {
             Node::Element(child) => {
@@ -138,7 +135,7 @@ impl<'a> Walk<'a, '_> {
     }
 }
 
-/// Elements that are not where they were, to be found again by name and id.
+/// The unshared old children, by name and ID.
 struct Replaced<'a>(BTreeMap<(&'a str, &'a str), VecDeque<&'a Element>>);
 
 impl<'a> Replaced<'a> {
@@ -196,13 +193,13 @@ fn all_marks<'a, 'c>(
     .flatten()
 }
 
-/// The marks of which there are now more, or fewer.
+/// The net change in IDs and references.
 struct Changes<'a> {
-    /// Ids that are there more often than before.
+    /// Added IDs.
     ids_more: Vec<&'a str>,
-    /// Ids that are not there any more.
+    /// Removed IDs.
     ids_less: Vec<&'a str>,
-    /// References that nothing that was changed had before.
+    /// Added references.
     references: Vec<&'a str>,
 }
 
@@ -222,10 +219,10 @@ impl<'a> Changes<'a> {
         }
     }
 
-    /// Whether each id is there once and each reference leads somewhere, which they did before. Walks the whole tree if
-    /// there is anything to look for, but only compares.
+    /// Whether IDs are still unique and references still resolve. Walks the whole tree unless nothing needs
+    /// checking.
     fn are_right(mut self, new: &Element, compiled: &Compiled) -> bool {
-        // A reference to what is new is as good as the new id is; those are looked for anyway.
+        // A reference to an added ID resolves; the ID itself is checked below.
         self.references.retain(|id| self.ids_more.binary_search(id).is_err());
         self.references.dedup();
         if self.ids_more.is_empty() && self.ids_less.is_empty() && self.references.is_empty() {
@@ -243,7 +240,7 @@ impl<'a> Changes<'a> {
             if let Ok(at) = self.references.binary_search(&mark.id) {
                 found_references[at] = true;
             }
-            // One that came twice is found in a place that is taken, wherever the search ends up.
+            // The search returns the same index for equal IDs, so a duplicate finds its flag set.
             if let Ok(at) = self.ids_more.binary_search(&mark.id)
                 && std::mem::replace(&mut found_ids[at], true)
             {
@@ -254,7 +251,7 @@ impl<'a> Changes<'a> {
     }
 }
 
-/// What is in one sorted list more often than in another.
+/// Returns the multiset difference of two sorted lists.
 fn left_over<T: Ord + Copy>(list: &[T], other: &[T]) -> Vec<T> {
     let mut other = other.iter().peekable();
     let is_left = |item: &&T| {

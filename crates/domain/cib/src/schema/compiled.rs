@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A version of the schema, made ready for quick looks.
-//!
-//! Decides: numbers for names; which attributes of a kind of element may simply be there or not, so that no state has to
-//! remember them. Given: a grammar. Leaves to others: what depends on what came before (`machine`).
+//! Lookup tables for one schema version. Names are interned, and unconditionally optional attributes are
+//! split off so that `machine` needs no states for them.
 
 use super::datatype::Datatype;
 use super::grammar::{AttributeId, Content, Grammar, KindId};
@@ -10,40 +8,39 @@ use super::table::Times;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// The number of a name of elements or attributes.
+/// An interned element or attribute name.
 pub(super) type NameId = u16;
 
-/// A grammar, ready for use.
+/// A grammar with its lookup tables.
 #[derive(Debug)]
 pub(super) struct Compiled {
     pub grammar: Grammar,
     pub names: Names,
     /// One for each kind of the grammar.
     pub kinds: Vec<CompiledKind>,
-    /// The number of the name of each attribute of the grammar.
+    /// The interned name of each attribute of the grammar.
     pub attribute_names: Vec<NameId>,
     /// For each attribute of the grammar, the first one that is the same.
     pub same_attribute: Vec<AttributeId>,
 }
 
-/// A kind of element, ready for use.
+/// The lookup tables for one kind of element.
 #[derive(Debug)]
 pub(super) struct CompiledKind {
     pub name: NameId,
-    /// Whatever is in it is right.
+    /// Whether any content is valid.
     pub holds_anything: bool,
-    /// Attributes that may be there or not, whatever else is.
+    /// The unconditionally optional attributes.
     pub free: Vec<(NameId, AttributeId)>,
-    /// All the rest.
+    /// The content model without the `free` attributes.
     pub bound: Content,
-    /// Which attributes are ids (`true`) or references; of each name one.
+    /// The ID (`true`) and IDREF (`false`) attributes, one entry per name.
     pub marks: Vec<(AttributeId, bool)>,
-    /// What a child of a name is.
+    /// The kind of each allowed child, by name.
     pub children: Vec<(NameId, KindId)>,
 }
 
 impl Compiled {
-    /// Makes a grammar ready.
     pub fn new(grammar: Grammar) -> Compiled {
         let mut names = Names::default();
         let attribute_names: Vec<NameId> =
@@ -75,12 +72,11 @@ impl Compiled {
         Compiled { grammar, names, kinds, attribute_names, same_attribute }
     }
 
-    /// A kind of element.
     pub fn kind(&self, kind: KindId) -> &CompiledKind {
         &self.kinds[kind]
     }
 
-    /// What a child of an element of a kind is, if it may be there at all.
+    /// Returns a child's kind; `None` if the parent never allows it.
     pub fn child(&self, parent: KindId, child: &Element) -> Option<KindId> {
         let name = self.names.find(child.name())?;
         let children = self.kinds[parent].children.iter();
@@ -135,7 +131,7 @@ fn is_there_once(name: NameId, whole: &Content, names: &[NameId]) -> bool {
 
 const BUCKETS: usize = 1024;
 
-/// Numbers for names, found without comparing more than one or two of them.
+/// A hash table that interns names.
 #[derive(Debug)]
 pub(super) struct Names {
     buckets: Vec<Vec<(&'static str, NameId)>>,
@@ -166,7 +162,7 @@ impl Names {
     }
 }
 
-/// Names differ in their length, their ends and their middle.
+/// Hashes a name by its length and its first, middle and last bytes.
 fn bucket(name: &str) -> usize {
     let bytes = name.as_bytes();
     let at = |index: usize| usize::from(bytes.get(index).copied().unwrap_or_default());

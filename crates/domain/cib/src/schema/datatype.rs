@@ -1,47 +1,45 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Types of values, and which texts are of a type.
+//! The XML Schema datatypes of attribute values.
 //!
-//! They are XML Schema's, with the habits that Pacemaker's XML library has where the standard would have it otherwise: a
-//! number of more than 24 digits is none, and ids follow the fourth edition of XML.
+//! Follows libxml2 where it deviates from the standard: integers have at most 24 digits, and IDs follow the
+//! fourth edition of XML 1.0.
 
 use super::ncname::is_ncname;
 use regex_lite::Regex;
 use std::borrow::Cow;
 use std::fmt;
 
-/// A type of values.
+/// The type of an attribute value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Datatype {
     /// Anything.
     Text,
     /// A name that is unique in the CIB.
     Id,
-    /// The name of something in the CIB.
+    /// A reference to an ID in the CIB.
     IdRef,
     /// A number.
     Integer(Integer),
     /// `true`, `false`, `1` or `0`.
     Boolean,
-    /// One of these, after blanks were made single and taken from both ends.
+    /// One of these tokens, after collapsing whitespace.
     Words(Vec<String>),
     /// Anything but these, compared in the same way.
     NotWords(Vec<String>),
-    /// One of these, to the letter.
+    /// Exactly one of these strings.
     Exactly(Vec<String>),
-    /// What an expression matches from end to end.
+    /// A full match of a regular expression.
     Matching(Expression),
     /// One of several types.
     OneOf(Vec<Datatype>),
 }
 
-/// Which numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Integer {
     pub sign: Sign,
     pub at_most: Option<u32>,
 }
 
-/// Which side of zero.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Sign {
     Any,
@@ -57,7 +55,7 @@ pub(super) struct Expression {
 }
 
 impl Expression {
-    /// Reads one; it has to match all of a value.
+    /// Compiles an expression, anchored at both ends.
     pub fn new(text: &str) -> Result<Expression, String> {
         let regex = Regex::new(&format!("^(?:{text})$")).map_err(|error| error.to_string())?;
         Ok(Expression { text: text.to_owned(), regex })
@@ -82,12 +80,12 @@ const fn is_blank(character: char) -> bool {
     matches!(character, ' ' | '\t' | '\n' | '\r')
 }
 
-/// A text without blanks at its ends.
+/// Trims XML whitespace.
 pub(super) fn trimmed(text: &str) -> &str {
     text.trim_matches(is_blank)
 }
 
-/// A text without blanks at its ends, and with single ones between.
+/// Trims XML whitespace, and collapses inner runs to one space.
 fn collapsed(text: &str) -> Cow<'_, str> {
     let text = trimmed(text);
     let single = |pair: &[u8]| !(pair[0] == b' ' && pair[1] == b' ');
@@ -98,7 +96,7 @@ fn collapsed(text: &str) -> Cow<'_, str> {
 }
 
 impl Datatype {
-    /// Whether a text is of this type. (Whether an id is unique, or known, is not its question.)
+    /// Whether a value has this type. Does not check that IDs are unique or that references resolve.
     pub fn admits(&self, text: &str) -> bool {
         match self {
             Datatype::Text => true,
@@ -113,7 +111,7 @@ impl Datatype {
         }
     }
 
-    /// The words it consists of, if it does.
+    /// Returns the type's enumerated values, if any.
     pub fn words(&self) -> Vec<&str> {
         match self {
             Datatype::Words(words) | Datatype::Exactly(words) => words.iter().map(String::as_str).collect(),
@@ -128,7 +126,7 @@ fn has(words: &[String], text: &str) -> bool {
     words.iter().any(|word| word == text)
 }
 
-/// What is expected, in words.
+/// Describes the expected value for an error message.
 impl fmt::Display for Datatype {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -147,7 +145,7 @@ impl fmt::Display for Datatype {
     }
 }
 
-/// More digits than this are not read, leading zeros aside.
+/// The maximum number of significant digits.
 const MAX_DIGITS: usize = 24;
 
 impl Integer {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Words for what is wrong: what was expected, which versions would have taken it, what may have been meant.
+//! Builds validation errors: the expected content, the schema versions that accept the input, and spelling
+//! suggestions.
 
 use super::compiled::Compiled;
 use super::datatype::Datatype;
@@ -10,10 +11,10 @@ use super::version::SchemaVersion;
 use super::words::{either, nearest};
 use std::collections::BTreeSet;
 
-/// Values longer than this are in no version's list of words, and not worth holding against all of them.
+/// Longer values are in no enumeration, and are not checked against other schema versions.
 const MAX_CONSIDERED: usize = 200;
 
-/// Knows what could have come.
+/// Derives error details from the automaton's state.
 pub(super) struct Explainer<'m> {
     pub compiled: &'m Compiled,
     pub machine: &'m mut Machine,
@@ -28,7 +29,7 @@ impl Explainer<'_> {
         self.grammar().kinds[kind].name.to_owned()
     }
 
-    // --- what is not there --------------------------------------------------------------------------------------
+    // --- missing content ----------------------------------------------------------------------------------------
 
     /// Attributes are missing (or elements that could stand for them).
     pub fn missing_attribute(&mut self, begun: State) -> Problem {
@@ -62,9 +63,9 @@ impl Explainer<'_> {
         wanted
     }
 
-    // --- what is there and should not be ------------------------------------------------------------------------
+    // --- unexpected content -------------------------------------------------------------------------------------
 
-    /// An element has no place in one of kind `parent`, after what came before.
+    /// Describes a child that is not allowed at this point in `parent`.
     pub fn misplaced(&mut self, parent: KindId, state: State, name: &str) -> Problem {
         let expected: Vec<String> =
             self.machine.reachable(state).into_iter().map(|kind| self.name(kind)).collect();
@@ -92,7 +93,7 @@ impl Explainer<'_> {
         }
     }
 
-    /// An attribute has no place in an element of a kind, beside those that came before.
+    /// Describes an attribute that is not allowed, given the preceding ones.
     pub fn misplaced_attribute(&mut self, kind: KindId, state: State, name: &str) -> Problem {
         let free = self.compiled.kind(kind).free.iter().map(|(_, attribute)| *attribute);
         let bound = self.machine.attributes_to_come(state);
@@ -111,7 +112,7 @@ impl Explainer<'_> {
         Problem::MisplacedAttribute { attribute: short(name), expected, hint }
     }
 
-    /// An attribute's value is none of those it can have beside the attributes before it.
+    /// Describes a value that is not allowed, given the preceding attributes.
     pub fn bad_value(&mut self, kind: KindId, state: State, name: &str, value: &str) -> Problem {
         let free = self.compiled.kind(kind).free.iter().map(|(_, attribute)| *attribute);
         let candidates = self.machine.attributes_to_come(state).into_iter().chain(free);
@@ -136,7 +137,8 @@ impl Explainer<'_> {
 
     // --- other versions -----------------------------------------------------------------------------------------
 
-    /// In which other versions something holds, in words; `None` if in none.
+    /// Describes the schema versions for which `holds` is true; `None` if there are none or the current one
+    /// is among them.
     fn versions(&self, holds: impl Fn(&Grammar) -> bool) -> Option<String> {
         let Grammar { version: own, compat, .. } = *self.grammar();
         let all: Vec<SchemaVersion> = SchemaVersion::ALL

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The table as one version has it: guards decided, names followed, parameters put in.
+//! Builds one version's grammar from the schema table: evaluates guards, resolves references, substitutes
+//! parameters and rejects inconsistent tables.
 //!
-//! Decides: which kinds of element a version has and what each consists of; refuses a table that makes no sense. Given: the
-//! table and a version. Leaves to others: how a tree is held against it (`machine`, `validator`), and how it is written as RNG
-//! (`rng`).
-//!
-//! One thing RELAX NG would allow and this does not: children of one element that share their name are of one kind. So an
-//! element's kind follows from its name and its parent's kind, and each element is held against its own content only.
+//! Unlike in RELAX NG, siblings with the same name must have the same kind. An element's kind thus follows
+//! from its name and its parent's kind, and it is validated against only one content model.
 
 use super::datatype::{Datatype, Expression, Integer, Sign};
 use super::table::{
@@ -37,7 +34,7 @@ pub(super) struct Grammar {
 #[derive(Debug)]
 pub(super) struct Kind {
     pub name: &'static str,
-    /// What it is for.
+    /// The documentation text.
     pub about: &'static str,
     pub content: Content,
 }
@@ -47,28 +44,28 @@ pub(super) struct Kind {
 pub(super) struct AttributeKind {
     pub name: &'static str,
     pub datatype: Datatype,
-    /// What it is for; empty where it is the same as elsewhere in its element.
+    /// The documentation text; empty if given elsewhere in the same element.
     pub about: &'static str,
 }
 
-/// What an element consists of.
+/// An element's content model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Content {
-    /// One of these; of none, there is no way.
+    /// One of these. An empty choice never matches.
     Choice(Vec<Content>),
-    /// All of these, mixed.
+    /// All of these, in any order.
     Interleave(Vec<Content>),
-    /// All of these, in order; of none, nothing.
+    /// All of these, in order. An empty group matches empty content.
     Group(Vec<Content>),
     Repeat(Box<Content>, Times),
     Attribute(AttributeId),
     Element(KindId),
-    /// Whatever one likes.
+    /// Any content.
     Anything,
 }
 
 impl Content {
-    /// All parts of it in the order they are written, itself first, but nothing of what is in its elements.
+    /// Returns all subpatterns in pre-order, without descending into elements.
     pub fn parts(&self) -> Vec<&Content> {
         let (mut parts, mut waiting) = (Vec::new(), vec![self]);
         while let Some(part) = waiting.pop() {
@@ -86,7 +83,7 @@ impl Content {
 }
 
 impl Grammar {
-    /// The table as a version has it.
+    /// Builds the grammar of one version.
     pub fn new(
         table: &'static Table,
         version: SchemaVersion,
@@ -168,14 +165,14 @@ impl fmt::Display for Closed {
     }
 }
 
-/// What was put in for the parameters of the definition we are in.
+/// The arguments bound to the current definition's parameters.
 type Bound = Vec<(&'static str, Closed)>;
 
 struct Builder {
     table: &'static Table,
     version: SchemaVersion,
     compat: CompatLevel,
-    /// The kind of an element pattern, with what was put in for its definition's parameter.
+    /// The kind of each element pattern, by pattern number and arguments.
     ids: BTreeMap<(usize, String), KindId>,
     /// Kinds whose content is not known yet.
     waiting: VecDeque<(KindId, &'static ElementPattern, Bound)>,
@@ -183,7 +180,7 @@ struct Builder {
     attributes: Vec<AttributeKind>,
 }
 
-/// The names that we are in the middle of, outermost first: one that comes again would never end.
+/// The stack of names being expanded, for cycle detection.
 type Within = Vec<&'static str>;
 
 impl Builder {
@@ -319,7 +316,7 @@ impl Builder {
         })
     }
 
-    /// What `validate-with` may say.
+    /// Returns the allowed values of `validate-with`.
     fn schema_names(&self) -> Vec<String> {
         let newest = SchemaVersion::newest(self.compat);
         let known = SchemaVersion::ALL.into_iter().filter(|version| *version <= newest);

@@ -1,108 +1,98 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can be wrong with a CIB, and how it is said.
+//! Schema validation errors and their messages.
 
 use super::version::UnknownSchema;
 use std::fmt;
 use xml::{Element, Position};
 
-/// Something wrong with a CIB.
+/// A schema violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Issue {
-    /// The way to the element: which child (elements and comments count, from 0), from the root down. Empty for the root.
+    /// The element's child positions from the root down, counting elements and comments from 0. Empty for the
+    /// root.
     pub path: Vec<usize>,
-    /// Where it is in the text it was read from (or the attribute in question is), once [`locate`] has looked there.
+    /// The source position of the element or attribute; `None` until [`locate`] sets it.
     pub at: Option<Position>,
     /// The element's name.
     pub element: String,
-    /// Its id, if it has one.
     pub id: Option<String>,
-    /// What is wrong.
     pub problem: Problem,
 }
 
-/// What can be wrong with an element.
+/// The kind of a schema violation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Problem {
-    /// The root is something else than a CIB.
+    /// The root element is not `<cib>`.
     Root,
-    /// The CIB does not say which schema it follows.
+    /// `validate-with` is missing.
     NoSchema,
-    /// It says one that nobody knows.
+    /// `validate-with` names an unknown schema.
     UnknownSchema(UnknownSchema),
-    /// The element has no place where it is.
+    /// The element is not allowed here.
     Misplaced {
-        /// The element it is in.
+        /// The parent element's name.
         parent: String,
-        /// What may be there, as far as it was complete before.
+        /// The elements allowed at this position.
         expected: Vec<String>,
-        /// Why it may have been thought to have a place.
         hint: Hint,
     },
-    /// Elements (or attributes) that must be in it are not; one of these would do.
+    /// Required content is missing. Any one of these would satisfy the schema.
     Missing(Vec<Wanted>),
-    /// An attribute that has no place in it.
+    /// The attribute is not allowed here.
     MisplacedAttribute {
-        /// The attribute.
         attribute: String,
-        /// The attributes that could still be there.
+        /// The attributes that are still allowed.
         expected: Vec<String>,
-        /// Why it may have been thought to have a place.
         hint: Hint,
     },
     /// An attribute's value is not of its type.
     BadValue {
-        /// The attribute.
         attribute: String,
-        /// Its value, cut short if long.
+        /// The value, truncated if long.
         value: String,
-        /// What it may be, in words.
+        /// A description of the allowed values.
         expected: String,
-        /// What may have been meant.
         hint: Hint,
     },
     /// Another element has the same id.
     RepeatedId {
         /// The attribute that is the id.
         attribute: String,
-        /// The id.
         id: String,
         /// The other element's name.
         other: String,
     },
-    /// A reference to nothing.
+    /// A reference to an ID that does not exist.
     DanglingReference {
         /// The attribute that refers.
         attribute: String,
-        /// To what.
+        /// The missing ID.
         value: String,
-        /// What may have been meant.
         hint: Hint,
     },
     /// Text where only elements may be.
     Text(String),
-    /// A namespace, of which a CIB has none.
+    /// A namespace declaration; a CIB uses no namespaces.
     Namespace(String),
-    /// Elements in each other, deeper than anybody looks.
+    /// Nesting exceeds this limit.
     TooDeep(usize),
-    /// The table of the schema itself is broken, so nothing can be said. (Tests see to it that this does not happen.)
+    /// The built-in schema table is invalid. Tests rule this out.
     BrokenTable(String),
 }
 
-/// Something that must be there.
+/// The name of a required attribute or element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wanted {
-    /// An attribute.
     Attribute(String),
-    /// An element.
     Element(String),
 }
 
-/// What somebody may have had in mind.
+/// Suggestions appended to an error message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Hint {
-    /// The nearest right word.
+    /// The closest valid spelling.
     pub nearest: Option<String>,
-    /// It is known, but not here and now: why.
+    /// The reason why a known name or value is not allowed at this position or in this schema version.
     pub known: Option<String>,
 }
 
@@ -127,7 +117,7 @@ impl fmt::Display for Wanted {
     }
 }
 
-/// No more words than this are listed in a row.
+/// The maximum number of alternatives listed in a message.
 const MAX_LISTED: usize = 20;
 
 fn listed(words: &[String]) -> String {
@@ -192,22 +182,22 @@ impl fmt::Display for Issue {
 }
 
 impl Issue {
-    /// What is wrong with which element, without the place.
+    /// Returns the message without the source position.
     pub fn words(&self) -> String {
         let id = self.id.as_ref().map(|id| format!(" id=\"{id}\"")).unwrap_or_default();
         let joint = if matches!(self.problem, Problem::Misplaced { .. }) { " " } else { ": " };
         format!("<{}{id}>{joint}{}", self.element, self.problem)
     }
 
-    /// Something wrong with an element.
+    /// Creates an issue without a source position.
     pub(super) fn new(path: Vec<usize>, element: &Element, problem: Problem) -> Issue {
         let (name, id) = (short(element.name()), element.id().map(short));
         Issue { path, at: None, element: name, id, problem }
     }
 }
 
-/// Finds where issues are in the text that the tree was read from. They must be in order, as validation gives them. It does
-/// not matter whether text between elements was kept, nor whether something (a `status`) was added at the end.
+/// Sets the source position of each issue from the parsed text. Issues must be in document order, as
+/// validation returns them. Dropped text nodes and an appended `status` do not affect the result.
 pub fn locate(issues: &mut [Issue], text: &str) {
     let places: Vec<(&[usize], Option<&str>)> =
         issues.iter().map(|issue| (issue.path.as_slice(), issue.problem.attribute())).collect();
@@ -218,7 +208,7 @@ pub fn locate(issues: &mut [Issue], text: &str) {
 }
 
 impl Problem {
-    /// The attribute it is about, if it is there and about one.
+    /// Returns the name of the offending attribute, if the element has it.
     pub fn attribute(&self) -> Option<&str> {
         match self {
             Problem::MisplacedAttribute { attribute, .. }
@@ -235,7 +225,7 @@ impl Problem {
 /// Names and values longer than this are cut in messages.
 const MAX_SHOWN: usize = 100;
 
-/// A text that fits into a message.
+/// Truncates text for a message.
 pub(super) fn short(text: &str) -> String {
     match text.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}...", &text[..end]),

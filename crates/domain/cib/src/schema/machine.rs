@@ -1,33 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can still come in an element, after what has come.
+//! A lazily built automaton for content models, based on pattern derivatives.
 //!
-//! A state is a pattern: what the rest of an element has to be. An attribute or a child leads to the next one, its
-//! derivative. Equal patterns are one state, and each step is worked out once, so that a step usually is a look into a short
-//! list. The states of a grammar are finitely many, and few (a test walks them all), so nothing needs to be forgotten.
-//!
-//! Decides: whether an attribute or child may come now, and what may come then. Given: a version of the schema. Leaves to
-//! others: walking the tree, ids, words for what is wrong (`validator`).
+//! A state is the pattern that the rest of an element must match. An attribute or child leads to its
+//! derivative. Patterns are interned and transitions cached, so a step is usually a lookup in a short list. A
+//! grammar has few states (a test enumerates them), so the cache needs no eviction.
 
 use super::compiled::{Compiled, CompiledKind, NameId};
 use super::grammar::{AttributeId, Content, KindId};
 use super::table::Times;
 use std::collections::{BTreeSet, HashMap};
 
-/// What can still come: an index into the machine's patterns.
+/// An index into the automaton's patterns.
 pub(super) type State = usize;
 
-/// Nothing can make it right any more.
+/// The state that matches nothing.
 const NEVER: State = 0;
-/// Nothing may come any more, and nothing has to.
+/// The state that matches only empty content.
 const EMPTY: State = 1;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum Pattern {
     Never,
     Empty,
-    /// One of these, which are in order and differ.
+    /// One of these; sorted and distinct.
     Choice(Vec<State>),
-    /// All of these, mixed; in order.
+    /// All of these, in any order; stored sorted.
     Interleave(Vec<State>),
     /// All of these, one after the other.
     Group(Vec<State>),
@@ -36,28 +33,28 @@ enum Pattern {
     Element(KindId),
 }
 
-/// What is known of the way on from a state by an attribute's name.
+/// The cached transitions from a state for one attribute name.
 #[derive(Clone, Debug)]
 struct AttributeStep {
     name: NameId,
-    /// Which attributes of this name may come.
+    /// The allowed attributes with this name.
     candidates: Vec<AttributeId>,
-    /// The next state, by which of them the value fits.
+    /// The next state, by bit mask of the candidates that accept the value.
     next: Vec<(u64, State)>,
 }
 
-/// What an attribute came to.
+/// The result of matching an attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Taken {
-    /// There is no place for it.
+    /// The attribute is not allowed.
     Misplaced,
-    /// It would be right with another value; going on as if it had one.
+    /// The value is invalid. Validation continues from this state, as if it were valid.
     Unfit(State),
-    /// It is right; this is what it is.
+    /// The matching attribute definition and the next state.
     Fit(AttributeId, State),
 }
 
-/// What is known of a state.
+/// The cached properties and transitions of a state.
 #[derive(Clone, Debug, Default)]
 struct Known {
     complete: bool,
@@ -76,7 +73,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    /// One that knows where each kind of element begins.
+    /// Creates an automaton with the start state of each kind of element.
     pub fn new(compiled: &Compiled) -> Machine {
         let mut machine =
             Machine { patterns: Vec::new(), numbers: HashMap::new(), known: Vec::new(), starts: Vec::new() };
@@ -89,7 +86,7 @@ impl Machine {
         machine
     }
 
-    /// How many states have been met.
+    /// Returns the number of states built so far.
     #[cfg(test)]
     pub fn size(&self) -> usize {
         self.patterns.len()
@@ -97,17 +94,17 @@ impl Machine {
 
     // --- steps --------------------------------------------------------------------------------------------------
 
-    /// Where a kind of element begins.
+    /// Returns the start state for a kind of element.
     pub fn start(&self, kind: KindId) -> State {
         self.starts[kind]
     }
 
-    /// Whether nothing has to come any more.
+    /// Whether the state is accepting.
     pub fn is_complete(&self, state: State) -> bool {
         self.known[state].complete
     }
 
-    /// After an attribute of an element of a kind.
+    /// Consumes an attribute.
     pub fn attribute_of(
         &mut self,
         kind: &CompiledKind,
@@ -126,7 +123,7 @@ impl Machine {
         }
     }
 
-    /// After an attribute that is not free.
+    /// Consumes an attribute that is not in `CompiledKind::free`.
     fn attribute(&mut self, state: State, name: NameId, value: &str, compiled: &Compiled) -> Taken {
         let at = match self.known[state].attributes.iter().position(|step| step.name == name) {
             Some(at) => at,
@@ -169,7 +166,7 @@ impl Machine {
         }
     }
 
-    /// When all attributes have come: `None` if one is missing.
+    /// Returns the state after the start tag; `None` if a required attribute is missing.
     pub fn opened(&mut self, state: State) -> Option<State> {
         let opened = match self.known[state].opened {
             Some(opened) => opened,
@@ -182,12 +179,12 @@ impl Machine {
         (opened != NEVER).then_some(opened)
     }
 
-    /// As if all attributes that are missing had come.
+    /// Returns the state as if all missing attributes were present, for error recovery.
     pub fn forgiven(&mut self, state: State) -> State {
         self.replace_attributes(state, EMPTY)
     }
 
-    /// After a child: what kind it is, and what can come then. `None` if it may not come.
+    /// Consumes a child, and returns its kind and the next state; `None` if it is not allowed.
     pub fn child(&mut self, state: State, name: NameId, compiled: &Compiled) -> Option<(KindId, State)> {
         if let Some((_, step)) = self.known[state].children.iter().find(|(known, _)| *known == name) {
             return *step;
@@ -198,7 +195,7 @@ impl Machine {
         step
     }
 
-    // --- what may come ------------------------------------------------------------------------------------------
+    // --- allowed content ----------------------------------------------------------------------------------------
 
     fn candidates(&self, state: State, name: NameId, compiled: &Compiled) -> Vec<AttributeId> {
         let mut found = BTreeSet::new();
@@ -220,7 +217,7 @@ impl Machine {
         }
     }
 
-    /// The attributes that may come now (or in the place of others).
+    /// Returns the attributes that are still allowed, including alternatives.
     pub fn attributes_to_come(&self, state: State) -> BTreeSet<AttributeId> {
         let mut found = BTreeSet::new();
         self.collect_attributes(state, &mut found);
@@ -255,7 +252,7 @@ impl Machine {
         }
     }
 
-    /// What has to come, each as a list of which one is enough.
+    /// Returns the required content. Each entry is a list of alternatives.
     pub fn missing(&self, state: State) -> Vec<Vec<Missing>> {
         if self.known[state].complete {
             return Vec::new();
@@ -344,7 +341,7 @@ impl Machine {
         }
     }
 
-    /// Each part in turn takes the step, and the others stay.
+    /// Returns the choice of all ways to apply `step` to exactly one part.
     fn one_of(
         &mut self,
         parts: &[State],
@@ -386,7 +383,7 @@ impl Machine {
         }
     }
 
-    // --- making patterns, in one form each ----------------------------------------------------------------------
+    // --- canonical pattern constructors -------------------------------------------------------------------------
 
     fn pattern(&mut self, content: &Content, compiled: &Compiled) -> State {
         match content {
@@ -415,7 +412,7 @@ impl Machine {
             }
             Content::Attribute(id) => self.state(Pattern::Attribute(compiled.same_attribute[*id])),
             Content::Element(kind) => self.state(Pattern::Element(*kind)),
-            // Nobody looks into an element that holds anything.
+            // Elements that allow any content are not validated.
             Content::Anything => EMPTY,
         }
     }
@@ -451,7 +448,7 @@ impl Machine {
                 }
             }
         }
-        // What may be nothing anyway need not be allowed to be nothing once more.
+        // `EMPTY` is redundant beside another nullable alternative.
         if flat.iter().any(|part| *part != EMPTY && self.known[*part].complete) {
             flat.remove(&EMPTY);
         }
@@ -506,7 +503,7 @@ impl Machine {
     }
 }
 
-/// Something that has to come.
+/// A required attribute or element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Missing {
     Attribute(AttributeId),

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a CIB may look like, and whether one does.
+//! CIB schema validation, including ID uniqueness and references.
 //!
-//! One table (`cib.schema`) describes all versions of the schema. From it come the verdicts here, which are those that
-//! Pacemaker gets from its RNG files, with words for what is wrong and where; and the RNG files that we ship ([`rng_file`]).
-//!
-//! Decides: whether a tree is a CIB as a version has it, with unique ids and references that lead somewhere. Given: a tree.
-//! Leaves to others: what is done about it.
+//! One table (`cib.schema`) describes all schema versions. It drives the validator, which accepts the same
+//! documents as Pacemaker's RNG files, and generates the RNG files that we ship ([`rng_file`]).
 
 mod change;
 mod compiled;
@@ -37,8 +34,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use table::{Table, TableError};
 use xml::Element;
 
-/// What is wrong with a CIB under the version it claims; nothing if it is valid. At most [`MAX_ISSUES`] are named, in the
-/// order of the document. `validate-with="none"` makes everything valid; a version that nobody knows, or none at all, nothing.
+/// Validates a CIB against its declared schema, and returns up to [`MAX_ISSUES`] violations in document
+/// order. `validate-with="none"` accepts any content; a missing or unknown schema name is a violation.
 pub fn validate(cib: &Element) -> Vec<Issue> {
     let problem = match Claim::of(cib) {
         _ if cib.name() != "cib" => Problem::Root,
@@ -50,13 +47,13 @@ pub fn validate(cib: &Element) -> Vec<Issue> {
     vec![Issue::new(Vec::new(), cib, problem)]
 }
 
-/// What [`validate`] says of a CIB that was made of a valid one by a change. Costs little more than the change is large, as
-/// long as nothing is wrong.
+/// Like [`validate`], for a CIB derived from a valid one. If it is valid, the cost is roughly proportional to
+/// the change.
 pub fn validate_change(valid: &Element, cib: &Element) -> Vec<Issue> {
     if stays_valid(valid, cib) { Vec::new() } else { validate(cib) }
 }
 
-/// True if a CIB is valid because it was made of a valid one by a change that is right; false says nothing.
+/// Returns true if incremental validation against `valid` shows `cib` to be valid. False is inconclusive.
 pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
     match Claim::of(cib) {
         _ if cib.name() != "cib" => false,
@@ -70,22 +67,25 @@ pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
     }
 }
 
-/// What is wrong with a CIB under a given version, whatever version it claims; nothing if it is valid.
+/// Like [`validate`], against `version` instead of the declared schema.
 pub fn validate_against(cib: &Element, version: SchemaVersion) -> Vec<Issue> {
     issues(cib, version, CompatLevel::NEWEST, false)
 }
 
-/// Whether a CIB is valid under a given version, whatever version it claims. Cheaper than to list what is wrong.
+/// Whether a CIB is valid under `version`, regardless of its declared schema. Cheaper than listing the
+/// violations.
 pub fn is_valid(cib: &Element, version: SchemaVersion) -> bool {
     is_valid_for(cib, version, CompatLevel::NEWEST)
 }
 
-/// The same as the software of a compatibility level sees it: Pacemaker 2 does not insist on `validate-with`, and knows other versions.
+/// Like [`is_valid`], at a compatibility level. Pacemaker 2 does not require `validate-with`, and knows other
+/// versions.
 pub fn is_valid_for(cib: &Element, version: SchemaVersion, compat: CompatLevel) -> bool {
     issues(cib, version, compat, true).is_empty()
 }
 
-/// A version as an RNG file, for other programs. (An error means that the table is broken, which tests rule out.)
+/// Generates the RNG file of a schema version. Fails only if the built-in table is invalid, which tests rule
+/// out.
 pub fn rng_file(version: SchemaVersion) -> Result<String, Problem> {
     match compiled_for(version, CompatLevel::NEWEST) {
         Ok(ready) => Ok(rng::write(&ready.compiled.grammar)),
@@ -102,10 +102,10 @@ fn issues(cib: &Element, version: SchemaVersion, compat: CompatLevel, verdict_on
     }
 }
 
-/// A version of the schema, and machines that have learnt some of it.
+/// A compiled schema version with a pool of automata.
 struct Ready {
     compiled: Compiled,
-    /// Those that nobody uses at the moment.
+    /// The idle automata, which keep their cached transitions.
     machines: Mutex<Vec<Machine>>,
 }
 
@@ -113,9 +113,9 @@ struct Ready {
 const MAX_IDLE: usize = 4;
 
 impl Ready {
-    /// Does something with a machine of its own.
+    /// Runs `work` with exclusive use of an automaton.
     fn with_machine<T>(&self, work: impl FnOnce(&mut Machine) -> T) -> T {
-        // Whoever panicked while holding the list left it whole: each change of it is one call.
+        // Poisoning is harmless: each update of the pool is a single call.
         let idle = || self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let waiting = idle().pop();
         let mut machine = waiting.unwrap_or_else(|| Machine::new(&self.compiled));
@@ -128,7 +128,7 @@ impl Ready {
     }
 }
 
-/// A version as the software of a compatibility level has it; made ready when it is first asked for.
+/// Returns a schema version for a compatibility level, compiling it on first use.
 fn compiled_for(version: SchemaVersion, compat: CompatLevel) -> Result<&'static Ready, &'static TableError> {
     type Slot = OnceLock<Result<Ready, TableError>>;
     static READY: [[Slot; SchemaVersion::ALL.len()]; 2] =

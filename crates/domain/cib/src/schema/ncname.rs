@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names without a colon, as XML 1.0 had them until its fourth edition.
+//! NCNames as defined by the fourth edition of XML 1.0.
 //!
-//! The fifth edition allows far more characters, but Pacemaker's XML library still goes by the fourth where it checks ids.
+//! The fifth edition allows far more characters, but libxml2 checks IDs by the fourth.
 
-/// Whether all of a text is such a name.
+/// Whether `text` is an NCName.
 pub(super) fn is_ncname(text: &str) -> bool {
     let mut characters = text.chars();
     characters.next().is_some_and(begins) && characters.all(goes_on)

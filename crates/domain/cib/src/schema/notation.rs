@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a table of the schema is written; the head of `cib.schema` says it to its readers.
-//!
-//! Decides: what a text says, or in which line it says nothing. Leaves to others: whether names are known and the whole makes
-//! sense (`grammar`).
+//! Parser for the schema table, whose syntax is documented at the top of `cib.schema`. `grammar` resolves
+//! names and checks consistency.
 
 use super::table::{
     Attribute, Definition, ElementPattern, Guard, Guarded, Pattern, Reference, Table, TableError, Times, Type,
@@ -11,7 +9,7 @@ use super::version::SchemaVersion;
 use model::CompatLevel;
 use std::collections::BTreeMap;
 
-/// Parentheses and braces in each other: the table needs four.
+/// The nesting limit for parentheses and braces. The table needs four levels.
 const MAX_DEPTH: usize = 20;
 
 /// Reads a table.
@@ -32,17 +30,17 @@ pub(super) fn read(text: &str) -> Result<Table, TableError> {
     Ok(table)
 }
 
-/// Where an element or attribute is written, by which the words that follow it find it.
+/// The byte offset of an element or attribute pattern, which keys its documentation.
 type Mention = usize;
 
 struct Reader<'a> {
     text: &'a str,
-    /// Where lines end.
+    /// The byte offsets of line ends.
     ends: Vec<usize>,
     at: usize,
     elements: usize,
     depth: usize,
-    /// What is said about each mentioned element or attribute.
+    /// The documentation of each element or attribute.
     abouts: BTreeMap<Mention, &'a str>,
     last: Option<Mention>,
 }
@@ -64,7 +62,7 @@ impl<'a> Reader<'a> {
         Err(TableError { line: self.line(), problem: problem.into() })
     }
 
-    /// Passes blanks and remarks, and keeps what is said about the element or attribute before.
+    /// Skips whitespace and comments, and records documentation for the preceding element or attribute.
     fn skip(&mut self) {
         loop {
             let rest = self.rest();
@@ -82,7 +80,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Passes `token` if it is next.
+    /// Consumes `token` if it is next.
     fn take(&mut self, token: &str) -> bool {
         let found = self.rest().starts_with(token);
         if found {
@@ -153,7 +151,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Hands out what is said about elements and attributes; it stands after them, often after all that is in them.
+    /// Attaches documentation to patterns. This is a separate pass, because the text often follows an
+    /// element's content.
     fn tell(&self, pattern: &mut Pattern) {
         let about = |mention: Mention| self.abouts.get(&mention).copied().unwrap_or_default().to_owned();
         match pattern {
@@ -284,7 +283,7 @@ impl<'a> Reader<'a> {
         Ok(Reference { name, arguments, line })
     }
 
-    /// What stands in parentheses with commas between, if there are any.
+    /// Parses an optional comma-separated list in parentheses.
     fn list<T>(&mut self, read: fn(&mut Self) -> Read<T>) -> Read<Vec<T>> {
         let mut list = Vec::new();
         if self.take("(") {
@@ -400,20 +399,20 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Several parts as one pattern; a single one keeps its guard only where that says the same.
+/// Joins parts into one pattern. A single unguarded part is returned as it is.
 fn joined(mut parts: Vec<Guarded<Pattern>>, join: fn(Vec<Guarded<Pattern>>) -> Pattern) -> Pattern {
     match parts.pop() {
         Some(only) if parts.is_empty() && only.guard == Guard::ALWAYS => only.item,
         Some(last) => {
             parts.push(last);
-            // A single guarded part that is not there is nothing, as in a sequence.
+            // A single part that its guard excludes matches empty content, as in a sequence.
             if parts.len() == 1 { Pattern::Group(parts) } else { join(parts) }
         }
         None => Pattern::Group(parts),
     }
 }
 
-/// Several parts as one, of which a single one keeps its guard.
+/// Joins parts into one guarded pattern. A single part keeps its guard.
 fn part(mut parts: Vec<Guarded<Pattern>>, join: fn(Vec<Guarded<Pattern>>) -> Pattern) -> Guarded<Pattern> {
     match parts.pop() {
         Some(only) if parts.is_empty() => only,

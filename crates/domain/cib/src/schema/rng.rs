@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A version of the schema as RELAX NG, for other programs: one file that needs no other.
-//!
-//! Decides: how the table's parts are written. Each kind of element is a definition; the words about elements and attributes
-//! are in it as documentation.
+//! Writes a schema version as a self-contained RELAX NG file, with one definition per kind of element and the
+//! table's documentation as annotations.
 
 use super::datatype::{Datatype, Integer, Sign};
 use super::grammar::{Content, Grammar, KindId};
@@ -10,10 +8,10 @@ use super::table::Times;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// Longer lines are not made by joining.
+/// The length limit for putting an element on one line.
 const MAX_LINE: usize = 100;
 
-/// What every file begins with; `VERSION` is replaced.
+/// The file header; `VERSION` is replaced.
 const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: GPL-2.0-or-later -->
 <!-- What a CIB with validate-with="VERSION" may look like. Written by `cargo xtask schema`: change the table, not this. -->
@@ -21,7 +19,7 @@ const HEAD: &str = r#"<?xml version="1.0" encoding="UTF-8"?>
          datatypeLibrary="http://www.w3.org/2001/XMLSchema-datatypes">
 "#;
 
-/// Whatever one likes, all the way down.
+/// The pattern that matches any content, recursively.
 const ANYTHING: &str = "  <define name=\"anything\">
     <zeroOrMore>
       <choice>
@@ -78,7 +76,7 @@ impl Writer<'_> {
         let _ = writeln!(self.text, "{:width$}{line}", "", width = 2 * self.depth);
     }
 
-    /// An element; on one line, if what is in it is one and there is room.
+    /// Writes an element, on one line if its content is a single short line.
     fn tag(&mut self, tag: &str, inside: impl FnOnce(&mut Self)) {
         let name = tag.split(' ').next().unwrap_or_default();
         let begin = self.text.len();
@@ -121,7 +119,7 @@ impl Writer<'_> {
         });
     }
 
-    /// What may stand where a sequence is meant anyway.
+    /// Writes content in a context that implies `<group>`.
     fn sequence(&mut self, content: &Content) {
         match content {
             Content::Group(parts) if !parts.is_empty() => parts.iter().for_each(|part| self.sequence(part)),

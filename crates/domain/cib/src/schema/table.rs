@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The table of all versions of the schema, as it is written in `cib.schema`.
-//!
-//! Decides: what a table consists of, and in which versions a guarded part is there. Leaves to others: how it is written
-//! (`notation`), and what it means for one version (`grammar`).
+//! The syntax tree of `cib.schema`, which describes all schema versions. `notation` parses it, and `grammar`
+//! specializes it for one version.
 
 use super::notation;
 use super::version::SchemaVersion;
@@ -16,23 +14,23 @@ const TEXT: &str = include_str!("cib.schema");
 /// All versions of the schema at once.
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    /// The name of the definition that is the whole.
+    /// The name of the root definition.
     pub start: String,
-    /// What stands under a name.
+    /// Named patterns.
     pub definitions: BTreeMap<String, Definition>,
     /// Types that have a name.
     pub types: BTreeMap<String, Vec<Guarded<Type>>>,
 }
 
 impl Table {
-    /// The one that is built in. A test reads it, so that it can only be read.
+    /// Returns the built-in table, parsed on first use. A test ensures that it parses.
     pub fn built_in() -> Result<&'static Table, &'static TableError> {
         static TABLE: OnceLock<Result<Table, TableError>> = OnceLock::new();
         TABLE.get_or_init(|| notation::read(TEXT)).as_ref()
     }
 }
 
-/// What is wrong with a table.
+/// An error in the schema table.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line} of the table of the schema: {problem}")]
 pub(super) struct TableError {
@@ -40,23 +38,23 @@ pub(super) struct TableError {
     pub problem: String,
 }
 
-/// What stands under a name.
+/// A named pattern.
 #[derive(Debug)]
 pub(super) struct Definition {
-    /// Names for what is put in where it is used.
+    /// The names of the formal parameters.
     pub parameters: Vec<String>,
     pub body: Pattern,
     pub line: usize,
 }
 
-/// Something that is there in some versions only.
+/// An item that exists only in some versions.
 #[derive(Clone, Debug)]
 pub(super) struct Guarded<T> {
     pub guard: Guard,
     pub item: T,
 }
 
-/// In which versions, and for which software, something is there.
+/// The schema versions and Pacemaker series in which an item exists.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Guard {
     pub since: Option<SchemaVersion>,
@@ -65,10 +63,10 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    /// Always there.
+    /// The guard that admits every version.
     pub const ALWAYS: Guard = Guard { since: None, until: None, compat: None };
 
-    /// Whether it is there.
+    /// Whether the guarded item exists in this version and at this level.
     pub fn admits(self, version: SchemaVersion, compat: CompatLevel) -> bool {
         self.since.is_none_or(|since| since <= version)
             && self.until.is_none_or(|until| version <= until)
@@ -79,25 +77,22 @@ impl Guard {
 /// A pattern, for all versions.
 #[derive(Debug)]
 pub(super) enum Pattern {
-    /// One of these; one that is not there cannot be chosen.
+    /// One of the alternatives that their guards admit.
     Choice(Vec<Guarded<Pattern>>),
-    /// All of these, in any order; one that is not there is nothing.
+    /// All admitted parts, in any order.
     Interleave(Vec<Guarded<Pattern>>),
-    /// All of these, in this order; one that is not there is nothing.
+    /// All admitted parts, in order.
     Group(Vec<Guarded<Pattern>>),
-    /// As many of it.
+    /// An optional or repeated pattern.
     Repeat(Box<Pattern>, Times),
-    /// An attribute.
     Attribute(Attribute),
-    /// An element.
     Element(ElementPattern),
-    /// What stands under a name, or was put in for a parameter.
+    /// A reference to a definition or parameter.
     Reference(Reference),
-    /// Whatever one likes: attributes, elements, text, all the way down.
+    /// Any attributes, elements and text, recursively.
     Anything,
 }
 
-/// How many.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Times {
     Optional,
@@ -109,18 +104,18 @@ pub(super) enum Times {
 pub(super) struct Attribute {
     pub name: String,
     pub value: Vec<Guarded<Type>>,
-    /// What it is for.
+    /// The documentation text.
     pub about: String,
     pub line: usize,
 }
 
 #[derive(Debug)]
 pub(super) struct ElementPattern {
-    /// Which of all the element patterns of the table this is.
+    /// A number that is unique among the table's element patterns.
     pub number: usize,
     pub name: String,
     pub content: Box<Pattern>,
-    /// What it is for.
+    /// The documentation text.
     pub about: String,
     pub line: usize,
 }
@@ -132,22 +127,22 @@ pub(super) struct Reference {
     pub line: usize,
 }
 
-/// A type of values.
+/// The type of an attribute value.
 #[derive(Clone, Debug)]
 pub(super) enum Type {
-    /// One of those that have a name of their own.
+    /// A built-in or defined type.
     Named { name: String, at_most: Option<u32>, line: usize },
-    /// One of these words; blanks around and between do not count.
+    /// One of these tokens, after collapsing whitespace.
     Words(Vec<Guarded<String>>),
     /// None of these words.
     NotWords(Vec<Guarded<String>>),
-    /// One of these texts, to the letter.
+    /// Exactly one of these strings.
     Exactly(Vec<Guarded<String>>),
-    /// All of it matches a regular expression.
+    /// A full match of a regular expression.
     Matching { expression: String, line: usize },
 }
 
-/// What a guard leaves of a list.
+/// Returns the items that their guards admit.
 pub(super) fn admitted<T>(
     items: &[Guarded<T>],
     version: SchemaVersion,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The table makes sense, and what it says is said back in words that help.
+//! Tests of the schema table's consistency and of validation messages.
 
 use super::table::{Pattern, Reference, Type};
 use super::*;
@@ -94,7 +94,7 @@ fn every_kind_of_element_can_be_made() {
     }
 }
 
-/// Walks to every state there is, so that what a machine remembers has a known bound.
+/// Enumerates all states, which bounds the automaton's memory use.
 #[test]
 fn states_are_few() {
     let mut most = 0;
@@ -148,7 +148,7 @@ fn wrong_tables_are_refused_with_their_line() {
     }
 }
 
-/// What a child is, its name and its parent say; so it can be told without looking at what stands before it.
+/// A child's kind depends only on its name and parent, not on its siblings.
 #[test]
 fn children_of_one_name_are_of_one_kind() {
     for ready in all() {
@@ -162,7 +162,7 @@ fn children_of_one_name_are_of_one_kind() {
     }
 }
 
-/// What an attribute is, its kind of element says; so it can be told without looking at the others.
+/// An attribute's ID type depends only on its element's kind, not on other attributes.
 #[test]
 fn an_id_is_always_an_id() {
     for ready in all() {
@@ -183,7 +183,7 @@ fn an_id_is_always_an_id() {
     }
 }
 
-// --- what is said -----------------------------------------------------------------------------------------------
+// --- messages ---------------------------------------------------------------------------------------------------
 
 /// All issues, text between elements included.
 fn issues_of(text: &str) -> Vec<Issue> {
@@ -396,7 +396,7 @@ fn issues_are_found_in_the_text_of_what_was_made_ready() {
     assert!(said[0].starts_with("line 4, column 13: <primitive id=\"p\">: id=\"p\" is already"), "{said:#?}");
 }
 
-// --- what strangers send ----------------------------------------------------------------------------------------
+// --- untrusted input --------------------------------------------------------------------------------------------
 
 #[test]
 fn ten_thousand_wrong_elements_make_a_hundred_issues() {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Holding a tree against a version of the schema.
-//!
-//! Decides: what is wrong, and how to go on after that so that the rest is judged as if it had been right. Each element is
-//! looked at once; what is in an element that holds anything (`status`) is not looked at.
+//! Validates a whole tree in one pass, recovering after each error to avoid follow-on errors. Elements that
+//! allow any content (`status`) are skipped.
 
 use super::compiled::{Compiled, CompiledKind};
 use super::datatype::{Datatype, trimmed};
@@ -13,17 +11,19 @@ use super::machine::{Machine, State, Taken};
 use std::collections::HashMap;
 use xml::{Element, Node};
 
-/// No more issues than this are named; more help nobody.
+/// The maximum number of violations reported.
 pub const MAX_ISSUES: usize = 100;
 
-/// Of so many ids at most, the nearest to a wrong reference is looked for; and for so many issues at most.
+/// Dangling references get spelling suggestions only below this number of IDs, and within the first
+/// `MAX_HINTS` issues.
 const MAX_SEARCHED: usize = 5_000;
 const MAX_HINTS: usize = 20;
 
-/// Elements in each other: what Pacemaker's XML library reads at most.
+/// The nesting limit, equal to libxml2's.
 pub(super) const MAX_DEPTH: usize = 256;
 
-/// All issues of a tree up to [`MAX_ISSUES`], in the order of the document; or, if only the verdict matters, one of them.
+/// All issues of a tree up to [`MAX_ISSUES`], in the order of the document; or, if only the verdict matters,
+/// one of them.
 pub(super) fn issues(
     root: &Element,
     compiled: &Compiled,
@@ -53,7 +53,7 @@ pub(super) fn issues(
     issues
 }
 
-/// Where an element is: which child of which of the elements before it.
+/// An element's location: its parent and its child position.
 #[derive(Clone, Copy, Debug)]
 struct Place {
     /// An index into the walk's places; the root's parent is itself.
@@ -78,7 +78,7 @@ struct Walk<'a, 'm> {
     machine: &'m mut Machine,
     limit: usize,
     verdict_only: bool,
-    /// Where the elements are that have been looked at.
+    /// The locations of the visited elements.
     places: Vec<Place>,
     issues: Vec<Issue>,
     /// The kind of the element of each id.
@@ -87,7 +87,7 @@ struct Walk<'a, 'm> {
 }
 
 impl<'a> Walk<'a, '_> {
-    // --- what is wrong ------------------------------------------------------------------------------------------
+    // --- error reporting ----------------------------------------------------------------------------------------
 
     fn path(&self, mut place: Place) -> Vec<usize> {
         let mut path = Vec::new();
@@ -104,7 +104,7 @@ impl<'a> Walk<'a, '_> {
         self.issues.push(Issue::new(path, element, problem));
     }
 
-    /// Reports what somebody can explain, without asking where nobody will read it.
+    /// Reports a problem, computing its details only if the caller needs more than a verdict.
     fn explain(
         &mut self,
         element: &Element,
@@ -148,7 +148,7 @@ impl<'a> Walk<'a, '_> {
             }
         };
         let mut state = opened;
-        // Text has no place of its own: a tree from which it was dropped has the same places.
+        // Text is not counted, so that paths are the same whether or not the parser dropped it.
         let mut index = 0;
         for node in element.children() {
             match node {
@@ -173,7 +173,7 @@ impl<'a> Walk<'a, '_> {
         }
     }
 
-    /// What can come after a child.
+    /// Validates a child, and returns the next state.
     fn child(&mut self, parent: &Parent<'a>, child: &'a Element, place: Place, state: State) -> State {
         let name = self.compiled.names.find(child.name());
         let step = name.and_then(|name| self.machine.child(state, name, self.compiled));
@@ -181,7 +181,7 @@ impl<'a> Walk<'a, '_> {
             self.element(child, kind, place);
             return next;
         }
-        // Perhaps it would be right if an attribute were there, and that is what is wrong.
+        // If a missing attribute would make the child valid, report the attribute instead.
         let forgiven = self.machine.forgiven(parent.begun);
         let step = name.and_then(|name| self.machine.child(forgiven, name, self.compiled));
         if let Some((kind, next)) = step.filter(|_| state == parent.opened && state != forgiven) {
@@ -193,7 +193,7 @@ impl<'a> Walk<'a, '_> {
             return next;
         }
         self.explain(child, place, |explainer| explainer.misplaced(parent.kind, state, child.name()));
-        // One too many, or in the wrong order, is still what its name says.
+        // A repeated or misordered child is still validated by its name.
         let mut children = self.compiled.grammar.children(parent.kind).into_iter();
         let known = children.find(|kind| Some(self.compiled.kind(*kind).name) == name);
         if self.is_full() {
@@ -201,7 +201,8 @@ impl<'a> Walk<'a, '_> {
         }
         match known {
             Some(kind) => self.element(child, kind, place),
-            // Nobody knows what is in it; but what refers to something there is not wrong on its own account.
+            // An unknown element cannot be validated. Record its IDs so that references to them are not
+            // reported too.
             None => {
                 for id in child.descendants().filter_map(Element::id) {
                     self.ids.entry(trimmed(id)).or_insert(parent.kind);
@@ -229,7 +230,7 @@ impl<'a> Walk<'a, '_> {
                 Taken::Misplaced if name == "xmlns" && !value.is_empty() => {
                     self.report(element, place, Problem::Namespace(short(value)));
                 }
-                // What a prefix stands for changes nothing: names that have one are not expected anyway.
+                // Prefix declarations are harmless: prefixed names are rejected anyway.
                 Taken::Misplaced if name == "xmlns" || name.starts_with("xmlns:") => {}
                 Taken::Misplaced => {
                     self.explain(element, place, |explainer| explainer.misplaced_attribute(id, state, name));
@@ -294,12 +295,12 @@ impl<'a> Walk<'a, '_> {
     }
 }
 
-/// The element whose children are looked at.
+/// The element whose children are being validated.
 struct Parent<'a> {
     element: &'a Element,
     kind: KindId,
-    /// What could come after its attributes, some of which may still have been missing.
+    /// The state after the attributes present, which may still require others.
     begun: State,
-    /// What could come when there were to be no more attributes.
+    /// The state after the end of the start tag.
     opened: State,
 }

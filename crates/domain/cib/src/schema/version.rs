@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Versions of the schema, and which one a CIB claims to follow.
+//! Schema versions and the `validate-with` attribute.
 
 use model::CompatLevel;
 use std::fmt;
@@ -18,7 +18,7 @@ const fn version(major: u8, minor: u8) -> SchemaVersion {
 }
 
 impl SchemaVersion {
-    /// All of them, the oldest first. There has never been a 1.1.
+    /// All versions, oldest first. There is no 1.1.
     pub const ALL: [SchemaVersion; 26] = [
         version(1, 0),
         version(1, 2),
@@ -48,7 +48,6 @@ impl SchemaVersion {
         version(4, 0),
     ];
 
-    /// The oldest.
     pub const OLDEST: SchemaVersion = version(1, 0);
 
     /// The newest that a compatibility level knows.
@@ -62,7 +61,7 @@ impl SchemaVersion {
         Self::ALL.into_iter().find(|known| *known == version(major, minor))
     }
 
-    /// The number before the dot: what changes when a configuration may have to be transformed.
+    /// Returns the major version. Upgrades across major versions may need a transform.
     pub const fn major(self) -> u8 {
         self.major
     }
@@ -72,7 +71,7 @@ impl SchemaVersion {
         self.minor
     }
 
-    /// Its place in [`SchemaVersion::ALL`].
+    /// Returns the index into [`SchemaVersion::ALL`].
     pub fn index(self) -> usize {
         Self::ALL.iter().take_while(|known| **known < self).count()
     }
@@ -89,7 +88,7 @@ impl fmt::Display for SchemaVersion {
     }
 }
 
-/// No schema has that name.
+/// An unknown schema name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{0}' is not a known schema; expected one of {first} to {last}, such as {last}", first = SchemaVersion::OLDEST, last = SchemaVersion::newest(CompatLevel::NEWEST))]
 pub struct UnknownSchema(pub String);
@@ -97,7 +96,7 @@ pub struct UnknownSchema(pub String);
 impl FromStr for SchemaVersion {
     type Err = UnknownSchema;
 
-    /// Reads a name exactly as `validate-with` has it: `pacemaker-3.09` is none.
+    /// Parses the exact `validate-with` spelling; `pacemaker-3.09` is rejected.
     fn from_str(text: &str) -> Result<SchemaVersion, UnknownSchema> {
         let numbers = text.strip_prefix("pacemaker-").and_then(|numbers| numbers.split_once('.'));
         let known = numbers.and_then(|(major, minor)| Self::new(major.parse().ok()?, minor.parse().ok()?));
@@ -105,17 +104,17 @@ impl FromStr for SchemaVersion {
     }
 }
 
-/// What a CIB says of itself.
+/// The schema that a CIB declares in `validate-with`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claim {
-    /// It follows this version.
+    /// A released schema.
     Version(SchemaVersion),
-    /// It follows none (`validate-with="none"`), and anything goes.
+    /// Validation is disabled (`validate-with="none"`).
     Nothing,
 }
 
 impl Claim {
-    /// What the `validate-with` of a CIB says; `None` if there is none, an error if it names what nobody knows.
+    /// Parses `validate-with`; `None` if it is absent. Fails on an unknown name.
     pub fn of(cib: &Element) -> Result<Option<Claim>, UnknownSchema> {
         match cib.attr("validate-with") {
             None => Ok(None),

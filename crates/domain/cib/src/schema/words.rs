@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Words in messages: lists of them, and which one somebody may have meant.
+//! Lists of alternatives and spelling suggestions for error messages.
 
-/// Several words, of which one is to be chosen.
+/// Formats alternatives as "a, b or c".
 pub(super) fn either<T: AsRef<str>>(words: &[T]) -> String {
     match words {
         [] => "nothing".to_owned(),
@@ -13,10 +13,10 @@ pub(super) fn either<T: AsRef<str>>(words: &[T]) -> String {
     }
 }
 
-/// Words longer than this are no slips of the pen.
+/// The maximum length, in bytes, of a word considered for suggestions.
 const MAX_LENGTH: usize = 64;
 
-/// The one of `known` that is nearest to `word`, if one is near enough to have been meant.
+/// Returns the closest of `known`, if `word` is a plausible typo for it.
 pub(super) fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     if word.is_empty() || word.len() > MAX_LENGTH {
         return None;
@@ -30,7 +30,7 @@ pub(super) fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) 
         .map(|(_, candidate)| candidate)
 }
 
-/// How many letters must be changed, added, dropped or swapped with their neighbour. Case and the kind of dash count nothing.
+/// Returns the optimal string alignment distance, ignoring ASCII case and treating `_` as `-`.
 fn distance(a: &str, b: &str) -> usize {
     let plain = |text: &str| -> Vec<char> {
         text.chars().map(|c| if c == '_' { '-' } else { c.to_ascii_lowercase() }).collect()

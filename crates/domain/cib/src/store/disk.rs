@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the store does with a disk, one system call each, so that tests can put another disk in its place: one that is
-//! full, or that stops anywhere.
+//! The store's file system primitives, behind a trait so that tests can simulate a full disk or a crash at
+//! any call.
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions};
@@ -8,43 +8,41 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// No CIB is larger.
+/// The maximum number of bytes read from a file.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// Whose files are.
+/// The owner of newly created files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// The user's number.
     pub uid: u32,
-    /// The group's number.
     pub gid: u32,
 }
 
-/// A disk.
+/// File system operations.
 pub(super) trait Disk: fmt::Debug + Send + Sync {
     /// The content of a file.
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
-    /// Makes an empty file that only its owner may read and write; an error if something has its name.
+    /// Creates an empty file with mode 0600. Fails if the path exists.
     fn create(&self, path: &Path, owner: Option<Owner>) -> io::Result<()>;
-    /// Writes the whole of a file that is there and no longer than that, into the blocks that it has.
+    /// Overwrites an existing file in place, reusing its blocks. The file must not be longer than `content`.
     fn write(&self, path: &Path, content: &[u8]) -> io::Result<()>;
-    /// What was written to a file is on the disk when this returns.
+    /// Flushes a file to disk.
     fn sync(&self, path: &Path) -> io::Result<()>;
-    /// What was done to the names in a folder is on the disk when this returns.
+    /// Flushes a directory's entries to disk.
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
-    /// Gives a file another name, taking it from what had it.
+    /// Renames a file, replacing `to`.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
-    /// Gives a file a second name; an error if something has it.
+    /// Creates a hard link. Fails if `to` exists.
     fn link(&self, from: &Path, to: &Path) -> io::Result<()>;
-    /// Takes a name away.
+    /// Unlinks a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
-    /// Makes a folder; an error if something has its name.
+    /// Creates a directory. Fails if the path exists.
     fn make_folder(&self, path: &Path) -> io::Result<()>;
-    /// The files in a folder, the one whose names (or rights, or content) changed last first.
+    /// Lists a directory's files, newest ctime first.
     fn files(&self, folder: &Path) -> Vec<PathBuf>;
 }
 
-/// The machine's.
+/// The real file system.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RealDisk;
 

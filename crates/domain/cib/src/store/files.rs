@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is done with files, each step with an error that says which and what.
+//! File operations whose errors name the action and the path.
 
 use super::StoreError;
 use super::disk::{Disk, Owner};
@@ -26,8 +26,7 @@ pub(super) fn read_text(disk: &dyn Disk, path: &Path) -> Result<String, StoreErr
         .map_err(|error| StoreError::Corrupt { path: path.to_owned(), why: format!("not UTF-8: {error}") })
 }
 
-/// A new file (in place of a leftover of an interrupted write) whose content is on the disk when this returns. If that
-/// fails, there is none.
+/// Creates, writes and syncs a file, replacing any left by an interrupted write. Removes it if writing fails.
 pub(super) fn write_new(
     disk: &dyn Disk,
     path: &Path,
@@ -44,7 +43,7 @@ pub(super) fn write_new(
     written
 }
 
-/// Writes over all of a file; it is on the disk when this returns.
+/// Overwrites a file in place and syncs it.
 pub(super) fn overwrite(disk: &dyn Disk, path: &Path, content: &[u8]) -> Result<(), StoreError> {
     at("write", path, disk.write(path, content))?;
     at("sync", path, disk.sync(path))
@@ -54,7 +53,7 @@ pub(super) fn rename(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), Stor
     at("rename to", to, disk.rename(from, to))
 }
 
-/// Takes a name away, if something has it.
+/// Removes a file if it exists.
 pub(super) fn remove(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
     match disk.remove(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => at("remove", path, Err(error)),
@@ -62,7 +61,7 @@ pub(super) fn remove(disk: &dyn Disk, path: &Path) -> Result<(), StoreError> {
     }
 }
 
-/// A second name for a file, in place of what had it.
+/// Creates a hard link, replacing `to`.
 pub(super) fn link_over(disk: &dyn Disk, from: &Path, to: &Path) -> Result<(), StoreError> {
     remove(disk, to)?;
     at("link", to, disk.link(from, to))
@@ -95,7 +94,7 @@ pub(super) fn archive(disk: &dyn Disk, folder: &Path, names: &[&str]) -> Result<
     at("create", &folder.join("cib.auto.999"), Err(io::ErrorKind::AlreadyExists.into()))
 }
 
-/// All backups, the one that was made last first.
+/// Lists the backups, newest first.
 pub(super) fn backups_newest_first(disk: &dyn Disk, folder: &Path) -> Vec<PathBuf> {
     let mut files = disk.files(folder);
     files.retain(|path| {

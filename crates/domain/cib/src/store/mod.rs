@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB on disk: `cib.xml` with its signature, and numbered backups.
+//! The CIB on disk: `cib.xml`, its signature and numbered backups.
 //!
-//! Decides: what on disk can be trusted, and how a new CIB gets there so that a crash at any moment leaves either the old
-//! or the new one. Given: a folder. Leaves to others: when to write. A file that does not fit its signature, or is no CIB, was
-//! edited by hand (or damaged): it is never overwritten, and never used; reading puts it aside and takes the newest good
-//! backup.
+//! A crash during a write leaves either the old or the new CIB. A file that is unparsable or does not match
+//! its signature was edited by hand or damaged, and is never used or overwritten. Reading archives it and
+//! loads the newest valid backup.
 
 mod disk;
 mod files;
@@ -26,44 +25,36 @@ use xml::{Element, Escaping, Limits, TextPolicy, digest_v1, write_indented};
 
 const LIVE: &str = "cib.xml";
 const SEQUENCE: &str = "cib.last";
-/// What is written under these names gets its real name when it is on the disk.
+/// Temporary file names, used until the content is synced.
 const NEW: &str = "cib.new";
 const NEW_SIGNATURE: &str = "cib.new.sig";
-/// Backups are numbered below this, then from 0 again.
+/// Backup numbers wrap to 0 at this value.
 const BACKUPS: u32 = 100;
 
 /// A CIB, and [`Loaded::notes`].
 type Kept = (Element, Notes);
 
-/// Why the CIB on disk was not read or written.
+/// An error from reading or writing the CIB on disk.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The system refused.
+    /// A system call failed.
     #[error("{action} {path}: {source}")]
     Io {
-        /// What was tried.
+        /// The failed operation, such as "read".
         action: &'static str,
-        /// With which file.
         path: PathBuf,
-        /// What the system said.
         source: std::io::Error,
     },
-    /// A file that is no CIB.
+    /// The file cannot be parsed as a CIB.
     #[error("{path} cannot be read as a CIB: {why}")]
-    Corrupt {
-        /// Which file.
-        path: PathBuf,
-        /// Why not.
-        why: String,
-    },
-    /// A file that is not as it was written.
+    Corrupt { path: PathBuf, why: String },
+    /// The file does not match its signature.
     #[error(
         "{path} does not fit its signature (digest {found}, signed {signed}); it was edited by hand or damaged"
     )]
     Modified {
-        /// Which file.
         path: PathBuf,
-        /// The digest of what is in it.
+        /// The digest of the file's content.
         found: String,
         /// The digest that was signed.
         signed: String,
@@ -80,31 +71,30 @@ impl StoreError {
     }
 }
 
-/// Where a CIB was read from.
+/// The origin of a loaded CIB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
     /// `cib.xml`.
     Live,
     /// The newest backup that could be trusted.
     Backup(PathBuf),
-    /// Nowhere: it is the empty CIB.
+    /// No usable file was found, so the CIB is empty.
     Nothing,
 }
 
-/// A CIB as it was read.
+/// The result of [`Store::read`].
 #[derive(Debug)]
 pub struct Loaded {
-    /// With an empty status, ready to be used.
+    /// The CIB. Its status section is empty unless [`Store::keeping_status`] was set.
     pub cib: Element,
-    /// Where from.
     pub source: Source,
-    /// What is known of it besides.
+    /// The replication metadata stored with the CIB.
     pub notes: Notes,
-    /// What people should know: which files were not used, and why.
+    /// Messages to log, such as which files were skipped and why.
     pub warnings: Vec<String>,
 }
 
-/// A folder with a CIB.
+/// A CIB directory.
 #[derive(Clone, Debug)]
 pub struct Store {
     folder: PathBuf,
@@ -116,46 +106,47 @@ pub struct Store {
 }
 
 impl Store {
-    /// The store in a folder.
+    /// Creates a store for a directory, without accessing it.
     pub fn new(folder: impl Into<PathBuf>, compat: CompatLevel) -> Store {
         let disk = Arc::new(RealDisk);
         Store { folder: folder.into(), compat, keeps_status: false, keeps_reserve: false, owner: None, disk }
     }
 
-    /// Gives what it writes to somebody (which only the superuser can).
+    /// Sets the owner of written files. Writing then requires root.
     #[must_use]
     pub fn owned_by(mut self, owner: Owner) -> Store {
         self.owner = Some(owner);
         self
     }
 
-    /// Uses the status that is on disk, if there is one (stand-alone managers do).
+    /// Keeps any status section found on disk, as a stand-alone CIB manager does.
     #[must_use]
     pub fn keeping_status(mut self) -> Store {
         self.keeps_status = true;
         self
     }
 
-    /// Keeps room, so that what [`Notes`] say of nodes gets to a disk that is full (managers in a cluster do).
+    /// Reserves space so that the node information in [`Notes`] can be saved on a full disk. Used in a
+    /// cluster.
     #[must_use]
     pub fn keeping_reserve(mut self) -> Store {
         self.keeps_reserve = true;
         self
     }
 
-    /// Where it is.
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Signs as the release of the CIB's level does, which must accept the file on the way back.
+    /// Signs as the Pacemaker release of the CIB's level does, which must accept the file after a rollback.
     fn signature(&self, cib: &Element) -> String {
         let level = crate::compat::level_of(cib).unwrap_or(self.compat);
         digest_v1(cib, if level.has_modern_escaping() { Escaping::Modern } else { Escaping::Legacy })
     }
 
-    /// The newest CIB that can be trusted; the empty one if there is none. An error means that there is one which cannot be
-    /// looked at: an older one in its place would undo what people have changed since.
+    /// Loads the newest valid CIB, or an empty one if there is none.
+    ///
+    /// Fails if `cib.xml` exists but cannot be read: falling back to a backup would undo later changes.
     pub fn read(&self) -> Result<Loaded, StoreError> {
         let mut warnings = Vec::new();
         let live = self.folder.join(LIVE);
@@ -191,7 +182,7 @@ impl Store {
         ((empty(self.compat), Notes::default()), Source::Nothing)
     }
 
-    /// What is on disk says nothing of the present.
+    /// Drops stale runtime state, and sets missing version fields to 0.
     fn prepared(&self, mut cib: Element, warnings: &mut Vec<String>) -> Element {
         if !self.keeps_status {
             cib.remove_elements(|element| element.name() == "status");
@@ -212,7 +203,7 @@ impl Store {
         cib
     }
 
-    /// A CIB from a file, if it fits its signature. A file without one is believed.
+    /// Reads a CIB and verifies its signature. A file without a signature is accepted.
     fn read_verified(&self, path: &Path) -> Result<Kept, StoreError> {
         let (cib, notes) = self.read_cib(path)?;
         let signature = files::signature_of(path);
@@ -239,12 +230,12 @@ impl Store {
         }
     }
 
-    /// Writes a CIB so that it is there after any crash, with the one before as a backup.
+    /// Writes a CIB atomically and durably. The previous one becomes a backup if the configuration changed.
     pub fn write(&self, cib: &Element, last_written: &str) -> Result<(), StoreError> {
         self.write_noted(cib, last_written, &Notes::default())
     }
 
-    /// The same, with what else is known of it.
+    /// Like [`Store::write`], with replication metadata.
     pub fn write_noted(&self, cib: &Element, last_written: &str, notes: &Notes) -> Result<(), StoreError> {
         let written = self.write_live(cib, last_written, notes);
         if !self.keeps_reserve {
@@ -253,7 +244,7 @@ impl Store {
         if written.is_err()
             && let Ok((old, before)) = self.read_cib(&self.folder.join(LIVE))
         {
-            // If this fails as well, the first error says best what is wrong with the disk.
+            // If this fails too, the first error is the more informative one.
             let _ = self.write_reserve(&old, notes, before);
         }
         written.and_then(|()| self.renew_reserve(notes))
@@ -264,11 +255,11 @@ impl Store {
         self.finish_interrupted(&live);
         let on_disk = on_disk(cib, last_written);
         match self.read_verified(&live) {
-            // Backups are for what people have changed.
+            // Only configuration changes get a backup.
             Ok((old, _)) if is_same_configuration(&old, &on_disk) => {}
             Ok(_) => self.back_up(&live)?,
             Err(error) if error.is_absent() => {}
-            // Somebody's half-made edit, perhaps: nothing is lost by leaving it to whoever reads next.
+            // This may be an unfinished manual edit. Leave it for the next read to archive.
             Err(error) => return Err(error),
         }
         let text = write_indented(&on_disk) + &notes.write();
@@ -288,7 +279,7 @@ impl Store {
         files::sync_folder(&*self.disk, &self.folder)
     }
 
-    /// What was written reads as what was meant.
+    /// Reads a file back and verifies its digest.
     fn check_written(&self, path: &Path, signature: &str) -> Result<(), StoreError> {
         let found = self.signature(&self.read_cib(path)?.0);
         if found != signature {
@@ -297,8 +288,8 @@ impl Store {
         Ok(())
     }
 
-    /// A write that ended between its two renames is complete but for the second: the new CIB is there, and so is its
-    /// signature, under the name it was written by.
+    /// Completes a write that was interrupted between its two renames, which leaves the signature under its
+    /// temporary name.
     fn finish_interrupted(&self, live: &Path) {
         let new_signature = self.folder.join(NEW_SIGNATURE);
         let Ok(signed) = files::read_text(&*self.disk, &new_signature) else { return };
@@ -315,7 +306,7 @@ impl Store {
         let number = files::read_text(disk, &sequence).ok().and_then(|text| text.trim().parse::<u32>().ok());
         let number = number.filter(|number| *number < BACKUPS).unwrap_or(0);
         let backup = self.folder.join(format!("cib-{number}.raw"));
-        // A signature of what had the number before would make this one look damaged.
+        // A stale signature from the previous backup with this number would make this one look damaged.
         files::remove(disk, &files::signature_of(&backup))?;
         files::link_over(disk, live, &backup)?;
         match files::link_over(disk, &files::signature_of(live), &files::signature_of(&backup)) {
@@ -343,14 +334,14 @@ impl Store {
     }
 }
 
-/// Whether they differ in nothing but when they were written.
+/// Whether two CIBs have the same `admin_epoch`, `epoch` and configuration.
 fn is_same_configuration(one: &Element, other: &Element) -> bool {
     let same = |name: &str| one.attr(name) == other.attr(name);
     ["admin_epoch", "epoch"].into_iter().all(same)
         && one.child("configuration") == other.child("configuration")
 }
 
-/// A CIB as it is kept: without what changes all the time.
+/// Returns the CIB as stored: without status, and with `num_updates` reset.
 fn on_disk(cib: &Element, last_written: &str) -> Element {
     let mut on_disk = cib.clone();
     on_disk.remove_elements(|element| element.name() == "status");

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The replication metadata that `cib.xml` holds besides the CIB.
 //!
-//! Stored as comments after the root element, so that it is written atomically with the CIB, Pacemaker can read the file, and it
-//! disappears when Pacemaker rewrites the file. The texts of the comments are a released format.
+//! Stored as comments after the root element, so that it is written atomically with the CIB, Pacemaker can
+//! read the file, and it disappears when Pacemaker rewrites the file. The texts of the comments are a
+//! released format.
 
 use crate::Version;
 use model::QuorumRecord;
@@ -21,7 +22,8 @@ pub struct Notes {
     pub agreed: Option<Version>,
     /// The record of the last quorate membership.
     pub quorum_record: Option<QuorumRecord>,
-    /// A status section with only the history of resources that nodes have left running, or would leave running at shutdown.
+    /// A status section with only the history of resources that nodes have left running, or would leave
+    /// running at shutdown.
     pub left: Option<Element>,
     /// Whether the CIB was created empty and has never had a resource.
     pub is_blank: bool,

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Room that is kept for [`Notes`], so that a node with a full disk does not forget who may run something.
+//! Preallocated space for [`Notes`], so that a node with a full disk still records which nodes may have
+//! active resources.
 //!
-//! Decides: how large `cib.reserve` is, and when what is in it counts. It is blank as long as `cib.xml` can be written. When that
-//! fails, notes are written over the blanks, which takes no new blocks (but on file systems that copy on write). Making room by
-//! removing a file would not do: whoever has filled the disk takes that, too.
+//! `cib.reserve` holds only spaces while `cib.xml` is writable. When a write fails, the metadata overwrites
+//! them, which needs no new blocks except on copy-on-write file systems. Freeing space by deleting a file
+//! would not work: the process that filled the disk could take it.
 
 use super::{Notes, Store, StoreError, files};
 use std::path::PathBuf;
 use xml::{Element, Escaping, digest_v1};
 
-/// It has room for twice the notes that were written last, and at least for so many bytes.
+/// The minimum size in bytes. The reserve also holds at least twice the last metadata written.
 const SMALLEST: usize = 1 << 18;
 
-/// The first line: notes count only if they are whole, and only beside the very CIB that was there when they were written.
+/// Returns the checksum for the first line, which detects partial writes and ties the metadata to the CIB on
+/// disk.
 fn seal(cib: &Element, notes: &str) -> String {
     let both = Element::new("reserve").with_attr("notes", notes.trim_end()).with_child(cib.clone());
     digest_v1(&both, Escaping::Modern)
@@ -23,14 +25,15 @@ impl Store {
         self.folder.join("cib.reserve")
     }
 
-    /// What was noted since this CIB was written, if anything.
+    /// Returns the metadata saved since `cib` was written, if any.
     pub(super) fn read_reserve(&self, cib: &Element) -> Option<Notes> {
         let text = files::read_text(&*self.disk, &self.reserve()).ok()?;
         let (sealed, notes) = text.split_once('\n')?;
         (sealed == seal(cib, notes)).then(|| Notes::read(notes))
     }
 
-    /// Notes something beside the CIB that is on disk. If there is not room for all, then who may run something.
+    /// Saves metadata for the CIB on disk. If it does not fit, keeps the previous resource history and
+    /// updates the rest.
     pub(super) fn write_reserve(
         &self,
         cib: &Element,
@@ -51,7 +54,7 @@ impl Store {
         files::overwrite(&*self.disk, &self.reserve(), &content)
     }
 
-    /// These notes are in `cib.xml`: the reserve is to be blank, and large enough for the next.
+    /// Clears the reserve after `notes` were written to `cib.xml`, and grows it if necessary.
     pub(super) fn renew_reserve(&self, notes: &Notes) -> Result<(), StoreError> {
         let (disk, path) = (&*self.disk, self.reserve());
         let content = files::read(disk, &path).unwrap_or_default();

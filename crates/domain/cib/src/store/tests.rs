@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A disk that stops after any system call, or refuses any: afterwards the old CIB or the new one is there.
+//! Injects a crash or error at every system call, and checks that the old or the new CIB survives.
 
 use super::disk::{Disk, Owner};
 use super::{Notes, Source, Store};
@@ -15,11 +15,11 @@ type Names = BTreeMap<PathBuf, usize>;
 
 #[derive(Clone, Debug, Default)]
 struct Inode {
-    /// What a program sees.
+    /// The content that a read returns.
     content: Vec<u8>,
-    /// What is really on the disk.
+    /// The durable content.
     synced: Vec<u8>,
-    /// When its names changed last, by calls.
+    /// The number of the call that last changed its links.
     changed_at: usize,
 }
 
@@ -30,18 +30,18 @@ struct State {
     /// The names as they were when the folder was synced, and after every change since.
     history: Vec<Names>,
     calls: usize,
-    /// The calls that were made, for people.
+    /// The calls made, for failure messages.
     log: Vec<String>,
 }
 
-/// What happens to the call of a number.
+/// The fault to inject, with its call number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
-    /// Nothing is done from that one on: the power is gone.
+    /// Power loss: this call and all later ones have no effect.
     Stops(usize),
-    /// That one fails.
+    /// Only this call fails.
     Fails(usize),
-    /// That one and all that need room after it fail: the disk is full.
+    /// Disk full: from this call on, all that need space fail.
     Full(usize),
     Works,
 }
@@ -96,8 +96,8 @@ impl State {
         self.history.push(self.names.clone());
     }
 
-    /// What may be found after the power is back: of the changes of names since the folder was synced any number may be
-    /// on the disk, the first ones first; and of files what was written, or only what was synced.
+    /// Returns the possible states after power loss: any prefix of the unsynced directory changes, with or
+    /// without unsynced file content.
     fn after_a_crash(&self) -> Vec<State> {
         let settle = |names: &Names, keeps_writes: bool| {
             let inodes = self.inodes.iter().map(|inode| {
@@ -217,7 +217,7 @@ fn numbered(epoch: usize) -> Element {
     cib
 }
 
-/// Which CIB is there.
+/// Returns the epoch of the CIB that the store loads.
 fn epoch_of(disk: &Arc<FakeDisk>) -> usize {
     let loaded = store(disk).read().unwrap();
     assert_ne!(loaded.source, Source::Nothing, "{:?}", loaded.warnings);
@@ -236,14 +236,14 @@ fn with_cibs(epoch: usize) -> State {
     disk.state()
 }
 
-/// How many calls a write takes that nothing disturbs.
+/// Counts the system calls of a successful write.
 fn calls_of_a_write(before: &State, epoch: usize) -> usize {
     let disk = FakeDisk::new(before.clone(), Fate::Works);
     store(&disk).write(&numbered(epoch), "now").unwrap();
     disk.state().calls
 }
 
-/// Writes on a disk that has this fate; what is then on it, and whether it was said to be done.
+/// Writes with a fault injected, and returns the disk state and whether the write reported success.
 fn written(before: &State, epoch: usize, fate: Fate) -> (State, bool) {
     let disk = FakeDisk::new(before.clone(), fate);
     let done = store(&disk).write(&numbered(epoch), "now").is_ok();
@@ -266,7 +266,7 @@ fn a_crash_between_any_two_calls_leaves_the_old_or_the_new() {
                 let found = epoch_of(&disk);
                 let context = || format!("power lost after call {at} of {:?}: {found}", state.log);
                 assert!(found == new || found == old && !done, "{}", context());
-                // And life goes on.
+                // Later writes still succeed.
                 store(&disk)
                     .write(&numbered(new + 1), "now")
                     .unwrap_or_else(|error| panic!("{error}; {}", context()));
@@ -350,7 +350,7 @@ fn what_is_damaged_is_not_used_and_the_newest_backup_is() {
         store(&disk).write(&numbered(4), "now").unwrap();
         assert_eq!(epoch_of(&disk), 4, "damage {number}");
     }
-    // Without any signature it is believed, as Pacemaker believes it.
+    // A CIB without a signature is accepted, as in Pacemaker.
     let mut state = with_cibs(3);
     state.names.remove(&signature());
     assert_eq!(epoch_of(&FakeDisk::new(state, Fate::Works)), 3);
@@ -371,13 +371,13 @@ fn backups_begin_again_after_the_last_number() {
     assert_eq!(content("/cib/cib.last"), "2");
 }
 
-/// With something left running whose name has so many bytes.
+/// Builds metadata whose resource history has an ID of `bytes` bytes.
 fn notes(quorum_record: &str, bytes: usize) -> Notes {
     let left = Element::new("status").with_attr("id", "x".repeat(bytes));
     Notes { quorum_record: quorum_record.parse().ok(), left: Some(left), ..Notes::default() }
 }
 
-/// As [`written`], by the manager of a cluster's node.
+/// Like [`written`], with metadata and a reserve.
 fn noted(before: &State, epoch: usize, notes: &Notes, fate: Fate) -> State {
     let disk = FakeDisk::new(before.clone(), fate);
     let done = store(&disk).keeping_reserve().write_noted(&numbered(epoch), "now", notes).is_ok();
@@ -414,7 +414,7 @@ fn a_reserve_that_is_outdated_or_torn_says_nothing() {
     let well = noted(&with_cibs(1), 2, &first, Fate::Works);
     let mut full = noted(&well, 2, &notes("8/4 1 2", 900), Fate::Full(0));
     assert_kept(&noted(&full, 2, &last, Fate::Works), 2, &last);
-    // By somebody who knows nothing of it.
+    // A write by a store that keeps no reserve.
     assert_kept(&written(&full, 3, Fate::Works).0, 3, &Notes::default());
     let reserve = full.inode(Path::new("/cib/cib.reserve")).unwrap();
     (reserve.content[512], reserve.synced[512]) = (b' ', b' ');

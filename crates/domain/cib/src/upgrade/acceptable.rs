@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A CIB in a form that today's programs can work with.
+//! In-memory upgrade to the newest major schema version.
 //!
-//! Those that schedule or show know the newest series of schemas only; a CIB of an older one is upgraded for them, in
-//! memory. Where that is not possible they must not go on: what they do not know they would misread.
+//! The scheduler and status tools understand only that version. If the upgrade fails they must stop, because
+//! they would misread older syntax.
 
 use super::{Event, Trouble, upgrade};
 use crate::schema::SchemaVersion;
@@ -10,31 +10,29 @@ use model::CompatLevel;
 use std::fmt;
 use xml::Element;
 
-/// A CIB that can be worked with.
+/// A CIB that the scheduler and status tools can use.
 #[derive(Clone, Debug)]
 pub struct Acceptable {
-    /// It.
     pub cib: Element,
-    /// From which version it was upgraded to which, if it was.
+    /// The old and new schema versions; `None` if no upgrade was needed.
     pub upgraded: Option<(SchemaVersion, SchemaVersion)>,
-    /// It claims to follow no schema at all (`validate-with="none"`).
+    /// Whether validation is disabled (`validate-with="none"`).
     pub unchecked: bool,
-    /// What happened on the way.
+    /// The upgrade's events in order, for logging.
     pub events: Vec<Event>,
 }
 
-/// A CIB cannot be brought to the newest series.
+/// A failure to upgrade a CIB to the newest major schema version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unacceptable {
-    /// Why not.
     pub why: Trouble,
-    /// What it claims, if that is known.
+    /// The declared schema; `None` if missing or unknown.
     pub claimed: Option<SchemaVersion>,
-    /// How far it could be brought.
+    /// The version at which the upgrade stopped; `None` if it ended with an error.
     pub reached: Option<SchemaVersion>,
-    /// The oldest version that would do.
+    /// The minimum version required.
     pub needed: SchemaVersion,
-    /// What happened on the way.
+    /// The upgrade's events in order, for logging.
     pub events: Vec<Event>,
 }
 
@@ -55,8 +53,8 @@ impl fmt::Display for Unacceptable {
     }
 }
 
-/// The CIB in the newest series that a compatibility level knows, upgraded if need be. One that is in it already is not looked at
-/// any closer.
+/// Upgrades a CIB to the level's newest major schema version. A CIB that already declares it is not
+/// validated.
 pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unacceptable> {
     let newest = SchemaVersion::newest(compat);
     let needed = SchemaVersion::new(newest.major(), 0).unwrap_or(newest);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! From the first series to the second: how access control is written.
+//! The upgrade from schema 1.x to 2.0, which changes the ACL syntax.
 //!
-//! A user had permissions of its own or roles, never both; now it has roles, and whoever had permissions gets a role
-//! `auto-USER` with them. Permissions were elements named after what they grant; now they are `<acl_permission>`.
+//! In 1.x a user has either permissions or roles. In 2.0 a user has only roles, so permissions move to a role
+//! `auto-USER`. `<read>`, `<write>` and `<deny>` become `<acl_permission>`.
 
 use super::note::{AclScope, Note};
 use super::walk::{self, Above, Transform, descend, renamed};
@@ -52,8 +52,7 @@ impl Acls<'_> {
         out.push(Element::new("acl_role").with_attr("id", role).with_children(permissions).into());
     }
 
-    /// A permission could be limited to one attribute of what it is about. Where that has no place any more, it is
-    /// widened, which somebody should look at.
+    /// Converts a permission. A restriction to one attribute cannot be kept, so it is widened with a warning.
     fn permission(&mut self, old: &Element) -> Element {
         let mut new = Element::new("acl_permission");
         new.set_attr_opt("id", old.id());

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! From any version of the schema to any later one.
+//! Schema upgrades from any version to any later one.
 //!
-//! Decides: which newer version a configuration follows or can be made to follow, and what it becomes on the way.
-//! Given: a CIB, and how far to go. Leaves to others: what is done with the result, and who is told.
-//!
-//! A configuration that follows a version mostly follows the next one as well, and is only said to. Where it does not,
-//! and a new series begins, it is transformed: see [`steps()`]. All nodes of a cluster upgrade by themselves and must come to
-//! the same bytes, so what comes out is what Pacemaker's own transforms make of it, generated ids and all.
+//! Usually a configuration is also valid under the next version, and only `validate-with` changes. Otherwise,
+//! at a new major version, it is transformed: see [`steps()`]. Each node upgrades its own copy and all must
+//! get identical bytes, so the output matches that of Pacemaker's XSL transforms, including generated IDs.
 
 mod acceptable;
 mod first;
@@ -30,54 +27,42 @@ use model::{CompatLevel, Level};
 use std::fmt;
 use xml::Element;
 
-/// How many elements may be copied to where they are referred to.
+/// The maximum number of elements copied when expanding references.
 const COPIES_MAX: usize = 1_000_000;
 
-/// What happened on the way.
+/// An event during an upgrade, for logging.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The configuration follows this version.
+    /// The configuration is valid under this version.
     Follows(SchemaVersion),
-    /// It does not.
+    /// The configuration is invalid under this version.
     FollowsNot(SchemaVersion),
     /// A step begins.
     StepBegins {
-        /// From which version it leads.
         from: SchemaVersion,
-        /// To which.
         to: SchemaVersion,
-        /// Its name in Pacemaker.
+        /// The name of Pacemaker's corresponding stylesheet.
         step: &'static str,
     },
-    /// What a step has to say.
+    /// A message from a transform.
     Note(Note),
-    /// A step could not be done.
+    /// A transform failed.
     StepFailed {
-        /// Its name in Pacemaker.
+        /// The name of Pacemaker's corresponding stylesheet.
         step: &'static str,
-        /// Why.
         error: StepError,
     },
-    /// What came out of the steps does not follow the new version.
-    Invalid {
-        /// The old version.
-        from: SchemaVersion,
-        /// The new.
-        to: SchemaVersion,
-    },
+    /// The transformed CIB is invalid under the new version.
+    Invalid { from: SchemaVersion, to: SchemaVersion },
     /// All steps to the next version were done.
-    Transformed {
-        /// The old version.
-        from: SchemaVersion,
-        /// The new.
-        to: SchemaVersion,
-    },
-    /// The version that the configuration claims from now on.
+    Transformed { from: SchemaVersion, to: SchemaVersion },
+    /// `validate-with` was set to this version.
     Claims(SchemaVersion),
 }
 
 impl Event {
-    /// The function of Pacemaker's sources that tells it, as those know it who trace functions; notes are told apart.
+    /// Returns the Pacemaker function that logs this event, for `PCMK_trace_functions`; `None` for transform
+    /// messages.
     pub const fn function(&self) -> Option<&'static str> {
         match self {
             Event::Follows(_) | Event::FollowsNot(_) | Event::Claims(_) => Some("pcmk__update_schema"),
@@ -89,7 +74,7 @@ impl Event {
         }
     }
 
-    /// How loudly it is told.
+    /// Returns the log level.
     pub fn level(&self) -> Level {
         match self {
             Event::StepFailed { .. } | Event::Invalid { .. } => Level::Error,
@@ -105,7 +90,7 @@ impl Event {
 }
 
 impl fmt::Display for Event {
-    /// As Pacemaker's logs have it.
+    /// Uses the wording of Pacemaker's logs.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Event::Follows(version) => write!(f, "Schema {version} validates"),
@@ -127,59 +112,59 @@ impl fmt::Display for Event {
     }
 }
 
-/// Why there was no way on.
+/// The reason why an upgrade stopped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Trouble {
-    /// The CIB says not what it follows.
+    /// `validate-with` is missing.
     #[error("the CIB has no 'validate-with'")]
     NoClaim,
-    /// It says it follows what nobody knows.
+    /// `validate-with` names an unknown schema.
     #[error("{0}")]
     Unknown(#[from] UnknownSchema),
-    /// It follows no version from the one it claims to the newest.
+    /// The CIB is invalid under every version tried.
     #[error("the configuration follows no schema from {from} to {to}")]
     FollowsNone {
-        /// What it claims.
+        /// The declared version.
         from: SchemaVersion,
-        /// The newest.
+        /// The newest version tried.
         to: SchemaVersion,
     },
-    /// A transform could not be done, or made what follows no version.
+    /// The transform from this version failed or produced an invalid CIB.
     #[error("the configuration could not be transformed to the schema after {0}")]
     Transform(SchemaVersion),
 }
 
-/// What came of an upgrade.
+/// The result of an upgrade.
 #[derive(Clone, Debug)]
 pub struct Upgraded {
-    /// The CIB now: as it was, if `to` is `from`.
+    /// The resulting CIB; unchanged if `to` equals `from`.
     pub cib: Element,
-    /// What it claimed; `None` if it follows nothing and never will.
+    /// The original schema; `None` if `validate-with` is missing, unknown or `none`.
     pub from: Option<SchemaVersion>,
-    /// What it claims now.
+    /// The resulting schema; `None` if `from` is.
     pub to: Option<SchemaVersion>,
-    /// Why it went no further than it did, if it should have.
+    /// The error that stopped the upgrade, if any.
     pub trouble: Option<Trouble>,
-    /// What happened, in order.
+    /// The upgrade's events in order, for logging.
     pub events: Vec<Event>,
 }
 
 impl Upgraded {
-    /// True if the CIB claims a newer version than before.
+    /// Whether the schema version increased.
     pub fn advanced(&self) -> bool {
         self.to > self.from
     }
 }
 
-/// Takes a CIB to the newest version it can follow, of those that the software of a compatibility level knows, or to an older one that
-/// is wanted. (To want the very oldest is to want the newest, for Pacemaker and so for us.)
+/// Upgrades a CIB as far as possible, up to `wanted` or the level's newest schema. As in Pacemaker,
+/// requesting the oldest version means no limit.
 pub fn upgrade(cib: &Element, wanted: Option<SchemaVersion>, compat: CompatLevel) -> Upgraded {
     let newest = SchemaVersion::newest(compat);
     let limit = wanted.filter(|wanted| *wanted != SchemaVersion::OLDEST && *wanted <= newest);
     upgrade_if(cib, limit.unwrap_or(newest), |cib, version| schema::is_valid_for(cib, version, compat))
 }
 
-/// The same, by the word of `follows` on whether a CIB follows a version.
+/// Like [`upgrade`], with `follows` as the validator.
 fn upgrade_if(
     cib: &Element,
     limit: SchemaVersion,
@@ -208,19 +193,20 @@ fn upgrade_if(
     journey.arrive(from)
 }
 
-/// An upgrade on its way.
+/// The state of an upgrade in progress.
 struct Journey {
     cib: Element,
-    /// A version that it is known to follow: it need not be held against that again.
+    /// A version under which the CIB is known to be valid, to avoid validating twice.
     follows: Option<SchemaVersion>,
-    /// The newest version that it followed.
+    /// The newest version that validated.
     best: Option<SchemaVersion>,
     trouble: Option<Trouble>,
     events: Vec<Event>,
 }
 
 impl Journey {
-    /// Sees whether the CIB follows a version, and transforms it if it does not follow the next. Says whether to go on.
+    /// Validates against `current`, and transforms the CIB if the next version needs it. Returns whether to
+    /// continue.
     fn pass(
         &mut self,
         current: SchemaVersion,

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a transform has to say of what it did, for those who should know or look.
+//! Messages that schema transforms report to the administrator.
 
 use super::second::table::{Entry, Table};
 use std::fmt;
 
-/// How much it matters.
+/// The severity of a transform message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// The configuration means something else now; somebody should look.
+    /// The configuration's meaning changed, and should be reviewed.
     Warning,
-    /// Something without effect is gone.
+    /// Something that had no effect was dropped.
     Info,
-    /// The same is said in another way.
+    /// Only the syntax changed.
     Debug,
 }
 
 impl Severity {
-    /// How lines of this severity begin where it is told in the text.
+    /// Returns the prefix for messages of this severity.
     pub const fn label(self) -> &'static str {
         match self {
             Severity::Warning => "WARNING: ",
@@ -26,103 +26,92 @@ impl Severity {
     }
 }
 
-/// What a permission of the first series is about.
+/// The target of a permission in schema 1.x.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AclScope {
     /// An element by its id.
     Reference,
     /// All elements of a name.
     ObjectType,
-    /// What a path finds.
+    /// The matches of an XPath.
     XPath,
 }
 
-/// A kind of resource that may have nothing left in it.
+/// A collective resource that an upgrade may leave empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Holder {
-    /// A group.
     Group,
-    /// A clone.
     Clone,
 }
 
-/// What a transform did.
+/// A change made by a transform. Each variant's description starts with the target schema version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
     /// 2.0: an ACL's limit to one attribute could not stay as it was.
     AclAttribute {
-        /// What the permission is about.
+        /// The permission's target.
         scope: AclScope,
-        /// Its id.
+        /// The permission's ID.
         permission: String,
     },
     /// 3.0: something was renamed, moved, redefined or dropped by a table.
     Table {
-        /// Which.
         table: &'static Table,
-        /// The entry that fit.
+        /// The matching entry.
         entry: &'static Entry,
-        /// Where: ids, as Pacemaker puts them.
+        /// The IDs that locate the change, in Pacemaker's format.
         context: String,
     },
-    /// 3.0: what an `id-ref` named is gone, so its content stands where the reference was.
+    /// 3.0: the target of an `id-ref` was dropped, so its content was inlined.
     ReferencedGone {
         /// The element's name.
         element: String,
         /// The id it referred to.
         id: String,
     },
-    /// 4.0: there are no phases of the moon any more.
+    /// 4.0: a `moon` attribute was dropped.
     Moon {
         /// The id of the `date_spec`.
         date_spec: String,
     },
-    /// 4.0: there is no `remove-after-stop` any more.
+    /// 4.0: `remove-after-stop` was dropped.
     RemoveAfterStop {
         /// The id of the `nvpair`.
         nvpair: String,
     },
-    /// 4.0: there is no lifetime of colocations and orders any more.
+    /// 4.0: the `lifetime` of a colocation or ordering was dropped.
     Lifetime {
         /// The constraint's id.
         constraint: String,
     },
-    /// 4.0: a resource, or template, of a class that is gone.
+    /// 4.0: a resource or template of an unsupported class was dropped.
     Class {
         /// Whether it is a template.
         template: bool,
-        /// Its id.
         id: String,
         /// The class, as the configuration writes it.
         class: String,
     },
-    /// 4.0: a group or clone of which nothing is left.
-    Emptied {
-        /// What it is.
-        holder: Holder,
-        /// Its id.
-        id: String,
-    },
-    /// 4.0: there are no rkt containers any more.
+    /// 4.0: a group or clone became empty and was dropped.
+    Emptied { holder: Holder, id: String },
+    /// 4.0: a bundle with an rkt container was dropped.
     Rkt {
         /// The bundle's id.
         bundle: String,
     },
-    /// 4.0: a meta-attribute that is gone.
+    /// 4.0: an unsupported meta-attribute was dropped.
     MetaAttribute {
-        /// Its name.
         name: String,
         /// The id of the set it was in.
         set: String,
-        /// What does its work now.
+        /// The suggested replacement.
         instead: &'static str,
     },
-    /// 4.0: permissions by XPath may fit other elements than before.
+    /// 4.0: XPath permissions may match different elements after the upgrade.
     AclXPath,
 }
 
 impl Note {
-    /// How much it matters.
     pub fn severity(&self) -> Severity {
         match self {
             Note::Table { entry, .. } => entry.severity(),
@@ -132,7 +121,7 @@ impl Note {
         }
     }
 
-    /// What a line of it begins with where the severity is told in the text. (The oldest notes have none.)
+    /// Returns the severity prefix, which is empty for messages of the 2.0 upgrade.
     pub fn label(&self) -> &'static str {
         match self {
             Note::AclAttribute { .. } => "",
@@ -140,7 +129,7 @@ impl Note {
         }
     }
 
-    /// The lines of it, without label.
+    /// Returns the message's lines, without the prefix.
     pub fn lines(&self) -> Vec<String> {
         self.to_string().lines().map(str::to_owned).collect()
     }

@@ -1,39 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which steps lead from one series of schemas to the next.
+//! The transform pipelines between major schema versions.
 
 use super::note::Note;
 use super::{first, second, third};
 use crate::schema::SchemaVersion;
 use xml::Element;
 
-/// A step could not be done.
+/// An error from a transform.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StepError {
-    /// A reference to nothing.
+    /// An `id-ref` has no target.
     #[error("<{element} id-ref=\"{id}\"> refers to nothing; expected the id of a <{element}>")]
     Reference {
         /// The name of the element that refers.
         element: String,
-        /// To what.
         id: String,
     },
-    /// Several elements could be meant.
+    /// An `id-ref` has several targets.
     #[error("there are several <{element}> with the id \"{id}\", to which others refer; expected one")]
     Ambiguous {
         /// The elements' name.
         element: String,
-        /// Their id.
         id: String,
     },
-    /// References within references within ...
+    /// Elements or references exceed the nesting limit.
     #[error("elements, or references, are nested deeper than {}", super::walk::MAX_DEPTH)]
     TooDeep,
-    /// More by reference than anybody needs.
+    /// Expanding references would copy too many elements.
     #[error("references stand for more than {} elements", super::COPIES_MAX)]
     TooManyCopies,
 }
 
-/// One step of the way from one series to the next.
+/// One transform of an upgrade pipeline.
 #[derive(Debug)]
 pub struct Step {
     /// The name of the transform that does the same in Pacemaker.
@@ -42,13 +40,13 @@ pub struct Step {
 }
 
 impl Step {
-    /// Does the step. What it was about goes to `notes`.
+    /// Runs the transform, and appends its messages to `notes`.
     pub fn run(&self, cib: &Element, notes: &mut Vec<Note>) -> Result<Element, StepError> {
         (self.run)(cib, notes)
     }
 }
 
-/// The steps to the version after this one; none if the next takes a configuration as it is.
+/// Returns the transforms to the next version; empty if it needs none.
 pub fn steps(from: SchemaVersion) -> &'static [Step] {
     match (from.major(), from.minor()) {
         (1, 3) => &FIRST,

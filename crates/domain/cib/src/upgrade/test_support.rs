@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the tests of the transforms share: a configuration of snippets, taken through the steps of one series.
+//! Test helpers that run a configuration snippet through one upgrade pipeline.
 
 use super::note::Note;
 use super::steps::{StepError, steps};
@@ -11,7 +11,7 @@ pub(super) fn cib(configuration: &str) -> Element {
     xml::parse(&format!("<cib><configuration>{configuration}</configuration><status/></cib>")).unwrap()
 }
 
-/// What the steps from a version make of a configuration, and what they say.
+/// Runs the pipeline from a version, and returns the configuration and the messages.
 pub(super) fn try_steps(major: u8, minor: u8, configuration: &str) -> Result<(String, Vec<Note>), StepError> {
     let mut notes = Vec::new();
     let mut new = cib(configuration);
@@ -24,7 +24,7 @@ pub(super) fn try_steps(major: u8, minor: u8, configuration: &str) -> Result<(St
     Ok((inside.unwrap_or_default().to_owned(), notes))
 }
 
-/// Asserts what the steps from a version make of a configuration; says what they say.
+/// Asserts the result of the pipeline from a version, and returns its messages.
 #[track_caller]
 pub(super) fn becomes(from: (u8, u8), before: &str, after: &str) -> Vec<String> {
     let (found, notes) = try_steps(from.0, from.1, before).unwrap();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which versions an upgrade goes through, and where it ends.
+//! Tests of the version sequence and end point of upgrades.
 
 use super::*;
 
@@ -67,7 +67,7 @@ fn it_goes_no_further_than_is_wanted_or_known() {
     assert_eq!(to(None, CompatLevel::V2_1_5), "pacemaker-3.9");
     assert_eq!(to(Some(version("pacemaker-4.0")), CompatLevel::V2_1_5), "pacemaker-3.9");
     assert_eq!(to(Some(version("pacemaker-1.0")), CompatLevel::NEWEST), "pacemaker-4.0");
-    // What is as new as is wanted stays.
+    // A CIB that is already new enough is unchanged.
     let same = upgrade(&old, Some(version("pacemaker-2.3")), CompatLevel::NEWEST);
     assert!(!same.advanced() && same.events.is_empty() && same.cib.ptr_eq(&old));
 }
@@ -133,7 +133,7 @@ fn programs_get_the_newest_series_or_nothing() {
     let from = |claim: &str, resources: &str| acceptable(&cib(claim, resources, ""), CompatLevel::NEWEST);
     let old = from("pacemaker-2.4", old_resource()).unwrap();
     assert_eq!(old.upgraded, Some((version("pacemaker-2.4"), version("pacemaker-4.0"))));
-    // What is new enough is taken at its word; what asks not to be looked at, too.
+    // A recent enough schema is not validated, nor is `none`.
     let new = from("pacemaker-4.0", "<zoo/>").unwrap();
     assert_eq!((new.upgraded, new.unchecked), (None, false));
     assert!(from("none", "<zoo/>").unwrap().unchecked);
@@ -143,7 +143,7 @@ fn programs_get_the_newest_series_or_nothing() {
          validate with any schema from pacemaker-2.4 to the latest"
     );
     assert_eq!(from("pacemaker-9.9", "").unwrap_err().claimed, None);
-    // The older software is content with the third series.
+    // Pacemaker 2 accepts schema 3.x.
     assert_eq!(acceptable(&cib("pacemaker-3.0", "", ""), CompatLevel::V2_1_5).unwrap().upgraded, None);
 }
 

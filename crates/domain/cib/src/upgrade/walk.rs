@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a transform goes through a tree: from the root down, with what is above each element at hand.
+//! Top-down tree traversal for transforms, with access to each element's ancestors.
 //!
-//! What no rule touches is shared with the old tree, down from the highest element of which that is true. The way down
-//! is recursive; [`deeper_than`] keeps everything out that would take it too far.
+//! Unchanged subtrees stay shared with the input. The traversal is recursive, so callers reject deep trees
+//! with [`deeper_than`].
 
 use xml::{Element, Node};
 
-/// Elements within elements that an upgrade goes down into: what the parser lets in.
+/// The nesting limit, equal to the parser's.
 pub(super) const MAX_DEPTH: usize = 256;
 
-/// What is above an element.
+/// An element's ancestors, as a linked list.
 #[derive(Clone, Copy)]
 pub(super) struct Above<'a> {
     element: &'a Element,
@@ -35,8 +35,8 @@ impl Above<'_> {
 
 /// A transform: a rule for every element it wants to change.
 pub(super) trait Transform {
-    /// Writes what becomes of an element (one, several, nothing) to `out`. Whoever has no rule for it pushes what
-    /// [`descend`] makes of it.
+    /// Appends an element's replacement (zero or more nodes) to `out`. Implementations default to
+    /// [`descend`].
     fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>);
 }
 
@@ -89,7 +89,7 @@ pub(super) fn renamed(element: &Element, name: &'static str) -> Element {
     renamed.with_children(element.children().iter().cloned())
 }
 
-/// True if there are more elements within elements than `max`.
+/// Whether the tree has more than `max` levels.
 pub(super) fn deeper_than(root: &Element, max: usize) -> bool {
     let mut open = vec![(root, 1)];
     while let Some((element, depth)) = open.pop() {

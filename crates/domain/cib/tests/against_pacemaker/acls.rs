@@ -54,8 +54,9 @@ fn permission(random: &mut Random, cib: &Element) -> Element {
     }
 }
 
-/// A random step of that user, but for those that Pacemaker cannot deny (it hangs when it may not erase), and those that
-/// make a second section of ACLs (which anywhere in the tree takes all rights from everybody there, but not here).
+/// Returns a random step for the user. Excludes steps that Pacemaker cannot deny (a denied erase hangs), and
+/// those that add a second `acls` element (anywhere in the tree, it revokes all access in Pacemaker but not
+/// here).
 pub fn next(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     loop {
         let mut step = steps::next(random, cib, compat);

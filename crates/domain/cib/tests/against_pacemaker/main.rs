@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemaker's own `cibadmin` and our operations do the same to the same CIB: random sequences of them, on a file. And
-//! its `crm_diff` and our patches (`patches`).
+//! Differential tests against Pacemaker's `cibadmin`, with random operation sequences on a file, and against
+//! its `crm_diff` (`patches`).
 //!
-//! Every step is done by both; compared are how it ended, what was printed (of queries) and what is in the file then: to
-//! the byte with Pacemaker 3, as trees (with the order of attributes) with 2.1, which writes files in another form.
+//! Each step compares the exit code, the query output and the resulting file: byte for byte with Pacemaker 3,
+//! and as trees with attribute order with 2.1, which formats files differently.
 //!
-//! What 2.1 decides about ACLs is often other than what 3 does; so of these, what Pacemaker 3 decided is written down, and
-//! compared with where no other is named.
+//! ACL decisions often differ between 2.1 and 3, so those of Pacemaker 3 are recorded, and used unless
+//! another `cibadmin` is given.
 //!
-//! Without further ado it is Debian's `cibadmin` (2.1.5), with some hundred steps that are always the same. By hand:
+//! The default is a few hundred deterministic steps against Debian's `cibadmin` (2.1.5). To override it:
 //!
 //! | variable | says |
 //! |---|---|
@@ -48,20 +48,20 @@ struct Theirs {
     folder: tempfile::TempDir,
 }
 
-/// What an exit code stands for that there is none of.
+/// The stand-in exit code for a process killed by a signal.
 const CRASHED: i32 = -1;
 
-/// What a step came to.
+/// The result of a step.
 #[derive(Debug, PartialEq, Eq)]
 struct Ending {
     code: i32,
-    /// What a query printed.
+    /// The output of a query.
     output: String,
     file: String,
 }
 
 impl Ending {
-    /// A line that is the same only for the same ending.
+    /// Returns a one-line fingerprint of the result.
     fn written_down(&self) -> String {
         // FNV-1a.
         let bytes = self.output.bytes().chain([0]).chain(self.file.bytes());
@@ -247,7 +247,7 @@ fn compare(
     );
 }
 
-/// Every now and then, and when it has become absurd, another CIB.
+/// Switches to another initial CIB periodically, and when the current one is degenerate.
 fn begin_again(number: u64, cib: &mut Element, beginnings: &[Element], random: &mut Random, kind: &str) {
     if !number.is_multiple_of(20) && !is_absurd(cib) {
         return;
@@ -259,7 +259,7 @@ fn begin_again(number: u64, cib: &mut Element, beginnings: &[Element], random: &
     acls::prepare(random, cib, kind);
 }
 
-/// The same steps as Pacemaker 3 once took, each ending as is written down.
+/// Replays the steps recorded with Pacemaker 3, and compares the results.
 fn follow(kind: &str, decided: &str, next: &dyn Fn(&mut Random, &Element, CompatLevel) -> Step) {
     let beginnings = parsed(&[include_str!("cib.xml").to_owned()]);
     let mut random = Random::new(1, true);
@@ -289,7 +289,7 @@ fn first_difference(wanted: &str, found: &str) -> (String, String) {
     (around(wanted), around(found))
 }
 
-/// A CIB in a CIB, or elements that look like comments: what then happens is beyond what anybody need agree on.
+/// Whether the CIB has a nested `<cib>` or a `<comment>` element, for which compatibility is not required.
 fn is_absurd(cib: &Element) -> bool {
     cib.descendants().skip(1).any(|element| matches!(element.name(), "cib" | "comment"))
 }

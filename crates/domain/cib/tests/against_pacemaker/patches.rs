@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patches, between Pacemaker's `crm_diff` and us, both ways: it applies what we make, and we do with what it makes (which
-//! is not always what it should be) what it does itself.
+//! Patchset compatibility with `crm_diff` in both directions: it applies ours, and we apply its own (even
+//! incorrect ones) with the same result.
 
 use crate::random::Random;
 use crate::{Theirs, first_difference, number};
@@ -34,12 +34,12 @@ impl CrmDiff<'_> {
         xml::parse_with(&text, TextPolicy::Drop, Limits::default()).ok()
     }
 
-    /// What it makes of a tree by a patch; none if it refuses.
+    /// Applies a patchset; `None` if `crm_diff` rejects it.
     fn applied(&self, original: &Element, patch: &Element) -> Option<Element> {
         self.run(original, &["-p"], patch)
     }
 
-    /// Its patch; none if there is nothing to say.
+    /// Creates a patchset; `None` if there is no difference.
     fn made(&self, original: &Element, new: &Element) -> Option<Element> {
         // Before 3.0, it makes patches of an old form for what is no CIB.
         self.run(original, &["-c", "-n"], new)
@@ -72,7 +72,7 @@ pub fn compare(theirs: &Theirs, beginnings: &[Element]) {
     let (mut differences, mut alike) = (Vec::new(), 0);
     for pair_number in 0..pairs {
         let (old, new) = pair(&mut random, beginnings);
-        // Which digest is meant Pacemaker 2.1 decides by what the CIB says it needs.
+        // Pacemaker 2.1 chooses the digest version by the CIB's feature set.
         if theirs.compat == CompatLevel::V2_1_5 && old.attr("crm_feature_set") != new.attr("crm_feature_set")
         {
             continue;

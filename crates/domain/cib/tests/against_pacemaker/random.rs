@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Chance that repeats itself, and what it makes of elements.
+//! A seeded RNG, and random edits of elements.
 
 use xml::{Element, Node};
 
@@ -41,7 +41,7 @@ impl Random {
         all[self.below(all.len())]
     }
 
-    /// Any but the root (a CIB in a CIB is beyond what anybody need agree on).
+    /// Picks an element other than the root, to avoid nested CIBs.
     fn inner_element<'a>(&mut self, root: &'a Element) -> &'a Element {
         let all: Vec<&Element> =
             root.descendants().skip(1).filter(|element| element.name() != "cib").collect();

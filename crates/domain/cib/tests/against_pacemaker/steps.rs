@@ -29,7 +29,7 @@ impl Step {
         self.request.operation == Operation::Query
     }
 
-    /// What `cibadmin` prints for an answer.
+    /// Formats a reply as `cibadmin` does.
     pub fn printed(&self, answer: &Element) -> String {
         if self.request.options.has(CallOptions::XPATH_ADDRESS) && answer.name() == "xpath-query" {
             return answer.elements().map(|path| format!("{}\n", path.id().unwrap_or_default())).collect();
@@ -61,7 +61,7 @@ const SECTIONS: [&str; 16] = [
 pub fn next(random: &mut Random, cib: &Element, compat: CompatLevel) -> Step {
     loop {
         let step = any(random, cib, compat);
-        // A CIB in a CIB is beyond what anybody need agree on; and nothing good comes of deleting the document.
+        // Avoid nested CIBs and deletion of the document, for which compatibility is not required.
         let input = step.request.input.as_ref();
         let nested = |input: &Element| {
             input.descendants().skip(1).any(|element| element.name() == "cib")
@@ -120,7 +120,7 @@ impl Step {
     }
 }
 
-/// What people look for.
+/// Returns a typical XPath.
 fn xpath(random: &mut Random, cib: &Element) -> String {
     let element = random.element(cib);
     let name = element.name();
@@ -160,7 +160,7 @@ fn create(random: &mut Random, cib: &Element) -> Step {
 }
 
 fn modify(random: &mut Random, cib: &Element) -> Step {
-    // `cibadmin` counts always.
+    // `cibadmin` always expands increments.
     let mut step = of("-M", Request::new(Operation::Modify).with(CallOptions::SCORE_UPDATE));
     step = if random.once_in(4) { step.at_xpath(random, cib) } else { step.section(random) };
     if random.once_in(3) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Configurations made at random of what upgrades touch: old names, sets of attributes in all places, references,
-//! rules, lifetimes, and resources that are gone.
+//! Generates random configurations with the syntax that upgrades affect: old names, attribute sets,
+//! references, rules, lifetimes and unsupported resources.
 
 use cib::schema::{SchemaVersion, is_valid_for};
 use model::CompatLevel;
@@ -63,7 +63,7 @@ fn element(name: &str, attributes: &[(&'static str, &str)]) -> Element {
     attributes.iter().fold(named, |element, (name, value)| element.with_attr(*name, value))
 }
 
-/// What is to be the child's place among others in the end does not matter here.
+/// Appends children; their final order does not matter here.
 fn holding(parent: Element, children: Vec<Element>) -> Element {
     parent.with_children(children)
 }

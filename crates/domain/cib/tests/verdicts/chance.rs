@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Chance that can be repeated.
+//! A seeded RNG.
 
-/// Numbers that look like chance and follow from a seed.
+/// A deterministic pseudorandom generator.
 pub struct Chance(u64);
 
 impl Chance {

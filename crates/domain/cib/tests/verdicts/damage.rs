@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Damage as people do it, and worse: elements and attributes dropped, doubled, renamed, moved, and given other values.
+//! Random mutations that drop, duplicate, rename, move or change elements and attributes.
 
 use crate::chance::Chance;
 use crate::examples::Example;
@@ -46,7 +46,7 @@ const ODD_VALUES: [&str; 32] = [
 const ODD_NAMES: [&str; 8] =
     ["primitve", "Primitive", "x", "id", "id-ref", "foo:bar", "rsc-location", "status"];
 
-/// Knows what occurs in the examples, so that damage is not obvious.
+/// Draws names and values from the examples, so that mutations are plausible.
 pub struct Damager {
     elements: Vec<String>,
     attributes: Vec<String>,
@@ -87,7 +87,7 @@ impl Damager {
         }
     }
 
-    /// A copy with one to three damages.
+    /// Returns a copy with one to three mutations.
     pub fn damage(&self, tree: &Element, chance: &mut Chance) -> Element {
         let mut tree = tree.clone();
         for _ in 0..=chance.below(3) {
@@ -224,7 +224,7 @@ fn follow<'a>(root: &'a mut Element, path: &[usize]) -> Option<&'a mut Element> 
     path.iter().try_fold(root, |element, index| element.element_at_mut(*index))
 }
 
-/// The ways to all elements that are not in the status.
+/// Returns the paths of all elements outside the status section.
 fn paths(root: &Element) -> Vec<Vec<usize>> {
     let (mut paths, mut next) = (vec![(Vec::new(), root)], 0);
     while let Some((path, element)) = paths.get(next).cloned() {

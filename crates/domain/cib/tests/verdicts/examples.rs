@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs to begin with: the corpus, where there is one, and a few of our own that have in them what the corpus has not.
+//! Example CIBs: the corpus if available, and our own for syntax that it lacks.
 
 use cib::schema::SchemaVersion;
 use std::path::{Path, PathBuf};

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The same verdicts as `xmllint --relaxng`: on every CIB of the corpus, under the version it claims and under others, and on
-//! damaged copies of them; with the RNG files that Debian's Pacemaker installs and with the ones we ship.
+//! Compares validation with `xmllint --relaxng`, using Debian's RNG files and ours. Covers every corpus CIB
+//! under its own and other schema versions, and mutated copies.
 //!
-//! `SYSTOLE_DAMAGED` is how many damaged copies are tried (2,000 by default), `SYSTOLE_SEED` where chance begins,
-//! `SYSTOLE_RNG` another folder with Pacemaker's RNG files, `SYSTOLE_CORPUS` where the corpus is. What is missing on a
-//! machine is said loudly and, under `CI=true`, a failure.
+//! `SYSTOLE_DAMAGED` sets the number of mutated copies (default 2,000), `SYSTOLE_SEED` the seed,
+//! `SYSTOLE_RNG` the directory of Pacemaker's RNG files, and `SYSTOLE_CORPUS` the corpus. A missing
+//! prerequisite prints a warning, or fails under `CI=true`.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::expect_used, reason = "a test fails by panicking")]
 
@@ -26,7 +26,7 @@ use xmllint::Xmllint;
 /// Debian's.
 const INSTALLED: &str = "/usr/share/pacemaker";
 
-/// A tree, and the version it is held against.
+/// A tree and the schema version to validate it against.
 struct Trial {
     what: String,
     tree: Element,
@@ -72,7 +72,7 @@ fn all_examples() -> Vec<Example> {
     examples
 }
 
-/// Holds trials against both, some hundreds at a time; all differences.
+/// Runs both validators in batches, and returns all disagreements.
 fn differences(
     xmllint: &Xmllint,
     compat: CompatLevel,
@@ -105,7 +105,7 @@ fn differences(
     (tried, valid, differences)
 }
 
-/// Keeps a tree about which there is no agreement, if somebody wants to look.
+/// Saves a tree on which the validators disagree, if `SYSTOLE_KEEP` is set.
 fn keep(trial: &Trial) -> String {
     let Some(folder) = std::env::var_os("SYSTOLE_KEEP") else { return String::new() };
     let path =
@@ -139,7 +139,7 @@ fn undamaged<'a>(examples: &'a [Example], versions: &'a [SchemaVersion]) -> impl
     })
 }
 
-/// So many damaged copies.
+/// Generates `count` mutated copies.
 fn damaged<'a>(
     examples: &'a [Example],
     versions: &'a [SchemaVersion],
@@ -192,7 +192,7 @@ fn damaged_cibs_are_judged_as_xmllint_does_with_the_schemas_we_ship() {
     report("damaged, shipped RNG", differences(&xmllint, CompatLevel::NEWEST, trials));
 }
 
-/// A change is judged as the whole would be, whatever it changes.
+/// Incremental validation agrees with full validation.
 #[test]
 fn changes_are_judged_as_the_whole_is() {
     let examples = all_examples();

@@ -34,7 +34,7 @@ impl Xmllint {
         self.rng(version).is_file()
     }
 
-    /// Its verdict on each.
+    /// Returns whether `xmllint` accepts each trial.
     pub fn verdicts(&self, trials: &[Trial]) -> Vec<bool> {
         let folder = tempfile::tempdir().unwrap();
         let mut by_version: BTreeMap<SchemaVersion, Vec<usize>> = BTreeMap::new();

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! From the second series to the third: old spellings of cluster properties, defaults where they belong, what an
-//! operation may say.
+//! The upgrade from schema 2.x to 3.0: renames cluster properties, moves defaults, and restricts operation
+//! attributes.
 //!
-//! Three steps. What refers to a set of attributes elsewhere becomes a copy of it, as the sets are about to change and
-//! may change differently in different places ([`references`]). Then everything is renamed, moved and dropped by the
-//! tables ([`table`]). Then copies that are still equal to their originals become references again.
+//! First, references to attribute sets are expanded, because a set may change differently in each context
+//! ([`references`]). Then settings are renamed, moved or dropped ([`table`]). Finally, copies that still
+//! equal their originals become references again.
 
 mod operation;
 mod pairs;
@@ -21,15 +21,15 @@ use pairs::{Rest, sift};
 use table::{Entry, Table};
 use xml::{Element, Node};
 
-/// What ids that are made here begin with.
+/// The prefix of generated IDs.
 const PREFIX: &str = "_2TO3_";
 
-/// The second step: everything the tables say.
+/// Applies the mapping tables (the second step).
 pub(super) fn by_tables(cib: &Element, notes: &mut Vec<Note>) -> Element {
     walk::transform(cib, &mut ByTables { notes: Notes(notes) })
 }
 
-/// Where notes go.
+/// The collector of transform messages.
 struct Notes<'a>(&'a mut Vec<Note>);
 
 impl Notes<'_> {
@@ -101,12 +101,12 @@ fn id(element: &Element) -> &str {
     element.id().unwrap_or_default()
 }
 
-/// True if a set of attributes is for certain circumstances only.
+/// Whether an attribute set is conditional.
 fn has_rule(set: &Element) -> bool {
     set.child("rule").is_some()
 }
 
-/// The pairs of a set by a table, each of which keeps its name, has another or goes; and whether any is left.
+/// Keeps, renames or drops each nvpair according to `table`. Also returns whether any remain.
 fn renamed(set: &Element, rest: Rest, table: &'static Table, notes: &mut Notes<'_>) -> (Vec<Node>, bool) {
     let mut any = false;
     let content = sift(set, rest, |pair| {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Operations: options that were given as instance attributes become meta-attributes, which they always meant.
+//! Upgrades operations to schema 3.0: options given as instance attributes become meta-attributes.
 
 use super::pairs::{Rest, sift};
 use super::table::{Entry, OPERATION, OPERATION_INSTANCE, Place, Table};
@@ -13,12 +13,12 @@ pub(super) fn name(op: &Element) -> &str {
     op.attr("name").unwrap_or_default()
 }
 
-/// True if the `requires` of an operation of this name is one of the resource's now.
+/// Whether `requires` on an operation with this name moves to the resource.
 pub(super) fn requires_moves(name: &str) -> bool {
     OPERATION.find("requires", name).is_some_and(|entry| entry.to.is_some())
 }
 
-/// Meta-attributes in place of another set: its id with a prefix, its other attributes before that.
+/// Creates an empty `meta_attributes` with the attributes of `set`, and its prefixed ID last.
 pub(super) fn meta_set_from(set: &Element) -> Element {
     let mut new = Element::new("meta_attributes");
     for attribute in set.attributes() {
@@ -29,8 +29,7 @@ pub(super) fn meta_set_from(set: &Element) -> Element {
     new.with_attr("id", format!("{PREFIX}{}", id(set)))
 }
 
-/// An operation in the third series. `own` are the names of the resource's own meta-attributes: what is among them is
-/// not said by the operation again.
+/// Upgrades an operation. Names in `own`, the resource's meta-attributes, are not repeated on the operation.
 pub(super) fn operation(
     op: &Element,
     resource: &str,
@@ -86,7 +85,7 @@ fn entry(pair: &Element, op: &Element, table: &'static Table) -> Option<&'static
     table.find(pair.attr("name")?, name(op))
 }
 
-/// What of a set is no business of a table; nothing if no pair is.
+/// Returns the set without the nvpairs that `table` matches; `None` if none remain.
 fn staying(set: &Element, op: &Element, table: &'static Table) -> Option<Element> {
     let mut any = false;
     let content = sift(set, Rest::WithPairs, |pair| {
@@ -97,8 +96,8 @@ fn staying(set: &Element, op: &Element, table: &'static Table) -> Option<Element
     any.then(|| with_children(set, content))
 }
 
-/// What is to become meta-attributes of the operation: of a name that comes in several sets, what the last one without
-/// rule has, and what sets with a rule have after that one.
+/// Selects the nvpairs that become meta-attributes. For each name, these come from the last unconditional set
+/// that has it, and from conditional sets after that one.
 struct Movable<'a> {
     op: &'a Element,
     own: &'a BTreeSet<&'a str>,

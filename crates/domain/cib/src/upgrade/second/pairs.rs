@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What becomes of the content of a set of attributes when its pairs are looked at one by one.
+//! Filters and maps the nvpairs of an attribute set.
 
 use xml::{Element, Node};
 
-/// What becomes of everything that is no pair. A comment belongs to the element right after it.
+/// The treatment of children other than nvpairs. A comment belongs to the element that follows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rest {
-    /// Other elements stay; comments stay with pairs that stay.
+    /// Keep other elements, and the comments of kept nvpairs.
     WithPairs,
-    /// All of it stays, and comments stay with pairs that stay as well, so they are there twice.
+    /// Keep everything. The comments of kept nvpairs then appear twice.
     Stays,
-    /// Only comments of pairs that stay.
+    /// Keep only the comments of kept nvpairs.
     Goes,
 }
 
-/// The content of the set, with what `pair` makes of each of its pairs.
+/// Returns the set's children, with each nvpair mapped or dropped by `pair`.
 pub(super) fn sift(
     set: &Element,
     rest: Rest,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Cluster properties: which stay, and which become defaults of resources or operations.
+//! Upgrades cluster properties, some of which become resource or operation defaults.
 
 use super::pairs::{Rest, sift};
 use super::table::{CLUSTER_PROPERTIES, Place};
@@ -8,21 +8,21 @@ use crate::upgrade::walk::with_children;
 use std::collections::BTreeSet;
 use xml::{Element, Node};
 
-/// What stays of a set of properties; nothing if no pair does.
+/// Returns the upgraded property set; `None` if no nvpair remains.
 pub(super) fn stay(set: &Element, notes: &mut Notes<'_>) -> Option<Element> {
     let (content, any) = renamed(set, Rest::WithPairs, &CLUSTER_PROPERTIES, notes);
     any.then(|| with_children(set, content))
 }
 
-/// What moves to one section of defaults.
+/// The nvpairs that move to one defaults section.
 pub(super) struct Moved {
     section: &'static str,
     id: &'static str,
     pairs: Vec<Node>,
 }
 
-/// What moves to the defaults of operations and of resources: what was in sets without rule, unless the defaults have
-/// it themselves.
+/// Collects the properties that become operation and resource defaults. Conditional sets and defaults that
+/// are already defined are skipped.
 pub(super) fn moved(configuration: &Element) -> [Moved; 2] {
     [
         moved_to(configuration, Place::OpDefaults, "op_defaults", "-op-defaults"),
@@ -50,8 +50,8 @@ fn moved_to(configuration: &Element, to: Place, section: &'static str, id: &'sta
     Moved { section, id, pairs: pairs.collect() }
 }
 
-/// The configuration with what moved: in the first set without rule of each section. A section without such a set has
-/// no place for it; one that is not there is made.
+/// Adds moved nvpairs to the first unconditional set of each defaults section. A missing section is created;
+/// if an existing one has no such set, the nvpairs are dropped.
 pub(super) fn into_defaults(configuration: &Element, moved: [Moved; 2]) -> Element {
     if moved.iter().all(|moved| moved.pairs.is_empty()) {
         return configuration.clone();

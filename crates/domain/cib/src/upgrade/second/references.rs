@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Sets of attributes that are given by reference: copied out before the tables change them, and referred to again
-//! afterwards where copy and original are still the same.
+//! Expands references to attribute sets before the tables apply, and restores them afterwards if copy and
+//! original are still equal.
 //!
-//! A copy is known by its id, which is the original's with a prefix; everything in it has the original's id in its own.
+//! A copy has the original's ID with a prefix. The IDs of its descendants also contain the original's ID.
 
 use crate::upgrade::COPIES_MAX;
 use crate::upgrade::StepError;
@@ -11,7 +11,7 @@ use crate::upgrade::walk::{self, Above, MAX_DEPTH, Transform, deeper_than, desce
 use std::collections::HashMap;
 use xml::{Element, Node};
 
-/// What the id of a copy begins with.
+/// The ID prefix of a copy.
 const PREFIX: &str = "_cibtr-2_";
 
 fn is_set(element: &Element) -> bool {
@@ -41,7 +41,7 @@ impl<'a> Sets<'a> {
     }
 }
 
-/// Copies what references name to where they are.
+/// Replaces each reference to a set with a copy of its target.
 pub(in crate::upgrade) fn copy_out(cib: &Element) -> Result<Element, StepError> {
     if !cib.descendants().any(|element| is_set(element) && element.attr("id-ref").is_some()) {
         return Ok(cib.clone());
@@ -93,7 +93,7 @@ impl Copier<'_> {
         Ok(copy.with_children(content))
     }
 
-    /// Copies of what is in an element, with a prefix to all ids.
+    /// Copies an element's children, prefixing all IDs.
     fn copies(&mut self, original: &Element, prefix: &str, depth: usize) -> Result<Vec<Node>, StepError> {
         if depth >= MAX_DEPTH {
             return Err(StepError::TooDeep);
@@ -113,7 +113,7 @@ impl Copier<'_> {
                 _ => {
                     let below = self.copies(element, prefix, depth + 1)?;
                     let mut copy = with_children(element, below);
-                    // What a reference to a resource has as its id is the resource's.
+                    // The ID of a `resource_ref` names a resource, and must not change.
                     if let Some(id) = element.id().filter(|_| element.name() != "resource_ref") {
                         copy.set_attr("id", format!("{prefix}{id}"));
                     }
@@ -126,7 +126,7 @@ impl Copier<'_> {
     }
 }
 
-/// Puts references back in place of copies that are still what their originals are.
+/// Replaces copies that still equal their originals with references.
 pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> Result<Element, StepError> {
     let is_copy =
         |element: &Element| is_set(element) && element.id().is_some_and(|id| id.starts_with(PREFIX));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Primitives and templates: their own attributes, and `requires`, which was the operation's and is the resource's.
+//! Upgrades the attributes of primitives and templates, and moves `requires` from operations to the resource.
 
 use super::operation::{self, requires_moves};
 use super::pairs::{Rest, sift};
@@ -9,7 +9,7 @@ use crate::upgrade::walk::with_children;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Node};
 
-/// A primitive or template in the third series.
+/// Upgrades a primitive or template to schema 3.0.
 pub(super) fn resource(resource: &Element, notes: &mut Notes<'_>) -> Element {
     let own: BTreeSet<&str> = resource
         .elements_named("meta_attributes")
@@ -56,17 +56,17 @@ fn operations(operations: &Element, resource: &str, own: &BTreeSet<&str>, notes:
     with_children(operations, content)
 }
 
-/// Instance attributes, renamed; nothing if no pair stays.
+/// Renames instance attributes; `None` if the set is dropped.
 fn instance_attributes(set: &Element, notes: &mut Notes<'_>) -> Option<Element> {
     let (content, any) = renamed(set, Rest::Stays, &RESOURCE_INSTANCE, notes);
     (any || begins_with_comment(set)).then(|| with_children(set, content))
 }
 
-/// Meta-attributes, renamed; nothing if every pair is dropped.
+/// Renames meta-attributes; `None` if the set is dropped.
 ///
-/// A renamed one must not come twice, so upstream looks for its like in this set and those after it. What it goes by in
-/// effect: in a set without rule, a renamed pair stays only if it is the first that stays at all; in one with a rule,
-/// if no set without rule after it renames one to the same name. All nodes of a cluster must agree, so ours does too.
+/// Pacemaker tries to avoid duplicates by searching this set and later ones. In effect, an unconditional set
+/// keeps a renamed nvpair only if it is the first one kept. A conditional set keeps it unless a later
+/// unconditional set renames one to the same name. We reproduce this, because all nodes must agree.
 fn meta_attributes(
     set: &Element,
     resource: &Element,
@@ -118,15 +118,15 @@ impl LastRenames {
         LastRenames(last)
     }
 
-    /// Whether a name is renamed to after a place.
+    /// Returns a test for whether a set after `place` renames an nvpair to a given name.
     fn after(&self, place: usize) -> impl Fn(&str) -> bool + '_ {
         move |name| self.0.get(name).is_some_and(|last| *last > place)
     }
 }
 
-/// The sets that hold what operations say of `requires`, for a resource that does not say it itself. An operation's
-/// attribute wins over its meta-attributes, these over its instance attributes, and the last of a kind over those
-/// before it.
+/// Builds the sets that move `requires` from operations to a resource that does not set it. An operation's
+/// XML attribute takes precedence over its meta-attributes, and those over its instance attributes. The last
+/// of each kind wins.
 fn requires(resource: &Element, operations: &[&Element]) -> Vec<Node> {
     let with_attribute =
         |op: &&&Element| op.attr("requires").is_some() && requires_moves(operation::name(op));
@@ -145,7 +145,7 @@ fn requires(resource: &Element, operations: &[&Element]) -> Vec<Node> {
         .collect();
     let mut winners = vec![false; sets.len()];
     for kind in ["meta_attributes", "instance_attributes"] {
-        // Sets with a rule give way to others, but let those before them be.
+        // Only an unconditional set overrides earlier ones.
         let mut unconditional = false;
         for (place, (op, set)) in sets.iter().enumerate().rev().filter(|(_, (_, set))| set.name() == kind) {
             let wins = !unconditional && requires_moves(operation::name(op)) && says_requires(set);

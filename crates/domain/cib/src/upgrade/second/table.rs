@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the third series calls otherwise, has elsewhere, or has no more: as tables.
+//! Tables of the settings that schema 3.0 renames, moves or drops.
 
 use super::super::note::Severity;
 use std::fmt;
 
-/// Where something moves to.
+/// The destination of a moved setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     /// The defaults of operations.
     OpDefaults,
     /// The defaults of resources.
     RscDefaults,
-    /// The meta-attributes of what it was an attribute of.
+    /// The meta-attributes of the setting's owner.
     MetaAttributes,
     /// The meta-attributes of the resource, from an operation's instance attributes.
     ResourceMetaAttributes,
@@ -28,14 +28,14 @@ impl fmt::Display for Place {
     }
 }
 
-/// When an entry is meant: by the value, or for operations by the operation's name.
+/// The condition for an entry, tested on the value or, for operations, on the operation's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// If no other entry of the same name is.
+    /// No other entry with this name matches.
     Otherwise,
-    /// If it is one of these, between bars.
+    /// One of these `|`-separated values.
     OneOf(&'static str),
-    /// If it is a single item with this in front, which is then cut off.
+    /// A single item with this prefix, which is then stripped.
     Prefix(&'static str),
 }
 
@@ -49,32 +49,31 @@ impl When {
     }
 }
 
-/// What becomes of one name.
+/// The upgrade rule for one setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The old name.
     pub what: &'static str,
-    /// The new name; none if it is dropped.
+    /// The new name; `None` if the setting is dropped.
     pub with: Option<&'static str>,
-    /// Where it moves to, unless it is there already; none if it stays where it is.
+    /// The destination, unless the setting is already defined there; `None` if it does not move.
     pub to: Option<Place>,
-    /// When.
     pub when: When,
     /// A value in place of the old one.
     pub redefined_as: Option<&'static str>,
-    /// What to know or do about it.
+    /// Advice appended to the message.
     pub advice: Option<&'static str>,
-    /// Whether it changes what a cluster does.
+    /// Whether the change affects cluster behaviour, and so is logged as a warning.
     pub loud: bool,
 }
 
 impl Entry {
-    /// True if nothing of it stays in its place.
+    /// Whether the setting is dropped or moved.
     pub(super) const fn leaves(&self) -> bool {
         self.with.is_none() || self.to.is_some()
     }
 
-    /// How much it matters that this was done.
+    /// Returns the severity of this entry's message.
     pub const fn severity(&self) -> Severity {
         match self.advice {
             _ if self.loud => Severity::Warning,
@@ -83,7 +82,7 @@ impl Entry {
         }
     }
 
-    /// The value it gives in place of this one.
+    /// Returns the upgraded value.
     pub(super) fn value<'a>(&self, old: &'a str) -> &'a str
     where
         'static: 'a,
@@ -156,16 +155,16 @@ impl fmt::Display for Entry {
     }
 }
 
-/// What becomes of the names in one kind of place.
+/// The upgrade rules for one kind of element.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Table {
-    /// What it is about, as notes begin.
+    /// The prefix of messages.
     pub subject: &'static str,
     entries: &'static [Entry],
 }
 
 impl Table {
-    /// What becomes of a name, given what decides among the entries for it.
+    /// Finds the entry for `name` whose condition matches `selector`.
     pub(super) fn find(&self, name: &str, selector: &str) -> Option<&'static Entry> {
         let mut of_name = self.entries.iter().filter(|entry| entry.what == name).peekable();
         of_name.peek()?;
@@ -270,7 +269,7 @@ pub static RESOURCE_META: Table = Table {
     ],
 };
 
-/// Attributes and meta-attributes of an operation, by the operation's name. What moves goes to the resource's
+/// Attributes and meta-attributes of an operation, by the operation's name. These move to the resource's
 /// meta-attributes.
 pub static OPERATION: Table = Table {
     subject: "Resources-operation",
@@ -280,8 +279,8 @@ pub static OPERATION: Table = Table {
     ],
 };
 
-/// Instance attributes of an operation, by the operation's name. What moves goes to the operation's meta-attributes, but
-/// for `requires`, of which [`OPERATION`] has where it goes.
+/// Instance attributes of an operation, by the operation's name. These move to the operation's
+/// meta-attributes, except for `requires`: see [`OPERATION`].
 pub static OPERATION_INSTANCE: Table = Table {
     subject: "Resources-operation instance_attributes",
     entries: &[

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The rules of the way to the third series, one by one.
+//! Tests of each rule of the upgrade to schema 3.0.
 
 use crate::upgrade::StepError;
 use crate::upgrade::test_support::{becomes, try_steps};
@@ -107,7 +107,7 @@ fn defaults_among_properties_become_defaults() {
             )
         };
         becomes(FROM, &(properties(&pair(old)) + &there("")), &format!("<crm_config/>{}", there(&pair(new))));
-        // What the defaults say themselves wins.
+        // An existing default wins.
         let own = there(&format!("<nvpair id='own' name='{new}' value='w'/>"));
         becomes(FROM, &(properties(&pair(old)) + &own), &format!("<crm_config/>{own}"));
     }
@@ -194,7 +194,7 @@ fn a_renamed_meta_attribute_comes_once() {
     let stopped = "<nvpair id='a' name='target-role' value='Stopped'/>";
     let set = |inside: &str| format!("<meta_attributes id='m'>{inside}</meta_attributes>");
     let keep = "<nvpair id='k' name='keep' value='1'/>";
-    // The second is not said again; nor is one after something that stays.
+    // A renamed nvpair is dropped if any kept one precedes it.
     becomes(FROM, &primitive(&set(&(isolated("a") + &isolated("b")))), &primitive(&set(stopped)));
     becomes(FROM, &primitive(&set(&(keep.to_owned() + &isolated("b")))), &primitive(&set(keep)));
     // Under a rule, one without rule in a later set has it.
@@ -291,7 +291,7 @@ fn of_several_places_that_say_requires_one_wins() {
         &with_ops(&last, ""),
         &with_ops(&start("", ""), &meta("_2TO3_i", &requires("c", "nothing"))),
     );
-    // What has a rule stands beside what has none after it only if that says nothing.
+    // A later unconditional set overrides a conditional one if it sets `requires`.
     let ruled = |id: &str| meta(id, &format!("<rule id='r'/>{}", requires("a", "quorum")));
     let one = start("", &(ruled("m") + &meta("n", &requires("b", "fencing"))));
     becomes(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Old ways to say things: pairs that never count, ping nodes, promotable clones as elements of their own, several rules
-//! in one location constraint.
+//! Converts legacy syntax: shadowed nvpairs, ping nodes, `<master>`, and location constraints with several
+//! rules.
 
 use super::{PREFIX, as_copy, id, marked_changed, marked_new};
 use crate::upgrade::walk::{self, Above, Transform, descend, descend_in_order};
@@ -27,7 +27,7 @@ pub(in crate::upgrade) fn upgrade(cib: &Element) -> Element {
 #[derive(Default)]
 struct Legacy<'a> {
     ping_nodes: Vec<&'a Element>,
-    /// How many rules the location constraints of an id have.
+    /// The rule counts of location constraints, by ID.
     rules: HashMap<&'a str, Vec<usize>>,
 }
 
@@ -55,8 +55,7 @@ impl Transform for Legacy<'_> {
 }
 
 impl Legacy<'_> {
-    /// Attributes that are called otherwise: a bundle's `masters`, and permissions about a constraint that is several
-    /// from now on.
+    /// Renames a bundle's `masters`, and retargets permissions that refer to a split constraint.
     fn with_new_attributes(&self, element: &Element) -> Element {
         let split = element.attr("reference").filter(|_| element.name() == "acl_permission");
         let xpath = split.and_then(|reference| self.xpath_of_split(reference));
@@ -81,7 +80,7 @@ impl Legacy<'_> {
         Some(format!("//*[{}]", ids.collect::<Vec<_>>().join(" or ")))
     }
 
-    /// A promotable clone is a clone whose meta-attributes say so, before all others.
+    /// Converts `<master>` to a clone with `promotable=true` in a set of the highest priority.
     fn promotable(&mut self, master: &Element, above: Option<&Above<'_>>) -> Element {
         let mut clone = Element::new("clone");
         clone.replace_attrs(&self.with_new_attributes(master));
@@ -117,8 +116,7 @@ impl Legacy<'_> {
         }
     }
 
-    /// Of pairs with one name in a set, the first counts, or the first after the last `#default`, which makes those before
-    /// it void. The others go.
+    /// Drops shadowed nvpairs. For each name the first is effective, or the first after the last `#default`.
     fn with_effective_pairs(&mut self, element: &Element, above: Option<&Above<'_>>) -> Element {
         let children = element.children();
         let mut names: HashMap<&str, Named> = HashMap::new();
@@ -160,7 +158,7 @@ impl Legacy<'_> {
 struct Named {
     last: Option<usize>,
     last_default: Option<usize>,
-    /// One with a value has been kept.
+    /// Whether an nvpair with a value has been kept.
     kept: bool,
 }
 
@@ -175,7 +173,7 @@ impl Named {
     }
 }
 
-/// A ping node ran nothing, so nothing may run on the member it is now, nor be looked for.
+/// Bans all resources and probes from a former ping node, which never ran any.
 fn ban(node: &Element) -> Node {
     let name = node.attr("uname").unwrap_or_default();
     let ban = marked_new(Element::new("rsc_location"))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Lifetimes of constraints. A location constraint's becomes part of its rule; those of colocations and orders go, as
-//! they have no rules any more.
+//! Merges a location constraint's `lifetime` into its rule. Drops those of colocations and orderings, which
+//! have no rules in schema 4.0.
 
 use super::{PREFIX, id, is_original, marked_new};
 use crate::upgrade::note::Note;
@@ -51,7 +51,7 @@ fn is_dependent(constraint: &str) -> bool {
 }
 
 impl Lifetimes<'_> {
-    /// The constraint applies where it did, while one of the lifetime's rules does.
+    /// Combines the constraint's condition with the disjunction of its lifetime rules.
     fn location(&mut self, location: &Element, above: Option<&Above<'_>>) -> Element {
         let whole = descend(self, location, above);
         let mut rule = marked_new(Element::new("rule"))
@@ -81,7 +81,7 @@ impl Lifetimes<'_> {
         new.without_children().with_children(whole.elements_named("resource_set").cloned()).with_child(rule)
     }
 
-    /// The rules in lifetimes that go to which others outside of them refer.
+    /// Returns the rules in dropped lifetimes that are referenced from elsewhere.
     fn living_rules(&self, constraints: &Element) -> Vec<Element> {
         constraints
             .elements()
@@ -107,8 +107,8 @@ fn rule_from_node(location: &Element) -> Element {
     rule.with_child(expression)
 }
 
-/// A constraint about no resource at all, as a place for rules that others refer to. Only in location constraints may
-/// rules ask for a node's attributes.
+/// Builds a location constraint that matches no resource, to hold referenced rules. Only location rules may
+/// test node attributes.
 fn holder(rules: Vec<Element>) -> Element {
     let holder_id = format!("{PREFIX}coloc-order-lifetime-rules");
     let rule = marked_new(Element::new("rule"))
@@ -121,8 +121,8 @@ fn holder(rules: Vec<Element>) -> Element {
         .with_child(rule)
 }
 
-/// Where rules are used: by id, how many there are and in how many of the lifetimes that go. Upstream takes a rule to be
-/// used elsewhere if these numbers differ, and so do we.
+/// For each rule ID, its number of occurrences and the dropped lifetimes that contain it. As in Pacemaker, a
+/// rule counts as used elsewhere if the two counts differ.
 struct Uses(HashMap<String, (usize, HashSet<usize>)>);
 
 impl Uses {

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! From the third series to the fourth: what was deprecated is said as today, or is gone.
+//! The upgrade from schema 3.x to 4.0, which converts or drops deprecated syntax.
 //!
-//! Six steps. What is given by reference becomes a copy ([`references::copy_out`]), for the same thing may mean
-//! something else in another place. Values, then old ways to say things, then lifetimes, then what is not supported any
-//! more ([`values`], [`legacy`], [`lifetime`], [`unsupported`]). Then copies become references again, the first copy
-//! taking the original's part where that is gone ([`references::refer_again`]).
+//! References are expanded first ([`references::copy_out`]), because their meaning may depend on context.
+//! Then come [`values`], [`legacy`], [`lifetime`] and [`unsupported`]. Finally copies become references
+//! again; if the original was dropped, the first copy replaces it ([`references::refer_again`]).
 //!
-//! Between the steps two attributes mark elements: [`ORIGINAL`] is `0` in those that were not in the document, and
-//! [`CHANGED`] is there in those of which an attribute changed. No schema has a place for either.
+//! Two temporary attributes, which no schema allows, carry state between the steps: [`ORIGINAL`] is `0` on
+//! elements that were not in the input, and [`CHANGED`] marks elements with a changed attribute.
 
 pub(super) mod legacy;
 pub(super) mod lifetime;
@@ -19,13 +18,13 @@ pub(super) mod values;
 
 use xml::{Element, Node};
 
-/// What ids that are made here begin with.
+/// The prefix of generated IDs.
 const PREFIX: &str = "pcmk__3_10_upgrade-";
 
-/// Marks what is a copy, or new.
+/// Marks a copied or new element.
 pub(super) const ORIGINAL: &str = "original";
 
-/// Marks what is not what it was.
+/// Marks an element with a changed attribute.
 pub(super) const CHANGED: &str = "changed";
 
 fn id(element: &Element) -> &str {

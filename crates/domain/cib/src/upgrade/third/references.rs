@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Everything that is given by reference: copied out first, and referred to again last.
+//! Expands `id-ref` references before the upgrade to 4.0, and restores them afterwards.
 
 use super::{CHANGED, ORIGINAL, PREFIX, id, is_original, marked_new};
 use crate::upgrade::note::Note;
@@ -8,7 +8,7 @@ use crate::upgrade::{COPIES_MAX, StepError};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
-/// Copies what `id-ref` names to where it is named; the copies are marked. Marks of the document's own go.
+/// Replaces each `id-ref` with a marked copy of its target. Strips `original` attributes from the input.
 pub(in crate::upgrade) fn copy_out(cib: &Element) -> Result<Element, StepError> {
     let matters = |element: &Element| element.attr("id-ref").is_some() || element.attr(ORIGINAL).is_some();
     if !cib.descendants().any(matters) {
@@ -74,7 +74,7 @@ impl<'a> Copier<'a> {
         Ok(())
     }
 
-    /// A reference to a pair may have another name for its value. That makes it a pair of its own.
+    /// Turns an nvpair reference that overrides `name` into an independent nvpair.
     fn pair_under_another_name(
         &mut self,
         reference: &Element,
@@ -122,7 +122,7 @@ impl<'a> Copier<'a> {
     }
 }
 
-/// Makes references of copies again, takes the marks away, and mends what refers to elements that are gone.
+/// Turns copies back into references, strips the markers, and fixes permissions whose target was dropped.
 pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> Element {
     let mut settler = Settler::default();
     let (mut changed, mut by_xpath) = (false, false);
@@ -146,9 +146,9 @@ pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> E
 struct Settler<'a> {
     /// All ids.
     ids: HashSet<&'a str>,
-    /// Those of elements that were in the document.
+    /// The IDs of input elements.
     originals: HashSet<&'a str>,
-    /// Those that came before, of what is a copy or new.
+    /// The IDs of the copied or new elements visited so far.
     seen: HashSet<String>,
 }
 
@@ -183,8 +183,8 @@ impl Settler<'_> {
         }
     }
 
-    /// A permission that is about an element which is gone is about nothing from now on. It stays, as others may be
-    /// about it.
+    /// Makes a permission whose target was dropped match nothing. It is kept because other permissions may
+    /// refer to it.
     fn with_living_reference(&self, element: Element) -> Element {
         let dead = element.name() == "acl_permission"
             && element.attr("reference").is_some_and(|reference| !self.ids.contains(reference));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The rules of the way to the fourth series, one by one.
+//! Tests of each rule of the upgrade to schema 4.0.
 
 use crate::upgrade::StepError;
 use crate::upgrade::test_support::{becomes, try_steps};
@@ -78,7 +78,7 @@ fn properties_are_renamed_redefined_and_dropped() {
     stays(&action("reboot"));
     let said = becomes(FROM, &properties(&pair("a", "remove-after-stop", "true")), &properties(""));
     assert_eq!(said, ["WARNING: Dropping nvpair a because the remove-after-stop property is unsupported"]);
-    // The same names elsewhere are nobody's business.
+    // The same names are left alone outside cluster properties.
     let elsewhere = pair("a", "remove-after-stop", "1") + &pair("b", "stonith-action", "poweroff");
     stays(&format!(
         "<resources><primitive id='r'><instance_attributes id='i'>{elsewhere}</instance_attributes></primitive></resources>"
@@ -117,7 +117,7 @@ fn fencing_has_nine_levels() {
     );
 }
 
-// --- old ways to say things -----------------------------------------------------------------------------------------
+// --- legacy syntax --------------------------------------------------------------------------------------------------
 
 #[test]
 fn of_pairs_with_one_name_the_one_that_counts_stays() {
@@ -275,7 +275,7 @@ fn a_rule_that_others_refer_to_lives_on_where_it_does_nothing() {
     );
 }
 
-// --- what is not supported any more ---------------------------------------------------------------------------------
+// --- unsupported features -------------------------------------------------------------------------------------------
 
 fn primitive(id: &str, class: &str) -> String {
     format!("<primitive id='{id}' class='{class}' type='x'/>")
@@ -462,7 +462,7 @@ fn permissions_about_what_is_gone_are_about_nothing() {
         &format!("<resources>{}</resources>{}", primitive("gone", "nagios"), acls("reference='gone'")),
         &format!("<resources/>{}", acls("xpath='/*[false()]'")),
     );
-    // Of permissions by XPath it is said that they may fit other elements now.
+    // XPath permissions cause a warning.
     let said = becomes(
         FROM,
         &(properties(&pair("a", "crmd-transition-delay", "1")) + &acls("xpath='//nvpair'")),

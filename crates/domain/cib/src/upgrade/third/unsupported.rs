@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is not supported any more: resources of two classes, a container technology, three meta-attributes. With
-//! resources go the constraints that have no resource left.
+//! Drops Nagios and Upstart resources, rkt bundles and three meta-attributes, and constraints left without
+//! resources.
 
 use super::id;
 use crate::upgrade::note::{Holder, Note};
@@ -8,7 +8,7 @@ use crate::upgrade::walk::{self, Above, Transform, descend};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
-/// Classes of resources that are gone, in any case of letters.
+/// The unsupported resource classes, matched case-insensitively.
 const CLASSES: [&str; 2] = ["nagios", "upstart"];
 
 const INSTEAD_OF_RESTART_TYPE: &str = "the \"kind\" attribute for relevant constraints";
@@ -39,7 +39,7 @@ impl Transform for Unsupported<'_> {
     }
 }
 
-/// A meta-attribute that nobody heeds any more.
+/// Returns the message for an unsupported meta-attribute; `None` if it is kept.
 fn meta_attribute(pair: &Element, above: &Above<'_>) -> Option<Note> {
     if above.parent() != "meta_attributes" {
         return None;
@@ -55,11 +55,11 @@ fn meta_attribute(pair: &Element, above: &Above<'_>) -> Option<Note> {
     Some(Note::MetaAttribute { name: name.to_owned(), set: above.parent_id().to_owned(), instead })
 }
 
-/// Which resources go.
+/// The resources and templates to drop.
 struct Gone<'a> {
-    /// By id: whether all templates of it go, and the first one's class.
+    /// By ID: whether all templates with it are dropped, and the first one's class.
     templates: HashMap<&'a str, (bool, &'a str)>,
-    /// The ids of resources that go.
+    /// The IDs of dropped resources.
     resources: HashSet<&'a str>,
 }
 
@@ -82,7 +82,7 @@ impl<'a> Gone<'a> {
         gone
     }
 
-    /// Whether a resource or template goes. (So does a primitive whose template is nowhere to be found.)
+    /// Whether a resource or template is dropped. That includes a primitive whose template does not exist.
     fn goes(&self, element: &Element) -> bool {
         match element.name() {
             "template" => is_of_gone_class(element),
@@ -100,7 +100,7 @@ impl<'a> Gone<'a> {
         }
     }
 
-    /// What is to be said of a resource or template that goes.
+    /// Returns the message for a dropped resource or template; `None` if it is kept.
     fn resource(&self, element: &Element) -> Option<Note> {
         if !self.goes(element) {
             return None;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names and values of attributes, and the order of sets of them.
+//! Upgrades attribute names and values, and sorts attribute sets.
 //!
-//! Sets of attributes take effect in the order of their scores, so they are put into that order, after everything
-//! else that is in their parent. That changes nothing by itself; later steps rely on it.
+//! Sets are moved after their siblings, in score order. That is the order in which they apply, so behaviour
+//! is unchanged; later steps rely on it.
 
 use super::{CHANGED, id, marked_changed};
 use crate::upgrade::note::Note;
@@ -10,7 +10,7 @@ use crate::upgrade::walk::{self, Above, Transform, descend, descend_in_order};
 use std::cmp::Ordering;
 use xml::{Element, Node};
 
-/// Cluster properties that are called otherwise now.
+/// The old and new names of cluster properties.
 const RENAMED_PROPERTIES: [(&str, &str); 3] = [
     ("crmd-finalization-timeout", "join-finalization-timeout"),
     ("crmd-integration-timeout", "join-integration-timeout"),
@@ -100,8 +100,8 @@ impl Values<'_> {
     }
 }
 
-/// A set's place among others: the first set of cluster properties, then by score from high to low. A score that is no
-/// number to XPath (a plus in front makes it none) comes last.
+/// The sort key of a set: `cib-bootstrap-options` first, then by descending score. Scores that are NaN in
+/// XPath, such as `+9`, come last.
 struct Rank {
     bootstrap: bool,
     group: u8,
@@ -134,7 +134,8 @@ impl Rank {
     }
 }
 
-/// A number as XPath reads it: optional minus, digits, optional fraction, blanks around; anything else is none.
+/// Parses a number as XPath does: optional minus, digits, optional fraction, surrounding whitespace.
+/// Otherwise NaN.
 fn number(text: &str) -> f64 {
     let text = text.trim_matches([' ', '\t', '\n', '\r']);
     let digits = text.strip_prefix('-').unwrap_or(text);
