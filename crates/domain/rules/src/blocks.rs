@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Sets of name/value pairs (`instance_attributes`, `meta_attributes`, `cluster_property_set` and their like): which
-//! of them hold, and which of their values wins.
+//! Evaluates and merges nvpair sets, such as `instance_attributes`, `meta_attributes` and
+//! `cluster_property_set`.
 
 use crate::error::id_of;
 use crate::{DateTime, Input, RuleError, RuleProblem, evaluate};
@@ -10,20 +10,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
-/// What came with the values.
+/// The results of [`unpack_blocks`] other than the values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unpacked {
-    /// When rules among them may change for the time alone.
+    /// The earliest time at which a rule's result may change; `None` if none is known.
     pub next_change: Option<DateTime>,
-    /// What was wrong.
+    /// The configuration problems found.
     pub issues: Vec<RuleError>,
 }
 
-/// Adds the values of the sets named `set_name` below `parent` to those there are already, which win.
+/// Adds the nvpairs of `parent`'s sets named `set_name` to `values`. The first value for a name wins,
+/// including one already in `values`.
 ///
-/// Sets whose rule is not satisfied do not count. Of the others, the one with the id `first_id` goes first, the rest in
-/// the order of their scores, the highest first; of equal ones the last in the document, as Pacemaker has it. What
-/// comes first wins. The old value `#default` takes back what an earlier set said.
+/// Sets with an unsatisfied rule are skipped. The set with the ID `first_id` is applied first, then the rest
+/// by descending score; ties go in reverse document order, as in Pacemaker. The deprecated value `#default`
+/// removes an earlier value.
 pub fn unpack_blocks(
     parent: &Element,
     set_name: &str,

@@ -1,33 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a rule of a CIB is in effect at a moment, for those who ask from outside (`crm_rule`).
+//! Checks whether a rule is in effect at a given time, for `crm_rule`.
 
 use crate::{DateTime, Evaluation, Input, evaluate};
 use model::ExitCode;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Why the question has no answer.
+/// The reason why a rule cannot be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CheckRefusal {
     /// There is no such rule.
     #[error("Rule not found")]
     NotFound,
-    /// There are several, which the schema forbids.
+    /// Several rules have this ID, which the schema forbids.
     #[error("Found more than one rule with matching ID")]
     Ambiguous,
-    /// The time is not among its conditions, and nothing but the time is known here.
+    /// The rule has no date expression, the only kind that can be checked.
     #[error("Rule does not have a date expression")]
     NoDate,
-    /// How they are joined would matter.
+    /// The rule has more than one date expression.
     #[error("Rule has more than one date expression")]
     SeveralDates,
-    /// Whether it is before or after such a date would not be known.
+    /// The `date_spec` has no `years`, so it cannot be classified as past or future.
     #[error("Rule must either not use date_spec, or use date_spec with years=")]
     NoYears,
 }
 
 impl CheckRefusal {
-    /// How tools tell it.
+    /// Returns the exit code for command-line tools.
     pub const fn exit_code(self) -> ExitCode {
         match self {
             CheckRefusal::NotFound => ExitCode::NOSUCH,
@@ -39,19 +39,19 @@ impl CheckRefusal {
     }
 }
 
-/// What came of a rule.
+/// The result of checking a rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checked {
-    /// Of its date expression.
+    /// The result of the rule's date expression.
     pub evaluation: Evaluation,
-    /// That has a begin or an end, so that "still" and "no more" can be said of it; a `date_spec` may come again.
+    /// Whether the expression has a start or end, as opposed to a `date_spec`, which may recur.
     pub is_range: bool,
 }
 
-/// The rules of a CIB by their ids, so that many can be asked for.
+/// An index of a CIB's rules by ID.
 pub struct Checker<'c> {
     cib: &'c Element,
-    /// None for an id that several have.
+    /// `None` for a duplicate ID.
     rules: BTreeMap<&'c str, Option<&'c Element>>,
 }
 
@@ -67,7 +67,7 @@ impl<'c> Checker<'c> {
         Checker { cib, rules }
     }
 
-    /// Judges the one date expression of the rule with an id, wherever in the CIB that rule is.
+    /// Evaluates the single date expression of the rule with this ID.
     pub fn check(&self, rule_id: &str, now: &DateTime) -> Result<Checked, CheckRefusal> {
         let rule = self.rules.get(rule_id).ok_or(CheckRefusal::NotFound)?;
         check(self.cib, rule.ok_or(CheckRefusal::Ambiguous)?, now)
@@ -84,7 +84,7 @@ fn check(cib: &Element, rule: &Element, now: &DateTime) -> Result<Checked, Check
     let is_known = match date.attr("operation") {
         Some("date_spec") => date.elements_named("date_spec").any(has_years),
         Some(_) => true,
-        // It is `in_range` then, but Pacemaker's check looks for the word.
+        // The default is `in_range`, but Pacemaker's check requires the attribute.
         None => false,
     };
     if !is_known {

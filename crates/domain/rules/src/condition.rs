@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules: conditions of every sort, joined by and or or.
+//! Evaluates rules: conditions combined with `and` or `or`.
 
 mod attribute;
 mod date;
@@ -13,37 +13,35 @@ use crate::{DateTime, Input, RuleError, RuleProblem};
 use model::ExitCode;
 use xml::Element;
 
-/// Rules within rules.
+/// The nesting limit for rules.
 const MAX_NESTING: usize = 100;
-/// What is looked at of one rule. By references, a few lines can stand for more than anybody could wait for.
+/// The maximum number of conditions evaluated per rule. References can make a short rule expand
+/// exponentially.
 const MAX_CONDITIONS: usize = 1_000_000;
 /// References followed for one rule, each of which may cost a walk through the configuration.
 const MAX_REFERENCES: usize = 1_000;
-/// What is remembered of what is wrong.
+/// The maximum number of problems recorded.
 const MAX_ISSUES: usize = 1_000;
 
-/// Whether something is satisfied.
+/// The outcome of a rule or condition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is.
     Satisfied,
-    /// It is not.
     Unsatisfied,
-    /// Not yet: the moment, or a value, is before its range.
+    /// Unsatisfied: the time or value is below the range.
     BeforeRange,
-    /// No more: the moment, or a value, is after its range.
+    /// Unsatisfied: the time or value is above the range.
     AfterRange,
-    /// It is wrong, so it is not.
+    /// Unsatisfied because of a configuration error.
     Invalid,
 }
 
 impl Verdict {
-    /// True if it is satisfied.
     pub const fn is_satisfied(self) -> bool {
         matches!(self, Verdict::Satisfied)
     }
 
-    /// How tools tell it.
+    /// Returns the exit code for command-line tools.
     pub const fn exit_code(self) -> ExitCode {
         match self {
             Verdict::Satisfied => ExitCode::OK,
@@ -59,27 +57,25 @@ impl Verdict {
     }
 }
 
-/// What came of a rule or condition.
+/// The result of [`evaluate`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evaluation {
-    /// Whether it is satisfied.
     pub verdict: Verdict,
-    /// When that may change for the time alone, as far as it is known: a `date_spec` does not say. Conditions that
-    /// were not looked at, since the others had decided, do not count.
+    /// The earliest time at which the verdict may change; `None` if none is known. A `date_spec` and
+    /// short-circuited conditions do not contribute.
     pub next_change: Option<DateTime>,
-    /// What was wrong.
+    /// The configuration problems found.
     pub issues: Vec<RuleError>,
 }
 
 impl Evaluation {
-    /// True if it is satisfied.
     pub const fn is_satisfied(&self) -> bool {
         self.verdict.is_satisfied()
     }
 
-    /// How tools tell it.
+    /// Returns the exit code for command-line tools.
     pub fn exit_code(&self) -> ExitCode {
-        // A number that is one, but not of this world, is no error of configuration to Pacemaker.
+        // Pacemaker reports an out-of-range number as a generic error, not as a configuration error.
         if self.verdict == Verdict::Invalid && self.issues.last().is_some_and(RuleError::is_out_of_range) {
             return ExitCode::ERROR;
         }
@@ -87,7 +83,7 @@ impl Evaluation {
     }
 }
 
-/// Judges a `rule` (or a reference to one), or a single condition.
+/// Evaluates a `rule`, a reference to one, or a single condition.
 pub fn evaluate(condition: &Element, input: &Input<'_>) -> Evaluation {
     let mut judge =
         Judge { input, next_change: None, issues: Vec::new(), depth: 0, conditions: 0, references: 0 };
@@ -100,16 +96,16 @@ struct Judge<'i, 'a> {
     next_change: Option<DateTime>,
     issues: Vec<RuleError>,
     depth: usize,
-    /// Looked at so far.
+    /// The number of conditions evaluated so far.
     conditions: usize,
-    /// Followed so far.
+    /// The number of references followed so far.
     references: usize,
 }
 
 impl Judge<'_, '_> {
     fn condition(&mut self, condition: &Element) -> Verdict {
         if self.conditions >= MAX_CONDITIONS || self.references >= MAX_REFERENCES {
-            // Said once, by the one that was too much.
+            // The condition that hit the limit has already reported it.
             return Verdict::Invalid;
         }
         self.conditions += 1;
@@ -155,7 +151,7 @@ impl Judge<'_, '_> {
             return Ok(Verdict::Satisfied);
         }
         self.depth += 1;
-        // The first satisfied one decides "or", the first unsatisfied one "and"; those after it are not looked at.
+        // Short-circuit: "or" stops at the first satisfied condition, "and" at the first unsatisfied one.
         let decided = conditions.any(|condition| self.condition(condition).is_satisfied() == any);
         self.depth -= 1;
         Ok(Verdict::when(decided == any))
@@ -169,13 +165,13 @@ fn require_id(element: &Element) -> Result<(), RuleError> {
     }
 }
 
-/// Whether a rule's conditions are joined by or; by and, if nothing is said.
+/// Whether `boolean-op` is `or`. The default is `and`.
 fn join_is_or(rule: &Element) -> Result<bool, RuleError> {
     const JOINS: [(&str, bool); 2] = [("and", false), ("or", true)];
     word(rule, "boolean-op", &JOINS, "and, or").map(|join| join.unwrap_or(false))
 }
 
-/// What an attribute's word means, in any case of letters; `None` if it is not there.
+/// Parses an enumerated attribute case-insensitively; `None` if it is absent.
 fn word<T: Copy>(
     element: &Element,
     name: &'static str,

@@ -1,47 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can be wrong in a rule, with the element it is in.
+//! Configuration errors in rules and nvpair sets.
 
 use crate::TimeError;
 use xml::Element;
 
-/// Something wrong in a rule. Never more than a reason why it does not pass, or does not count.
+/// A problem in a rule or nvpair set. Never fatal: at worst the element fails or is ignored.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
-    /// A condition, or a rule, that cannot be satisfied for it is wrong.
+    /// An invalid rule or condition, treated as unsatisfied.
     #[error("Treating {element} {id} as not passing because {problem}")]
     NotPassing {
         /// The element's name.
         element: String,
-        /// Its id; `without id` if it has none.
+        /// The element's ID, or `without id`.
         id: String,
-        /// What is wrong.
         problem: Box<RuleProblem>,
     },
-    /// A rule that says nothing, and is taken as satisfied.
+    /// A rule without conditions, treated as satisfied.
     #[error("Ignoring rule {id} because it contains no conditions")]
-    Empty {
-        /// Its id.
-        id: String,
-    },
-    /// A set of name/value pairs, or one of its pairs, that does not count.
+    Empty { id: String },
+    /// An invalid nvpair, set or location rule, which is skipped.
     #[error("Ignoring {element} {id} because {problem}")]
     Ignored {
         /// The element's name.
         element: String,
-        /// Its id; `without id` if it has none.
+        /// The element's ID, or `without id`.
         id: String,
-        /// What is wrong.
         problem: Box<RuleProblem>,
     },
-    /// A set whose score is none.
+    /// A set with an invalid score, treated as 0.
     #[error("Using 0 as {id} score because '{value}' is not a valid score: Bad input value provided")]
-    Score {
-        /// Its id.
-        id: String,
-        /// Its score.
-        value: String,
-    },
-    /// A way of writing that will go.
+    Score { id: String, value: String },
+    /// An nvpair with the deprecated value `#default`.
     #[error(
         "Support for setting meta-attributes (such as {name}) to the explicit value '#default' is deprecated and will be \
          removed in a future release"
@@ -49,25 +39,23 @@ pub enum RuleError {
     ExplicitDefault {
         /// The id of the pair.
         id: String,
-        /// Its name.
         name: String,
     },
 }
 
-/// What is wrong.
+/// The cause of a [`RuleError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleProblem {
     /// An attribute is missing.
     #[error("it has no {0}")]
     Missing(&'static str),
-    /// An attribute has a value it cannot have.
+    /// An attribute has an invalid value.
     #[error("'{value}' is not a valid {name} (expected {expected})")]
     Value {
         /// The attribute.
         name: &'static str,
-        /// Its value.
         value: String,
-        /// What it could be.
+        /// A description of the allowed values.
         expected: &'static str,
     },
     /// A number that is too large, or too small.
@@ -75,44 +63,41 @@ pub enum RuleProblem {
     OutOfRange {
         /// The attribute.
         name: &'static str,
-        /// Its value.
         value: String,
     },
-    /// A value where there is nothing to compare.
+    /// `value` is given with `defined` or `not_defined`.
     #[error("value is not allowed when operation is {0}")]
     NeedlessValue(String),
-    /// A date that is none.
+    /// An invalid date or time.
     #[error("{name} is invalid: {error}")]
     Time {
         /// The attribute.
         name: &'static str,
-        /// What is wrong with it.
         error: Box<TimeError>,
     },
-    /// A range from anywhere to anywhere.
+    /// `in_range` has neither `start` nor `end`.
     #[error("in_range requires at least one of start or end")]
     NoRange,
-    /// A duration from nowhere.
+    /// A `duration` is given without `start`.
     #[error("its duration has no start to begin at")]
     NoStart,
     /// A child element is missing.
     #[error("it has no {0} subelement")]
     NoChild(&'static str),
-    /// The element is no condition.
+    /// An unknown condition element.
     #[error("{0} is not a valid condition type")]
     Condition(String),
-    /// Nothing, or more than one thing, has that id.
+    /// An `id-ref` has no target, or more than one.
     #[error("id-ref '{0}' does not reference a valid object")]
     Reference(String),
-    /// More than anybody would wait for.
+    /// An evaluation limit was exceeded.
     #[error("it has more than {limit} {what}")]
     TooMuch {
-        /// Of what.
+        /// The quantity that is limited.
         what: &'static str,
-        /// The limit.
         limit: usize,
     },
-    /// Rules within rules, or references in a circle.
+    /// Rules are nested too deeply, or references form a cycle.
     #[error("it is more than {0} levels deep in rules")]
     Nesting(usize),
 }

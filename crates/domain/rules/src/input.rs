@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What rules are judged by.
+//! The inputs to rule evaluation, and `id-ref` resolution.
 
 use crate::{DateTime, Submatches};
 use model::Interval;
@@ -7,7 +7,7 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Names and their values.
+/// A lookup of values by name.
 pub trait Values {
     /// The value of a name.
     fn value(&self, name: &str) -> Option<&str>;
@@ -19,12 +19,12 @@ impl<K: Borrow<str> + Ord, V: AsRef<str>> Values for BTreeMap<K, V> {
     }
 }
 
-/// What rules are judged by. What is not known is left out: conditions on it are then not satisfied.
+/// The context in which a rule is evaluated. Fields that are unknown or do not apply are `None`.
 #[derive(Clone, Copy)]
 pub struct Input<'a> {
-    /// The moment. Dates are compared with it, and its place is where a `date_spec`'s hours and days are.
+    /// The evaluation time. A `date_spec` is evaluated in its time zone.
     pub now: DateTime,
-    /// Where `id-ref` finds what it refers to. Without it, references are wrong.
+    /// The CIB in which to resolve `id-ref`. With `None`, every reference is an error.
     pub cib: Option<&'a Element>,
     /// The attributes of the node in question.
     pub node_attributes: Option<&'a dyn Values>,
@@ -34,18 +34,18 @@ pub struct Input<'a> {
     pub meta: Option<&'a dyn Values>,
     /// The standard of the resource's agent, such as `ocf`.
     pub standard: Option<&'a str>,
-    /// Its provider, such as `heartbeat`.
+    /// The agent's provider, such as `heartbeat`.
     pub provider: Option<&'a str>,
-    /// Its type, such as `IPaddr2`.
+    /// The agent's type, such as `IPaddr2`.
     pub agent: Option<&'a str>,
     /// The operation's name and interval.
     pub operation: Option<(&'a str, Interval)>,
-    /// What an `rsc-pattern` found in the resource's id, for `%0` to `%9`.
+    /// The submatches of `rsc-pattern` in the resource ID, for `%0` to `%9`.
     pub submatches: Option<&'a Submatches>,
 }
 
 impl<'a> Input<'a> {
-    /// Nothing but the moment.
+    /// Creates an input with only the time set.
     pub fn at(now: DateTime) -> Input<'a> {
         Input {
             now,
@@ -61,7 +61,7 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// What an element is, or refers to; else the id that leads nowhere.
+    /// Resolves an element's `id-ref`, if any. The error is the unresolved ID.
     pub(crate) fn resolve<'e>(&self, element: &'e Element) -> Result<&'e Element, String>
     where
         'a: 'e,
@@ -74,15 +74,16 @@ impl<'a> Input<'a> {
     }
 }
 
-/// What an element is, or refers to by `id-ref`: the element of its name with that id, if there is just one.
+/// Returns the target of an element's `id-ref`, or the element itself if it has none. Returns `None` unless
+/// exactly one element has the same name and that ID.
 ///
-/// A reference costs a walk through the configuration. They are few, and an index would have to be made anew with every
-/// change of the CIB; whoever follows many limits their number.
+/// Each reference costs a walk of the configuration. References are rare, and an index would need rebuilding
+/// after every CIB change, so callers that follow many must set a limit.
 pub fn resolve<'e>(element: &'e Element, cib: &'e Element) -> Option<&'e Element> {
     let Some(reference) = element.attr("id-ref") else {
         return Some(element);
     };
-    // All that can be referred to is configuration, which is small where the status is large.
+    // Targets are always in the configuration, which is much smaller than the status.
     let within = cib.child("configuration").unwrap_or(cib);
     let wanted =
         |candidate: &&Element| candidate.name() == element.name() && candidate.id() == Some(reference);

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules: when, where and for what a part of the configuration holds; and the dates and times they are written with.
+//! Rule evaluation, nvpair set precedence, and ISO 8601 dates and times. See Pacemaker Explained, "Rules".
 //!
-//! Decides: what an ISO 8601 text means, whether a rule is satisfied and when that will change, which of several sets
-//! of name/value pairs hold and which of their values wins. Given: elements of a CIB, and what they are judged by
-//! (an [`Input`]): the time, node attributes, the resource, the operation. Leaves to others: where the rules stand and
-//! what follows from them. No I/O, no clock: `now` is always said.
-//!
-//! What is wrong in a rule makes it not pass, and is reported; it never stops anything. Documented in Pacemaker
-//! Explained, "Rules".
+//! The caller supplies the time, node attributes, resource and operation as an [`Input`]; the crate does no
+//! I/O and reads no clock. An evaluation also reports when its result may next change. An invalid rule is
+//! reported and treated as unsatisfied.
 
 mod blocks;
 mod check;

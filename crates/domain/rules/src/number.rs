@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The number that a text begins with, as C's `strtod` finds it and Pacemaker takes it.
+//! Parses a leading floating-point number as Pacemaker does with C's `strtod`.
 
-/// The number: decimal or hexadecimal, with a point and an exponent, an infinity, or none (NaN). What follows it does
-/// not count.
+/// Parses a decimal or hexadecimal float, an infinity or NaN, ignoring trailing text.
 ///
-/// `None` if there is none, if it is too large for 64 bits, or too small: then Pacemaker takes it for no number.
+/// Returns `None` if there is no number or, as in Pacemaker, if it overflows or underflows an `f64`.
 pub(crate) fn leading_number(text: &str) -> Option<f64> {
     let bytes = text.as_bytes();
     let blanks = bytes.iter().take_while(|byte| matches!(byte, b' ' | b'\t'..=b'\r')).count();
@@ -13,12 +12,12 @@ pub(crate) fn leading_number(text: &str) -> Option<f64> {
     let rest = text.get(start..)?;
     let word = word(rest);
     let (size, length) = word.or_else(|| hexadecimal(rest)).or_else(|| decimal(rest))?;
-    // What was written as digits but became infinite is too large.
+    // Digits that parse to infinity are an overflow.
     if size.is_infinite() && word.is_none() {
         return None;
     }
     let consumed = text.get(..start + length)?;
-    // A zero is written with zeros alone. Anything else that comes to nothing was too small.
+    // A zero result from anything but a plain zero is an underflow.
     let is_plain_zero = consumed.bytes().all(|byte| matches!(byte, b'0' | b'.' | b'e' | b'E'));
     if size <= f64::MIN_POSITIVE && !is_plain_zero {
         return None;
@@ -32,19 +31,19 @@ fn starts_with(text: &str, word: &str) -> bool {
 
 fn word(text: &str) -> Option<(f64, usize)> {
     if starts_with(text, "nan") {
-        // More may be said of it in brackets, which changes nothing.
+        // A payload in parentheses may follow, and is ignored.
         return Some((f64::NAN, 3));
     }
     let length = ["infinity", "inf"].into_iter().find(|word| starts_with(text, word))?.len();
     Some((f64::INFINITY, length))
 }
 
-/// How many bytes from `at` on are digits.
+/// Counts the consecutive digits starting at `at`.
 fn digits(text: &str, at: usize, is_digit: fn(&u8) -> bool) -> usize {
     text.bytes().skip(at).take_while(is_digit).count()
 }
 
-/// How long an exponent is that begins at `at` with one of these letters; 0 if there is none.
+/// Returns the length of the exponent at `at`, introduced by one of `letters`; 0 if there is none.
 fn exponent(text: &str, at: usize, letters: [u8; 2]) -> usize {
     let bytes = text.as_bytes();
     if !bytes.get(at).is_some_and(|byte| letters.contains(byte)) {

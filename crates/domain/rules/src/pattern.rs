@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patterns that users give for names (`rsc-pattern`, `target-pattern`, attributes), and what they found put in place of
+//! User-supplied regular expressions (`rsc-pattern`, `target-pattern`, attribute names), and the expansion of
 //! `%0` to `%9`.
 
 mod posix;
@@ -12,26 +12,24 @@ const MAX_PATTERN_BYTES: usize = 1 << 16;
 /// A pattern is refused that needs more memory than this once compiled.
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 
-/// Names with what was found in them end here: no attribute has a longer one.
+/// Expansion stops beyond this length, which no attribute name reaches.
 const MAX_EXPANDED_BYTES: usize = 1 << 20;
 
-/// A POSIX extended regular expression, as everywhere in Pacemaker. Takes linear time to match whatever it says, which is
-/// why back-references are refused; and where several alternatives fit, what is found is the first, not the longest.
+/// A POSIX extended regular expression, as used throughout Pacemaker. Matching takes linear time, so
+/// back-references are rejected. Unlike in POSIX, the first matching alternative wins, not the longest.
 #[derive(Clone, Debug)]
 pub struct Pattern(Regex);
 
-/// The text is no pattern.
+/// An invalid regular expression.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{pattern}' is not a valid regular expression: {reason}")]
 pub struct PatternError {
-    /// The text.
     pub pattern: String,
-    /// What is wrong with it.
     pub reason: String,
 }
 
 impl Pattern {
-    /// Reads a pattern.
+    /// Compiles a pattern. Fails if it is invalid, unsupported or too large.
     pub fn parse(pattern: &str) -> Result<Pattern, PatternError> {
         let refused = |reason| PatternError { pattern: pattern.to_owned(), reason };
         if pattern.len() > MAX_PATTERN_BYTES {
@@ -43,12 +41,12 @@ impl Pattern {
         built.map(Pattern).map_err(|error| refused(error.to_string()))
     }
 
-    /// Whether it finds anything in a text.
+    /// Whether the pattern matches anywhere in `text`.
     pub fn is_match(&self, text: &str) -> bool {
         self.0.is_match(text)
     }
 
-    /// What it finds in a text, anywhere in it; `None` if it does not.
+    /// Returns the submatches of the first match in `text`, if any.
     pub fn find(&self, text: &str) -> Option<Submatches> {
         let captures = self.0.captures(text)?;
         let groups = captures.iter().take(10);
@@ -56,12 +54,12 @@ impl Pattern {
     }
 }
 
-/// What a pattern found: the whole at 0, and what its brackets found from 1 on.
+/// The captures of a match: the whole match at 0, and groups from 1.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Submatches(Vec<String>);
 
 impl Submatches {
-    /// A text with what was found in place of `%0` to `%9`; nothing in place of what was not.
+    /// Replaces `%0` to `%9` with the submatches. A missing one expands to the empty string.
     pub fn expand(&self, text: &str) -> String {
         let mut expanded = String::new();
         let mut rest = text;

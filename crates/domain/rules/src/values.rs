@@ -6,21 +6,21 @@ use model::lenient::exact_integer;
 use std::cmp::Ordering;
 use std::str::FromStr;
 
-/// How values are to be understood.
+/// The `type` of an attribute expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueType {
     /// Text; case does not matter.
     String,
     /// Whole numbers.
     Integer,
-    /// Numbers with a point.
+    /// Floating-point numbers.
     Number,
-    /// Numbers with any number of points.
+    /// Dotted version numbers.
     Version,
 }
 
 impl ValueType {
-    /// How it is written in the CIB.
+    /// The name of each type in the CIB.
     pub const WORDS: [(&'static str, ValueType); 4] = [
         ("string", ValueType::String),
         ("integer", ValueType::Integer),
@@ -28,8 +28,8 @@ impl ValueType {
         ("version", ValueType::Version),
     ];
 
-    /// Compares two values. Integers and numbers may have something after them, which does not count; what is none at
-    /// all is compared as text.
+    /// Compares two values. Numeric types ignore trailing text, and fall back to string comparison if either
+    /// value does not parse.
     pub fn compare(self, a: &str, b: &str) -> Ordering {
         let as_text = || compare_text(a, b);
         match self {
@@ -39,7 +39,7 @@ impl ValueType {
                 _ => as_text(),
             },
             ValueType::Number => match (leading_number(a), leading_number(b)) {
-                // What is no number is neither less nor greater than any.
+                // NaN compares as equal to everything.
                 (Some(a), Some(b)) => a.partial_cmp(&b).unwrap_or(Ordering::Equal),
                 _ => as_text(),
             },
@@ -48,7 +48,7 @@ impl ValueType {
     }
 }
 
-/// The text was not a type.
+/// An unknown value type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{0}' is not a valid type (expected string, integer, number or version)")]
 pub struct ParseValueTypeError(pub String);
@@ -66,8 +66,8 @@ fn compare_text(a: &str, b: &str) -> Ordering {
     lower(a).cmp(&lower(b))
 }
 
-/// Compares versions such as `1.10.2` by their numbers; missing ones are zero. Blanks before and anything after the
-/// numbers do not count, and what has none is version 0.
+/// Compares versions such as `1.10.2` numerically. Missing components are 0; leading whitespace and trailing
+/// text are ignored.
 pub fn compare_versions(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (version_numbers(a), version_numbers(b));
     let length = a.len().max(b.len());

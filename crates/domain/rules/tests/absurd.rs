@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Dates, durations and rules as no sane hand writes them: each is refused, or judged, and in time.
+//! Tests that extreme dates, durations and rules are rejected or evaluated in bounded time.
 
 use model::{Duration, Interval};
 use rules::{Checker, DateTime, Input, Period, Verdict, evaluate};
@@ -125,7 +125,7 @@ fn a_hundred_thousand_expressions_are_judged() {
     text += "<date_expression id='d' operation='gt' start='2020-01-01'/></rule>";
     let rule = xml::parse(&text).unwrap();
     assert!(soon(|| evaluate(&rule, &Input::at(now()))).is_satisfied());
-    // As many that are all wrong: some are told.
+    // With as many invalid conditions, only some are reported.
     let wrong = xml::parse(&text.replace("operation='eq'", "operation='is'")).unwrap();
     let evaluation = soon(|| evaluate(&wrong, &Input::at(now())));
     assert!(evaluation.is_satisfied() && evaluation.issues.len() == 1_000);

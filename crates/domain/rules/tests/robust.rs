@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whatever is written as a date, duration, period or rule is read or refused; and what was read writes back.
+//! Property tests: any date, duration, period or rule is parsed or rejected, and parsed values round-trip.
 
 use model::Duration;
 use proptest::prelude::*;
@@ -52,7 +52,7 @@ proptest! {
         offset_s in -86_400..=86_400,
     ) {
         let now = DateTime::from_epoch(secs, offset_s);
-        // At both ends of time another place's day may be beyond it.
+        // At the ends of the range, the date in another time zone may be unrepresentable.
         let inside = |at: &DateTime| (2..rules::MAX_YEAR).contains(&at.calendar().0);
         if let Ok(at) = DateTime::parse(&text, &now)
             && inside(&at)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Conditions on attributes of nodes.
+//! Evaluates node attribute expressions.
 
 use super::{Verdict, require_id, word};
 use crate::{Input, RuleError, RuleProblem, ValueType, Values};
@@ -75,7 +75,8 @@ fn from_source<'a>(value: &'a str, source: Source, input: &Input<'a>) -> Option<
     }
 }
 
-/// Greater and less are of numbers, with a point if one of them has one; equal is of text.
+/// Ordering comparisons default to `number` if either value has a decimal point, else to `integer`. Others
+/// use `string`.
 fn default_type(operation: Operation, actual: Option<&str>, reference: Option<&str>) -> ValueType {
     let has_point = |value: Option<&str>| value.is_some_and(|value| value.contains('.'));
     match operation {
@@ -92,7 +93,7 @@ fn compare(
     reference: Option<&str>,
     value_type: ValueType,
 ) -> Verdict {
-    // What is not there is less than anything that is; but whether it is less or greater is not asked then.
+    // A missing value differs from any present one, and fails every ordering comparison.
     let (order, both) = match (actual, reference) {
         (Some(actual), Some(reference)) => (value_type.compare(actual, reference), true),
         (actual, reference) => (actual.is_some().cmp(&reference.is_some()), false),

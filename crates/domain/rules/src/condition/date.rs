@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Conditions on the time.
+//! Evaluates date expressions.
 
 use super::{Verdict, require_id, word};
 use crate::time::WeekDate;
@@ -97,13 +97,13 @@ fn in_range(
         if *now > end {
             return Ok(Verdict::AfterRange);
         }
-        // The end itself is still within.
+        // The end is inclusive.
         earlier(next_change, end.plus_seconds(1));
     }
     Ok(Verdict::Satisfied)
 }
 
-/// The end of a `duration` element that begins at a moment: its units are added one after the other.
+/// Adds a `duration` element to `start`, one unit at a time from years down.
 fn after(duration: &Element, start: DateTime) -> Result<DateTime, RuleProblem> {
     type Plus = fn(&DateTime, i64) -> DateTime;
     const UNITS: [(&str, Plus); 7] = [
@@ -133,7 +133,7 @@ fn after(duration: &Element, start: DateTime) -> Result<DateTime, RuleProblem> {
     Ok(end)
 }
 
-/// Whether a moment is within all ranges of a `date_spec`. Its parts are those of the place it is spoken of in.
+/// Checks `now`, in its own time zone, against all ranges of a `date_spec`.
 fn date_spec(spec: &Element, now: &DateTime) -> Result<Verdict, RuleProblem> {
     if spec.id().is_none_or(str::is_empty) {
         return Err(RuleProblem::NoChild("date_spec with an id"));
@@ -170,7 +170,7 @@ fn date_spec(spec: &Element, now: &DateTime) -> Result<Verdict, RuleProblem> {
     Ok(Verdict::Satisfied)
 }
 
-/// `5` is 5 to 5; `5-` has no end, `-5` no begin. An end of -1 is none either, as Pacemaker has it.
+/// Parses `5`, `1-5`, `5-` or `-5`. As in Pacemaker, an upper bound of -1 means unbounded.
 fn range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
     let number = |text: &str| {
         let digits = text.trim_start_matches(|c: char| matches!(c, ' ' | '\t'..='\r'));

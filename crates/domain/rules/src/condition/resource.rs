@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Conditions on the resource's agent, and on the operation.
+//! Evaluates resource and operation expressions.
 
 use super::{Verdict, require_id};
 use crate::{Input, RuleError, RuleProblem};
 use model::lenient::exact_interval;
 use xml::Element;
 
-/// Of the agent only what is asked for has to fit.
+/// Matches the agent's class, provider and type. An omitted attribute matches anything.
 pub(super) fn verdict(expression: &Element, input: &Input<'_>) -> Result<Verdict, RuleError> {
     require_id(expression)?;
     let fits = [("class", input.standard), ("provider", input.provider), ("type", input.agent)]
@@ -15,7 +15,7 @@ pub(super) fn verdict(expression: &Element, input: &Input<'_>) -> Result<Verdict
     Ok(Verdict::when(fits))
 }
 
-/// Without an interval, an operation of any interval fits.
+/// Matches the operation's name, and its interval if one is given.
 pub(super) fn operation_verdict(expression: &Element, input: &Input<'_>) -> Result<Verdict, RuleError> {
     require_id(expression)?;
     let name = expression.attr("name").ok_or_else(|| RuleProblem::Missing("name").of(expression))?;

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a rule of a location constraint gives where it is satisfied: a score, and for which role.
+//! The score and role of a location constraint's rule.
 
 use crate::{Input, RuleError, RuleProblem};
 use model::lenient::parse_score;
 use model::{Role, Score};
 use xml::Element;
 
-/// Where the score of a rule comes from.
+/// The source of a rule's score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuleScore {
-    /// It is this.
+    /// The value of `score`.
     Fixed(Score),
-    /// It is the value of this node attribute, for each node its own. Nodes that do not have it, or have no score in
-    /// it, get none from the rule.
+    /// The node attribute named by `score-attribute`. The rule gives no score to nodes where it is missing or
+    /// invalid.
     Attribute(String),
 }
 
@@ -41,8 +41,8 @@ pub fn score_of(rule: &Element, input: &Input<'_>) -> Result<RuleScore, RuleErro
     })
 }
 
-/// The role a rule is about; `None` if about all. Since what is to be promoted is started and unpromoted first, a rule
-/// for one of these is for all.
+/// Returns the role that a rule applies to; `None` for all roles. `Started` and `Unpromoted` mean all roles,
+/// because an instance passes through them before promotion.
 pub fn role_of(rule: &Element, input: &Input<'_>) -> Result<Option<Role>, RuleError> {
     let rule = input.resolve(rule).map_err(|id| RuleProblem::Reference(id).ignores(rule))?;
     let Some(text) = rule.attr("role") else {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tables of conditions and what comes of them.
+//! Table-driven tests of conditions.
 
 use super::*;
 use crate::Pattern;
@@ -35,7 +35,7 @@ fn dates() {
         (r#"start="2020-01-01" end="2020-01-31""#, "2020-01-31 00:00:01Z", AfterRange, None),
         (r#"operation="in_range" start="2020-01-01""#, "2030-01-01", Satisfied, None),
         (r#"operation="in_range" end="2020-01-01""#, "2000-01-01", Satisfied, Some("2020-01-01 00:00:01Z")),
-        // The same moment in another place.
+        // The same instant in another time zone.
         (r#"operation="lt" end="2020-01-01 02:00:00 +02:00""#, "2020-01-01", AfterRange, None),
     ] {
         let condition = parse(&format!("<date_expression id='d' {condition}/>")).unwrap();
@@ -291,7 +291,7 @@ fn rules_of_constraints_have_scores_and_roles() {
     let score = |rule: &str| score_of(&parse(rule).unwrap(), &input).map(|score| score.value(&input));
     assert_eq!(score("<rule id='r' score='100'/>"), Ok(Some(Score::new(100))));
     assert_eq!(score("<rule id='r' score-attribute='loc-%1'/>"), Ok(Some(Score::MINUS_INFINITY)));
-    // What follows a number does not count.
+    // Text after the number is ignored.
     assert_eq!(score("<rule id='r' score='100 points'/>"), Ok(Some(Score::new(100))));
     assert_eq!(score("<rule id='r' score-attribute='loose'/>"), Ok(Some(Score::new(7))));
     assert_eq!(score("<rule id='r' score-attribute='bad'/>"), Ok(None));

@@ -1,26 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! POSIX extended regular expressions, said again in the words of the library that matches them.
+//! Translates POSIX extended regular expressions to the syntax of `regex_lite`.
 //!
-//! Decides: what every character of such an expression means, and which expressions are none: as the C library of the
-//! machines that Pacemaker runs on has it (The Open Group Base Specifications, chapter 9; `regex(7)`). Given: the
-//! expression. Leaves to others: matching.
-//!
-//! Much of it is written alike in both languages and means the same, but a backslash, a bracket or a question mark may
-//! not: `[[.-.]/]`, `[\d]` and `a{2}?` are other things there, or nothing.
+//! Meaning and validity follow glibc (The Open Group Base Specifications, chapter 9; `regex(7)`). The two
+//! syntaxes differ mainly in backslashes, brackets and question marks, as in `[[.-.]/]`, `[\d]` and `a{2}?`.
 
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// How deep repetitions of repetitions may go.
+/// The maximum number of stacked quantifiers.
 const MAX_REPETITIONS: usize = 20;
 
-/// The classes of characters that can be named.
+/// The POSIX character classes.
 const CLASSES: [&str; 12] = [
     "alnum", "alpha", "blank", "cntrl", "digit", "graph", "lower", "print", "punct", "space", "upper",
     "xdigit",
 ];
 
-/// The same expression, or why it is none.
+/// Translates a pattern. The error describes why it is invalid.
 pub fn translate(pattern: &str) -> Result<String, String> {
     let mut translation =
         Translation { rest: pattern.chars().peekable(), text: String::new(), groups: Vec::new(), last: None };
@@ -36,19 +32,19 @@ pub fn translate(pattern: &str) -> Result<String, String> {
 struct Translation<'p> {
     rest: Peekable<Chars<'p>>,
     text: String,
-    /// Where the open groups begin.
+    /// The output offsets of the open groups.
     groups: Vec<usize>,
-    /// What the next repetition is about.
+    /// The atom that a following quantifier applies to.
     last: Option<Atom>,
 }
 
 #[derive(Clone, Copy)]
 struct Atom {
-    /// Where it begins.
+    /// The atom's output offset.
     start: usize,
-    /// How it is repeated already: `*`, `+`, `?`, or `{` for a number of times.
+    /// The quantifier already applied: `*`, `+`, `?` or `{`.
     repeated: Option<char>,
-    /// How often it was put into a group of its own to be repeated again.
+    /// The number of groups wrapped around the atom for further quantifiers.
     depth: usize,
 }
 
@@ -74,7 +70,7 @@ impl Translation<'_> {
                 self.last = None;
             }
             '.' => self.atom("."),
-            // A lone `)` is one, too.
+            // An unmatched `)` is a literal too.
             plain => self.literal(plain),
         }
         Ok(())
@@ -95,7 +91,7 @@ impl Translation<'_> {
             Some(digit @ '1'..='9') => {
                 return Err(format!("back-references such as \\{digit} are not supported"));
             }
-            // What GNU's C library adds to the standard.
+            // GNU extensions.
             Some('w') => self.atom("[[:alnum:]_]"),
             Some('W') => self.atom("[^[:alnum:]_]"),
             Some('s') => self.atom("[[:space:]]"),
@@ -121,7 +117,7 @@ impl Translation<'_> {
             return Err(format!("there is nothing that '{how}' could repeat"));
         };
         match atom.repeated {
-            // Twice the same is once; any two others leave nothing forbidden.
+            // Two equal quantifiers collapse to one; two different ones equal `*`.
             Some(before) if before != '{' => {
                 self.text.pop();
                 self.text.push(if before == how { how } else { '*' });
@@ -176,7 +172,7 @@ impl Translation<'_> {
         Ok(())
     }
 
-    // --- one of several characters --------------------------------------------------------------------------------
+    // --- bracket expressions --------------------------------------------------------------------------------------
 
     fn bracket(&mut self) -> Result<(), String> {
         let mut set = String::from("[");
@@ -199,7 +195,7 @@ impl Translation<'_> {
                 Some(end) if end < start => return Err(format!("the range '{start}-{end}' is empty")),
                 end => end.unwrap_or(start),
             };
-            // By their numbers, so that none of them means anything else there.
+            // Write code points, so that no character is special in the output.
             set.push_str(&format!("\\x{{{:x}}}-\\x{{{:x}}}", u32::from(start), u32::from(end)));
         }
         set.push(']');
@@ -207,7 +203,7 @@ impl Translation<'_> {
         Ok(())
     }
 
-    /// What stands next in a bracket. A `]` or `-` in the first place is one; another `-` only in the last.
+    /// Parses the next item of a bracket expression. `]` is literal when first, and `-` when first or last.
     fn element(&mut self, first: bool) -> Result<Element, String> {
         let open = || "a '[' is not closed".to_owned();
         match self.rest.next().ok_or_else(open)? {
@@ -258,7 +254,7 @@ impl Translation<'_> {
     }
 }
 
-/// What stands within brackets.
+/// An item of a bracket expression.
 enum Element {
     One(char),
     Class(&'static str),
@@ -282,13 +278,13 @@ mod tests {
             ("colou?r|grey", "color", true),
             ("^node[^0-9]", "node1", false),
             ("a\\.b", "axb", false),
-            // A backslash within brackets is one; outside it makes of letters what they are.
+            // A backslash is literal in brackets; outside, it makes a letter literal.
             ("^[\\d]$", "7", false),
             ("^[\\d]$", "\\", true),
             ("\\d", "7", false),
             ("\\w\\W", "n-", true),
             ("\\<1", "n1 1", true),
-            // What means more within brackets elsewhere.
+            // Characters that are special in brackets in other regex dialects.
             ("^[a&&b]$", "&", true),
             ("^[[a]$", "[", true),
             ("^[]a]$", "]", true),

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The Gregorian calendar, continued backwards to the year 1: days to years, months and weeks, and back.
+//! The proleptic Gregorian calendar: conversions between day numbers and calendar, ordinal and week dates.
 //!
-//! Days count from Monday, 1 January of the year 1, which is day 0.
+//! Day 0 is Monday, 0001-01-01.
 
-/// The last year that can be spoken of.
+/// The last representable year.
 pub const MAX_YEAR: i64 = i32::MAX as i64;
 
 /// 1970-01-01.
@@ -82,7 +82,7 @@ const fn weekday(day: i64) -> i64 {
     day.rem_euclid(7) + 1
 }
 
-/// A day as ISO 8601 counts weeks.
+/// The ISO 8601 week date of a day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WeekDate {
     /// The year the week belongs to, which around New Year is not always the day's own.

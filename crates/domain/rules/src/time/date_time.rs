@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A moment as people write it: a date, a time of day, and how far that place is from UTC.
+//! Timestamps with a UTC offset, and their arithmetic and formatting.
 
 use super::calendar::{
     EPOCH_DAY, MAX_DAY, MAX_YEAR, WeekDate, days_in_month, days_in_year, first_day, month_and_day, ordinal,
@@ -10,25 +10,23 @@ use std::fmt;
 
 pub(super) const DAY_S: i64 = 86_400;
 
-/// A date and time of day, with the offset from UTC of the place where it is meant.
+/// A date and time of day with a UTC offset.
 ///
-/// Compares by the moment: 12:00+02:00 equals 10:00Z. Between 1 January of the year 1 and 31 December of [`MAX_YEAR`];
-/// what would lead beyond stops there.
+/// Compares by instant: 12:00+02:00 equals 10:00Z. Arithmetic saturates at the years 1 and [`MAX_YEAR`].
 ///
-/// Pacemaker's arithmetic can leave a midnight written as the end of its day (24:00:00), and a leap year's last day,
-/// moved by years, beyond the end of a common one. Both are kept: they come before the first second of the next day or
-/// year, and decide what is within a range.
+/// Pacemaker's arithmetic can yield 24:00:00, or day 366 of a common year. Both are preserved, because they
+/// sort before the start of the next day or year and so affect range checks.
 #[derive(Clone, Copy, Debug)]
 pub struct DateTime {
     year: i64,
-    /// Day of the year from 1, in that place.
+    /// The local day of the year, from 1.
     day: i64,
     /// Seconds since midnight.
     second: i64,
     offset_s: i64,
 }
 
-/// How a date is written.
+/// An ISO 8601 date format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateForm {
     /// `2024-12-30`.
@@ -41,7 +39,7 @@ pub enum DateForm {
 }
 
 impl DateTime {
-    /// A second of a day, counted from 0001-01-01; days beyond the ends of time are the first and the last.
+    /// Creates a time from a day number (0 is 0001-01-01), clamped to the representable range.
     pub(super) fn of_day(day: i64, second: i64, offset_s: i64) -> DateTime {
         let (year, day) = year_and_ordinal(day.clamp(0, MAX_DAY));
         DateTime { year, day, second, offset_s }
@@ -52,7 +50,7 @@ impl DateTime {
         DateTime { year, day, second: 0, offset_s: 0 }
     }
 
-    /// A moment, as it is spoken of in a place `offset_s` seconds before UTC's clocks (negative: behind them).
+    /// Converts Unix time to the zone `offset_s` seconds east of UTC, clamping to the representable range.
     pub fn from_epoch(secs: i64, offset_s: i32) -> DateTime {
         let offset_s = i64::from(offset_s);
         let local = secs.saturating_add(offset_s);
@@ -64,7 +62,7 @@ impl DateTime {
         }
     }
 
-    /// A moment of the wall clock, in whole seconds, as it is spoken of in a place with that offset from UTC.
+    /// Like [`DateTime::from_epoch`], for a wall clock time. Drops fractions of a second.
     pub fn from_wall(wall: WallTime, offset_s: i32) -> DateTime {
         DateTime::from_epoch(wall.secs, offset_s)
     }
@@ -85,7 +83,7 @@ impl DateTime {
         self.offset_s
     }
 
-    /// The same moment as it is spoken of in UTC.
+    /// Returns the same instant in UTC.
     #[must_use]
     pub fn to_utc(&self) -> DateTime {
         if self.offset_s == 0 {
@@ -94,13 +92,12 @@ impl DateTime {
         DateTime { offset_s: 0, ..*self }.plus_seconds(-self.offset_s)
     }
 
-    /// Days since 0001-01-01, in its own place.
+    /// Returns the local days since 0001-01-01.
     const fn days(&self) -> i64 {
         first_day(self.year) + self.day - 1
     }
 
-    /// What moments are compared by: year, day and second in UTC, even if the calendar has ended there (or has not begun)
-    /// but not here.
+    /// Returns the sort key: year, day and second in UTC, even if the UTC date is out of range.
     fn key(&self) -> (i64, i64, i64) {
         let (days, second) = self.shifted(-self.offset_s);
         match self.days() + days {
@@ -113,7 +110,7 @@ impl DateTime {
         }
     }
 
-    // --- its parts, in its own place -------------------------------------------------------------------------------
+    // --- local date and time fields --------------------------------------------------------------------------------
 
     /// Year, month and day of the month, the latter two from 1.
     pub fn calendar(&self) -> (i64, i64, i64) {
@@ -127,7 +124,7 @@ impl DateTime {
         year_and_ordinal(self.days())
     }
 
-    /// Its day as ISO 8601 counts weeks.
+    /// The ISO 8601 week date of a day.
     pub fn week_date(&self) -> WeekDate {
         WeekDate::of(self.days())
     }
@@ -143,14 +140,14 @@ impl DateTime {
 
     // --- arithmetic ------------------------------------------------------------------------------------------------
 
-    /// Seconds later, or earlier if negative. What leads to the next midnight leads to the end of this day, 24:00:00.
+    /// Adds seconds, which may be negative. A result at the next midnight is 24:00:00 of the same day.
     #[must_use]
     pub fn plus_seconds(&self, seconds: i64) -> DateTime {
         let (days, second) = self.shifted(seconds);
         DateTime { second, ..*self }.plus_days(days)
     }
 
-    /// How many days, and to which second of the day, seconds lead.
+    /// Returns the day carry and the second of the day after adding `seconds`.
     const fn shifted(&self, seconds: i64) -> (i64, i64) {
         let (days, second) = (seconds / DAY_S, self.second + seconds % DAY_S);
         if second > DAY_S {
@@ -174,7 +171,7 @@ impl DateTime {
     /// Months later, or earlier if negative: the same day of the month, or the last of a month that is too short.
     #[must_use]
     pub fn plus_months(&self, months: i64) -> DateTime {
-        // What has no month (see `DateTime`) is taken as the last day that has: Pacemaker's own code gives up here.
+        // Treat day 366 of a common year (see `DateTime`) as day 365. Pacemaker fails here.
         let (month, day) = month_and_day(self.year, self.day.min(days_in_year(self.year)));
         let index = (self.year * 12 + month - 1).saturating_add(months);
         let (year, month) = (index.div_euclid(12), index.rem_euclid(12) + 1);
@@ -188,29 +185,29 @@ impl DateTime {
         DateTime { year, day, ..*self }
     }
 
-    /// Years later, or earlier if negative.
+    /// Adds years, which may be negative.
     ///
-    /// It is the day's number in the year that stays, as Pacemaker has it, so between a common and a leap year dates
-    /// after February shift by one: 2019-03-01 and a year is 2020-02-29.
+    /// As in Pacemaker, the day of the year is preserved, so dates after February can shift: 2019-03-01 plus
+    /// one year is 2020-02-29.
     #[must_use]
     pub fn plus_years(&self, years: i64) -> DateTime {
         DateTime { year: self.year.saturating_add(years).clamp(1, MAX_YEAR), ..*self }
     }
 
-    /// Later by a duration: first its years, then its months, days and seconds.
+    /// Adds a duration: years first, then months, days and seconds.
     #[must_use]
     pub fn plus(&self, span: &Duration) -> DateTime {
         self.plus_years(span.years).plus_months(span.months).plus_days(span.days).plus_seconds(span.seconds)
     }
 
-    /// Earlier by a duration, in the same order.
+    /// Subtracts a duration, in the same order as [`DateTime::plus`].
     #[must_use]
     pub fn minus(&self, span: &Duration) -> DateTime {
         self.plus(&negative(span))
     }
 
-    /// Later by a duration, unless that is off the calendar: a year that has no such day, months before the year 1, or
-    /// a midnight written as the end of its day. Pacemaker refuses periods with such an end.
+    /// Adds a duration; `None` if that yields a nonexistent day, a month out of range or 24:00:00. Pacemaker
+    /// rejects periods with such an end.
     pub(super) fn plus_within(&self, span: &Duration) -> Option<DateTime> {
         let years_later = self.plus_years(span.years);
         let month = years_later.year * 12 + years_later.calendar().1 - 1;
@@ -219,14 +216,14 @@ impl DateTime {
         fits.then(|| self.plus(span)).filter(|end| end.second < DAY_S)
     }
 
-    /// The same for earlier.
+    /// Like `plus_within`, but subtracts.
     pub(super) fn minus_within(&self, span: &Duration) -> Option<DateTime> {
         self.plus_within(&negative(span))
     }
 
     // --- writing ---------------------------------------------------------------------------------------------------
 
-    /// Its text, as Pacemaker's tools write it: in UTC, or (`local`) in its own place.
+    /// Formats the time as Pacemaker's tools do: with its own offset if `local`, otherwise in UTC.
     pub fn text(&self, form: DateForm, local: bool) -> String {
         let shown = if local { *self } else { self.to_utc() };
         let date = match form {

@@ -1,51 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a text is no date, time, duration or period. The words are those of Pacemaker, which scripts and people know.
+//! ISO 8601 parse errors. Messages use Pacemaker's wording, which scripts may match.
 
 use model::DurationProblem;
 
-/// A text that is no date, time, duration or period.
+/// An ISO 8601 parse error, with the offending text and the reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimeError {
-    /// No date and time.
+    /// An invalid date and time.
     #[error("{}", explained("'", .text, "'", "date/time specification", .why))]
-    Date {
-        /// What should have been one.
-        text: String,
-        /// Why it is none.
-        why: TimeErrorKind,
-    },
-    /// No time of day, or no offset from UTC.
+    Date { text: String, why: TimeErrorKind },
+    /// An invalid time of day or UTC offset.
     #[error("{}", explained("", .text, "", "time specification", .why))]
-    Time {
-        /// What should have been one.
-        text: String,
-        /// Why it is none.
-        why: TimeErrorKind,
-    },
-    /// No duration.
+    Time { text: String, why: TimeErrorKind },
+    /// An invalid duration.
     #[error("{}", no_duration(.text, .why))]
-    Duration {
-        /// What should have been one.
-        text: String,
-        /// Why it is none.
-        why: DurationProblem,
-    },
-    /// No period.
+    Duration { text: String, why: DurationProblem },
+    /// An invalid period.
     #[error("{}", explained("'", .text, "'", "time period", .why))]
-    Period {
-        /// What should have been one.
-        text: String,
-        /// Why it is none.
-        why: TimeErrorKind,
-    },
-    /// No recurring interval.
+    Period { text: String, why: TimeErrorKind },
+    /// An invalid recurring interval.
     #[error("{}", explained("'", .text, "'", "recurring interval", .why))]
-    Recurrence {
-        /// What should have been one.
-        text: String,
-        /// Why it is none.
-        why: TimeErrorKind,
-    },
+    Recurrence { text: String, why: TimeErrorKind },
 }
 
 fn explained(open: &str, text: &str, close: &str, sort: &str, why: &TimeErrorKind) -> String {
@@ -63,13 +38,13 @@ fn no_duration(text: &str, why: &DurationProblem) -> String {
     }
 }
 
-/// Why a text is none of them.
+/// The cause of a [`TimeError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimeErrorKind {
     /// There is no text.
     #[error("it is empty")]
     Missing,
-    /// It has none of the known forms.
+    /// The format is not recognized.
     #[error("it has none of the known forms")]
     Unknown,
     /// The year is 0 or too large.
@@ -78,27 +53,23 @@ pub enum TimeErrorKind {
     /// Not 1 to 12.
     #[error("'{0}' is not a valid month")]
     Month(u32),
-    /// The month does not have it.
+    /// The day is out of range for the month.
     #[error("'{0}' is not a valid day of the month")]
     DayOfMonth(u32),
-    /// The year does not have it.
+    /// The day is out of range for the year.
     #[error("'{day}' is not a valid day of year {year} (1-{days})")]
     DayOfYear {
-        /// The day.
         day: u32,
-        /// The year.
         year: u32,
-        /// How many days that has.
+        /// The number of days in the year.
         days: i64,
     },
-    /// The year does not have it.
+    /// The week is out of range for the year.
     #[error("'{week}' is not a valid week of year {year} (1-{weeks})")]
     Week {
-        /// The week.
         week: u32,
-        /// The year.
         year: u32,
-        /// How many weeks that has.
+        /// The number of weeks in the year.
         weeks: i64,
     },
     /// Not 1 to 7.
@@ -113,19 +84,19 @@ pub enum TimeErrorKind {
     /// Not 0 to 59.
     #[error("{0} is not a valid second")]
     Second(u32),
-    /// A duration cannot begin or end with a duration.
+    /// Both parts of a period are durations.
     #[error("it has two durations")]
     TwoDurations,
-    /// A start alone.
+    /// A period has only a start.
     #[error("it has no duration or ending time")]
     NoEnd,
-    /// Arithmetic has led to a day or second that there is not.
+    /// The computed start or end is not a valid date and time.
     #[error("the {0} is invalid")]
     OffTheCalendar(&'static str),
-    /// Recurring intervals are `R`, perhaps a number, and a period after a `/`.
+    /// The text does not have the form `R[count]/period`.
     #[error("it is not 'R', a number or none, '/', and a period")]
     NotRecurring,
-    /// A recurring interval would begin again at once, for ever.
+    /// A recurring interval has zero or negative length.
     #[error("its end is not after its start")]
     NotForward,
 }

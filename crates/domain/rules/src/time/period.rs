@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Periods with a start and an end, and those that come again.
+//! ISO 8601 periods and recurring intervals.
 
 use super::date_time::DateTime;
 use super::error::{TimeError, TimeErrorKind};
 use model::Duration;
 
-/// From a moment to another.
+/// A time interval.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// Its first second.
+    /// The inclusive start.
     pub start: DateTime,
-    /// Its end.
     pub end: DateTime,
 }
 
 impl Period {
-    /// Reads `start/end`, `start/duration`, `duration/end`, or a duration alone, which begins now.
+    /// Parses `start/end`, `start/duration`, `duration/end`, or a duration that starts at `now`.
     ///
-    /// As in Pacemaker, an end is refused that arithmetic leads off the calendar, or to the last moment of a day (24:00:00).
+    /// As in Pacemaker, a computed start or end is rejected if it is an invalid date or 24:00:00.
     pub fn parse(text: &str, now: &DateTime) -> Result<Period, TimeError> {
         Ok(Halves::parse(text, now)?.0)
     }
@@ -66,19 +65,19 @@ impl Halves {
     }
 }
 
-/// A period that comes again, each time beginning where the last one ended: `R5/2024-01-01/P1M`.
+/// A series of consecutive periods, such as `R5/2024-01-01/P1M`.
 ///
-/// Pacemaker's rules have no word for these; they are for those who plan around the cluster.
+/// Pacemaker's rules have no such syntax; it is meant for planning outside the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Recurrence {
     first: Period,
     span: Duration,
-    /// How often it comes again after the first time; without end if not said.
+    /// The number of repetitions after the first period; `None` for unlimited.
     again: Option<u64>,
 }
 
 impl Recurrence {
-    /// Reads `R`, how often it comes again (or nothing: without end), `/`, and a period.
+    /// Parses `R[count]/period`. Without a count, the period repeats forever.
     pub fn parse(text: &str, now: &DateTime) -> Result<Recurrence, TimeError> {
         let refused = |why| TimeError::Recurrence { text: text.to_owned(), why };
         let (count, period) = text
@@ -102,9 +101,10 @@ impl Recurrence {
         Ok(Recurrence { first, span, again })
     }
 
-    /// The period with a number, the first being 0; `None` after the last.
+    /// Returns the period with this number, from 0; `None` after the last.
     ///
-    /// Counted from the first start, so that months after 31 January do not wander: February's 28th, March's 31st.
+    /// Computed from the first start to avoid drift: monthly from 31 January gives 28 February, then 31
+    /// March.
     pub fn occurrence(&self, number: u64) -> Option<Period> {
         if self.again.is_some_and(|again| number > again) {
             return None;
@@ -123,13 +123,13 @@ impl Recurrence {
             return Some(self.first);
         }
         let period = Period { start: start_of(number), end: start_of(number.saturating_add(1)) };
-        // At the end of time nothing moves any more.
+        // Arithmetic saturates at the last representable date.
         (period.end > period.start).then_some(period)
     }
 
-    /// The period in which a moment is, or the next one after it; `None` after the last.
+    /// Returns the period that contains `moment`, or else the next one; `None` after the last.
     pub fn at_or_after(&self, moment: &DateTime) -> Option<Period> {
-        // Ends only grow with the number, so the first that is after the moment is found by halving.
+        // End times are monotonic, so use an exponential and then a binary search.
         let (mut low, mut high) = (0, 1);
         while self.occurrence(high).is_some_and(|period| period.end <= *moment) {
             (low, high) = (high, high.saturating_mul(2));

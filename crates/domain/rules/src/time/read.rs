@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Texts to dates and times.
+//! Parses dates and times.
 //!
-//! Read as leniently as Pacemaker does, since configurations rely on it: numbers may have fewer digits than the standard
-//! asks for, a blank may stand for the `T`, and what follows a complete date or time is not looked at.
+//! Parsing is as lenient as Pacemaker's, because configurations rely on it: leading zeros are optional, a
+//! space may replace the `T`, and trailing text is ignored.
 
 use super::calendar::{MAX_YEAR, WeekDate, days_in_month, days_in_year, ordinal, weeks_in_year};
 use super::date_time::{DAY_S, DateTime};
@@ -10,13 +10,14 @@ use super::error::{TimeError, TimeErrorKind};
 use super::scan::{ANY, Part, is_blank, numbers};
 
 impl DateTime {
-    /// Reads a date, a time, or both.
+    /// Parses a date, a time, or both.
     ///
-    /// Dates: `2024-12-30`, `20241230`, `2024-365`, `2025-W01-1`, or `epoch`. Times, after a `T` or a blank: `10`,
-    /// `10:30`, `10:30:15`, `1030`, `103015`; fractions of seconds are dropped. Offsets: `Z`, `+01`, `+01:00`, `-0130`.
+    /// Dates: `2024-12-30`, `20241230`, `2024-365`, `2025-W01-1`, or `epoch`. Times, after a `T` or a space:
+    /// `10`, `10:30`, `10:30:15`, `1030`, `103015`; fractions of seconds are dropped. Offsets: `Z`, `+01`,
+    /// `+01:00`, `-0130`.
     ///
-    /// A date alone is midnight UTC. A time alone (`T10:30` or `10:30`) is today's, the day being `now`'s; a time
-    /// without an offset is in `now`'s place.
+    /// A date alone is midnight UTC. A time alone (`T10:30` or `10:30`) uses the date of `now`, and a time
+    /// without an offset uses the offset of `now`.
     pub fn parse(text: &str, now: &DateTime) -> Result<DateTime, TimeError> {
         let refused = |why| TimeError::Date { text: text.to_owned(), why };
         if text.is_empty() {
@@ -138,7 +139,7 @@ fn hms(text: &str) -> Result<i64, TimeErrorKind> {
     Ok(i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
 }
 
-/// Seconds before UTC. What is no offset is none.
+/// Parses an offset into seconds east of UTC. Text that does not start like an offset gives 0.
 fn offset_of(text: &str) -> Result<i64, (&str, TimeErrorKind)> {
     let (negative, digits) = match text.as_bytes().first() {
         Some(b'+') => (false, text.get(1..).unwrap_or_default()),
@@ -155,7 +156,7 @@ mod tests {
     use super::*;
     use crate::DateForm;
 
-    /// 2026-11-22 09:30:00 in a place two hours ahead of UTC.
+    /// 2026-11-22 09:30:00 +02:00.
     fn now() -> DateTime {
         DateTime::from_epoch(1_795_332_600, 7200)
     }
@@ -183,7 +184,7 @@ mod tests {
             ("2019-01-01 12:00:00.75Z", "2019-01-01 12:00:00Z"),
             ("2019-01-01 12:00 02:00", "2019-01-01 10:00:00Z"),
             ("2019-01-01 12:00:00 +02", "2019-01-01 10:00:00Z"),
-            // Without an offset: in now's place.
+            // Without an offset: that of `now`.
             ("2019-01-01 12:00", "2019-01-01 10:00:00Z"),
             // A time alone: today.
             ("T12:00Z", "2026-11-22 12:00:00Z"),

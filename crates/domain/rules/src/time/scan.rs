@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Numbers out of texts, as C's `scanf` takes them, since that is how Pacemaker reads dates: blanks and a sign may stand
-//! before every number, and what is too large is cut down to 32 bits.
+//! Parses integers like C's `scanf`, which Pacemaker uses for dates: whitespace and a sign may precede each
+//! number, and large values are truncated to 32 bits.
 
-/// What is to be found: the text before a number, and how many characters the number may have.
+/// A field: the literal text before a number, and the number's maximum width.
 pub(super) type Part = (&'static str, usize);
 
-/// No limit to a number's characters.
+/// An unlimited field width.
 pub(super) const ANY: usize = usize::MAX;
 
 /// The numbers found, from the first on, and how many there are. The rest of the text is not looked at.
@@ -46,7 +46,7 @@ fn number(text: &[u8], width: usize) -> Option<(u32, &[u8])> {
     Some((u32::try_from(bits & u64::from(u32::MAX)).unwrap_or(u32::MAX), after))
 }
 
-/// What C's `isspace` calls so.
+/// Equivalent to C's `isspace`.
 pub(super) fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t'..=b'\r')
 }
