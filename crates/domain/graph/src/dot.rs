@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The dot form: what `crm_simulate -D` writes, for people who want to see a graph.
+//! Graphviz output, as written by `crm_simulate -D`.
 //!
-//! Decides: the text. Given: nodes and edges with their style, from whoever still knows more than the graph does (what
-//! was considered and left out has no place in the graph itself). Leaves to others: which of them to draw.
+//! The caller supplies nodes, edges and styles, because the drawing can include actions that are not in the
+//! transition graph.
 
 use std::fmt;
 
-/// A drawing in the making.
+/// A builder for a Graphviz document.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Dot {
     lines: Vec<String>,
 }
 
 impl Dot {
-    /// Nothing drawn yet.
     pub fn new() -> Dot {
         Dot::default()
     }
@@ -23,7 +22,7 @@ impl Dot {
         self.lines.push(format!("\"{name}\" [ style={style} color=\"{color}\" fontcolor=\"{font}\"]"));
     }
 
-    /// Draws that `first` comes before `then`.
+    /// Draws an ordering from `first` to `then`.
     pub fn edge(&mut self, first: &str, then: &str, style: &str) {
         self.lines.push(format!("\"{first}\" -> \"{then}\" [ style = {style}]"));
     }

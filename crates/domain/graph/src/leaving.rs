@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes leave when it is known what they run.
+//! Orders a node's shutdown after its probes.
 //!
-//! The scheduler orders a node's shutdown after the stops there, not after the probes. A node that has been told to leave runs no
-//! probe any more: what the probe would have found goes on, and starts somewhere else, too.
+//! The scheduler orders a shutdown only after the node's stops. A node that is shutting down runs no probes,
+//! so a resource that one would have found could stay active and also be started elsewhere.
 
 use crate::{ActionKind, Input, TransitionGraph};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ fn is_probe(action: &Input) -> bool {
 }
 
 impl TransitionGraph {
-    /// Has every shutdown wait for the probes on its node.
+    /// Makes every shutdown wait for the probes on its node.
     pub fn probe_before_leaving(&mut self) {
         let actions = self.synapses.iter().flat_map(|synapse| &synapse.actions);
         let probes: Vec<Arc<Input>> =

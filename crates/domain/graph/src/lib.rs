@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The transition graph: what is to be done, and what has to be done before what.
+//! The transition graph: the actions that the scheduler plans for the controller, and their ordering.
 //!
-//! Decides: what a graph is, its XML form (what the scheduler sends and the controller reads) and its dot form. Given:
-//! what the scheduler planned, or XML. Leaves to others: why anything is in it (scheduler), doing it (controller).
+//! The crate provides the data types, their XML and Graphviz formats, and the state machine that decides
+//! which action to initiate next ([`walk`]).
 
 mod dot;
 mod leaving;

@@ -1,42 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The graph's type: synapses, each an action with what it waits for.
-//!
-//! Decides: the shape. Given: nothing. Leaves to others: its XML form (`xml_form`), its dot form (`dot`), its walk.
-//!
-//! Graphs can be large, and most of one is the same names over and over; these are shared.
+//! The data types of a transition graph. Graphs can be large and repetitive, so common parts are shared
+//! through `Arc`.
 
 use std::sync::Arc;
 
-/// A whole transition: everything that leads from what is to what should be.
+/// The actions that take the cluster from its current state to the desired one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TransitionGraph {
-    /// What holds for the whole of it.
     pub options: GraphOptions,
-    /// Its parts, in the order they are written.
+    /// The synapses, in document order.
     pub synapses: Vec<Synapse>,
 }
 
-/// What holds for a whole transition. Spans and limits are kept as they were configured, because that is how they
-/// travel; who needs numbers parses them.
+/// The attributes of `<transition_graph>`. Durations and limits stay unparsed, because they are sent as
+/// configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GraphOptions {
     /// The transition's number; the scheduler counts from 1.
     pub transition_id: i32,
-    /// `cluster-delay`: what is added to timeouts for the way there and back.
+    /// `cluster-delay`: the network round-trip allowance added to action timeouts.
     pub cluster_delay: String,
-    /// How long fencing may take.
+    /// The timeout for fencing actions.
     pub fencing_timeout: String,
-    /// It is called `stonith-timeout`, as before 3.0, not `fencing-timeout`.
+    /// Whether that timeout is written as `stonith-timeout`, as before 3.0, instead of `fencing-timeout`.
     pub stonith_name: bool,
-    /// What a failed stop adds to the fail count: `INFINITY`.
+    /// The fail count increment for a failed stop: `INFINITY`.
     pub failed_stop_offset: String,
-    /// What a failed start adds to the fail count: `INFINITY`, or `1` with `start-failure-is-fatal=false`.
+    /// The fail count increment for a failed start: `INFINITY`, or `1` with `start-failure-is-fatal=false`.
     pub failed_start_offset: String,
     /// `batch-limit`: how many actions may run at once; `0` lets the controller choose.
     pub batch_limit: String,
     /// `migration-limit`: how many migrations may run at once on a node; none if unlimited.
     pub migration_limit: Option<String>,
-    /// Seconds since the epoch by which the cluster should be looked at again, if something ends or begins then.
+    /// The Unix time by which the scheduler should run again; `None` if no time-based change is due.
     pub recheck_by: Option<i64>,
 }
 
@@ -59,24 +55,23 @@ impl Default for GraphOptions {
 /// Actions that become due together (always one, as the scheduler makes them) once all inputs are confirmed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Synapse {
-    /// Its number in the graph, from 0.
+    /// The synapse's number in the graph, from 0.
     pub id: i32,
-    /// Synapses with a higher priority are looked at first, and decide whether an abort may interrupt the graph.
+    /// An abort cancels the synapse only if the abort's priority is higher.
     pub priority: i32,
-    /// What to do.
     pub actions: Vec<Action>,
-    /// What has to be confirmed first.
+    /// The actions that must be confirmed first.
     pub inputs: Vec<Arc<Input>>,
 }
 
-/// What kind of thing an action is, by who carries it out.
+/// The kind of an action, which determines the daemon that executes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ActionKind {
     /// `rsc_op`: an executor runs an agent.
     Resource,
     /// `crm_event`: a controller does it (fencing, shutdown, clearing of history or fail counts).
     Cluster,
-    /// `pseudo_event`: nobody does anything; it orders others.
+    /// `pseudo_event`: executes nothing, and only orders other actions.
     Pseudo,
 }
 
@@ -90,7 +85,7 @@ impl ActionKind {
         }
     }
 
-    /// From the name of its XML element.
+    /// Parses an XML element name; `None` if it is not an action.
     pub fn from_element(name: &str) -> Option<ActionKind> {
         match name {
             "rsc_op" => Some(ActionKind::Resource),
@@ -110,14 +105,13 @@ pub struct NodeRef {
     pub id: String,
 }
 
-/// The part of an action that its confirmation names, and by which other synapses wait for it.
+/// An action's identity, as used in its confirmation and in the inputs of other synapses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Input {
-    /// Who carries it out.
     pub kind: ActionKind,
-    /// Its number, unique in the graph.
+    /// The action's number, unique in the graph.
     pub id: i32,
-    /// What is done: `start`, `stonith`, `load_stopped_node1`, …
+    /// The task, such as `start`, `stonith` or `load_stopped_node1`.
     pub operation: String,
     /// The operation's key, such as `web_start_0`; that of the resource's history for instances of clones.
     pub operation_key: String,
@@ -125,13 +119,13 @@ pub struct Input {
     pub internal_operation_key: Option<String>,
     /// `mode="cib"`: the CIB is changed, no executor is asked.
     pub mode: Option<String>,
-    /// Where.
+    /// The target node, if the action has one.
     pub node: Option<NodeRef>,
     /// The cluster node through which a remote node is reached.
     pub router_node: Option<String>,
 }
 
-/// The resource an action is about, as the executor has to know it.
+/// The resource definition that the executor needs for an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GraphResource {
     /// The element's name; `primitive` unless something odd is configured.
@@ -142,20 +136,20 @@ pub struct GraphResource {
     pub long_id: Option<String>,
     /// `ocf`, `systemd`, …
     pub class: Option<String>,
-    /// Of OCF agents.
+    /// The provider, for OCF agents.
     pub provider: Option<String>,
     /// The agent's name.
     pub agent: Option<String>,
 }
 
-/// An action in full.
+/// An action with everything needed to execute it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
-    /// What it is, where, under which names.
+    /// The action's ID, task and target node.
     pub identity: Arc<Input>,
     /// Seconds since the epoch of the shutdown for which the resource stays locked to the node.
     pub shutdown_lock: Option<i64>,
-    /// What it is about.
+    /// The resource acted on, if any.
     pub resource: Option<Arc<GraphResource>>,
     /// Parameters and `CRM_meta_*`, sorted by name.
     pub attributes: Vec<(Arc<str>, Arc<str>)>,
@@ -166,7 +160,7 @@ pub struct Action {
 }
 
 impl Action {
-    /// Whether it is to fence a node.
+    /// Whether the action fences a node.
     pub fn is_fencing(&self) -> bool {
         self.identity.kind == ActionKind::Cluster && self.identity.operation == "stonith"
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The graph to and from XML, attribute for attribute in the order the controller's peers write them.
+//! Converts graphs to and from `<transition_graph>`, with attributes in Pacemaker's order.
 //!
-//! Decides: the form (`<transition_graph>`). Given: a graph, or an element a peer sent. Leaves to others: whether the
-//! graph makes sense. What a reader does not know it ignores; what it cannot do without it refuses.
+//! Parsing ignores unknown content and rejects missing required attributes. It does not check the graph's
+//! consistency.
 
 use crate::{Action, ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
 use std::fmt;
@@ -13,17 +13,15 @@ use xml::{Element, Markup, TextMarkup, TreeMarkup};
 /// The XML is not a transition graph.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GraphError {
-    /// Another element came.
+    /// The root element has another name.
     #[error("expected a <transition_graph>, found <{0}>")]
     NotAGraph(String),
-    /// Something an action or synapse cannot do without is missing or no number.
+    /// A required attribute is missing, or a number is invalid.
     #[error("<{element}> in the transition graph has no usable '{attribute}' (found {found:?})")]
     BadAttribute {
-        /// Where.
         element: String,
-        /// What.
         attribute: &'static str,
-        /// What was there.
+        /// The invalid value; `None` if the attribute is missing.
         found: Option<String>,
     },
 }
@@ -34,7 +32,7 @@ impl TransitionGraph {
         tree(|markup| self.describe(markup))
     }
 
-    /// Writes the graph indented, as text, without a tree of it.
+    /// Writes the graph as indented XML, without building a tree.
     pub fn write_indented(&self, out: impl fmt::Write) -> fmt::Result {
         let mut markup = TextMarkup::new(out);
         self.describe(&mut markup);
@@ -48,7 +46,7 @@ impl TransitionGraph {
         to.close();
     }
 
-    /// The graph from what a scheduler sent.
+    /// Parses a `<transition_graph>`.
     pub fn from_xml(element: &Element) -> Result<TransitionGraph, GraphError> {
         if element.name() != "transition_graph" {
             return Err(GraphError::NotAGraph(element.name().to_owned()));
@@ -58,7 +56,7 @@ impl TransitionGraph {
     }
 }
 
-/// What is described, as a tree.
+/// Builds a tree from markup events.
 fn tree<'t>(describe: impl FnOnce(&mut TreeMarkup<'t>)) -> Element {
     let mut markup = TreeMarkup::new();
     describe(&mut markup);
@@ -147,7 +145,7 @@ impl Synapse {
 }
 
 impl Input {
-    /// The action's element without what only its executor needs.
+    /// Returns the action's element without its resource and parameters.
     pub fn to_xml(&self) -> Element {
         tree(|markup| {
             self.describe(markup);
@@ -155,7 +153,7 @@ impl Input {
         })
     }
 
-    /// Opens the element; whoever asked closes it.
+    /// Opens the element; the caller closes it.
     fn describe<'t>(&'t self, to: &mut impl Markup<'t>) {
         to.open(self.kind.as_str());
         to.attribute_opt("mode", self.mode.as_deref());
@@ -170,7 +168,7 @@ impl Input {
         to.attribute_opt("router_node", self.router_node.as_deref());
     }
 
-    /// From an action's element; what only its executor needs is ignored.
+    /// Parses the identity from an action's element.
     pub fn from_xml(element: &Element) -> Result<Input, GraphError> {
         let missing = |attribute, found| GraphError::BadAttribute {
             element: element.name().to_owned(),
@@ -210,7 +208,7 @@ impl Action {
         if let Some(resource) = &self.resource {
             resource.describe(to);
         }
-        // Parameters may be called by numbers, attributes may not.
+        // XML attribute names cannot start with a digit, so such parameters become `<param>` elements.
         let is_numbered = |name: &str| name.starts_with(|c: char| c.is_ascii_digit());
         to.open("attributes");
         for (name, value) in self.attributes.iter().filter(|(name, _)| !is_numbered(name)) {
@@ -245,7 +243,7 @@ impl Action {
         to.close();
     }
 
-    /// From an action's element in full.
+    /// Parses an action's element, including its resource and parameters.
     pub fn from_xml(element: &Element) -> Result<Action, GraphError> {
         let ids = |list: &Element| list.elements_named("node").filter_map(|n| owned(n, "id")).collect();
         let flags = |list: &Element| {

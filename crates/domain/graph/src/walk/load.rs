@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How many jobs are under way on each node.
-//!
-//! Decides: whether a node may take another. Given: limits, and what begins and ends. Leaves to others: what the limits
-//! should be (who knows the nodes' load).
+//! Counts in-flight jobs and migrations per node, and enforces the limits set by the caller.
 
 use crate::{Action, ActionKind};
 use std::collections::BTreeMap;
@@ -30,7 +27,7 @@ impl Loads {
         self.limits.insert(node.to_owned(), limit);
     }
 
-    /// Whether an action may begin as far as its nodes are concerned.
+    /// Whether all of an action's nodes have capacity for it.
     pub(super) fn admits(&self, action: &Action) -> bool {
         if action.identity.kind != ActionKind::Resource {
             return true;
@@ -39,7 +36,7 @@ impl Loads {
         nodes.into_iter().flatten().all(|node| self.has_room(node, is_migration(action)))
     }
 
-    /// How many more a node is given at once; none for no limit.
+    /// Returns a node's free job slots; `None` if unlimited.
     pub(super) fn places_left(&self, node: &str) -> Option<u32> {
         let limit = self.limits.get(node).copied().unwrap_or(self.default_limit)?;
         Some(limit.saturating_sub(self.of.get(node).map_or(0, |load| load.jobs)))
@@ -82,8 +79,8 @@ pub(super) fn node(action: &Action) -> Option<&str> {
     nodes.into_iter().flatten().next().filter(|_| action.identity.kind == ActionKind::Resource)
 }
 
-/// The nodes an action counts for, and whether it counts there as a migration. What happens on a remote node counts for
-/// the node that speaks with it, a migration for both its ends.
+/// Returns the nodes that an action counts against, and whether it counts as a migration. An action on a
+/// remote node counts against its connection host, and a migration against both source and target.
 fn charged(action: &Action) -> ([Option<&str>; 2], bool) {
     let identity = &action.identity;
     if let Some(router) = identity.router_node.as_deref() {

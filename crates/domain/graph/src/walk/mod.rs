@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The machine that walks a transition graph: what is due now, what has to wait, when it is over.
-//!
-//! Decides: the order in which actions go out, how many at once, which are given up, how the walk ends. Given: a graph,
-//! then what became of the actions that went out, reasons to abort, nodes that are gone, and the time. Leaves to
-//! others: carrying actions out, knowing whether a result is a success, and what to do once the walk is over.
+//! The state machine that executes a transition graph. It handles ordering, concurrency limits, timeouts and
+//! aborts. The caller runs the actions, classifies their results, and reports lost nodes.
 //!
 //! ```text
 //! let mut walk = Walk::new(graph, Limits::default());
@@ -20,9 +17,9 @@
 //! }
 //! ```
 //!
-//! Who confirms an action before asking for the next output (a simulation) sees the very order in which Pacemaker would
-//! simulate: synapses are looked at in passes, in their order, and what a pass makes due before the place it has
-//! reached is taken up in the next one.
+//! A caller that confirms each action before polling again, as a simulation does, sees Pacemaker's simulation
+//! order. Synapses are scanned in passes, in graph order; one that becomes ready behind the current position
+//! waits for the next pass.
 
 mod load;
 mod step;
@@ -41,18 +38,18 @@ pub use words::{Counts, Ending, Limits, Next, Outcome, Output};
 /// The number of an action in its graph.
 pub type ActionId = i32;
 
-/// A walk through one graph.
+/// The execution state of one transition.
 #[derive(Clone, Debug)]
 pub struct Walk {
     graph: TransitionGraph,
     steps: Vec<Step>,
-    /// Where each action is: synapse, and place in it.
+    /// The synapse index of each action, and its index in that synapse.
     places: BTreeMap<ActionId, (usize, usize)>,
-    /// Which synapses wait for each action.
+    /// The synapses that wait for each action.
     dependents: BTreeMap<ActionId, Vec<usize>>,
-    /// Synapses of which all inputs are confirmed, but which are not begun.
+    /// The synapses that have all inputs confirmed but have not fired.
     due: BTreeSet<usize>,
-    /// Where the present pass goes on, and whether it has begun anything.
+    /// The position of the current pass, and whether it has fired a synapse.
     pass: Pass,
     pending: usize,
     failed: BTreeSet<ActionId>,
@@ -74,7 +71,7 @@ struct Pass {
 }
 
 impl Walk {
-    /// At the start of a graph.
+    /// Prepares a graph for execution. Nothing is initiated before [`Walk::poll`].
     pub fn new(graph: TransitionGraph, limits: Limits) -> Walk {
         let steps: Vec<Step> = graph.synapses.iter().map(Step::new).collect();
         let (mut places, mut dependents) = (BTreeMap::new(), BTreeMap::<ActionId, Vec<usize>>::new());
@@ -112,7 +109,7 @@ impl Walk {
         }
     }
 
-    // --- asking -------------------------------------------------------------------------------------------------
+    // --- queries ------------------------------------------------------------------------------------------------
 
     /// The graph being walked.
     pub fn graph(&self) -> &TransitionGraph {
@@ -141,12 +138,12 @@ impl Walk {
         matches!(self.progress(id), Some(Progress::Confirmed))
     }
 
-    /// Whether an action is confirmed, and what was hoped for did not come about.
+    /// Whether an action has been confirmed as failed.
     pub fn has_failed(&self, id: ActionId) -> bool {
         self.failed.contains(&id)
     }
 
-    /// Whether an action went out and nothing has been heard of it yet.
+    /// Whether an action has been initiated and has no result yet.
     pub fn is_under_way(&self, id: ActionId) -> bool {
         matches!(self.progress(id), Some(Progress::Running { .. }))
     }
@@ -157,22 +154,22 @@ impl Walk {
         actions.map(|action| (action, self.is_confirmed(action.identity.id)))
     }
 
-    /// How the walk ended; none while it goes on.
+    /// Returns the final status; `None` while the transition is in progress.
     pub fn ending(&self) -> Option<Ending> {
         self.ending
     }
 
-    /// What should follow the walk.
+    /// Returns the action to take after the transition.
     pub fn next(&self) -> Next {
         self.next
     }
 
-    /// Why the walk was aborted.
+    /// Returns the reason for the abort; `None` if none was recorded.
     pub fn abort_reason(&self) -> Option<&str> {
         self.abort_reason.as_deref()
     }
 
-    /// How many synapses are where.
+    /// Counts the synapses in each state.
     pub fn counts(&self) -> Counts {
         let mut counts = Counts::default();
         for (step, synapse) in self.steps.iter().zip(&self.graph.synapses) {
@@ -192,15 +189,15 @@ impl Walk {
         counts
     }
 
-    /// When [`Walk::poll`] should be called even if nothing is heard.
+    /// Returns the earliest action deadline, at which [`Walk::poll`] must be called.
     pub fn next_timeout(&self) -> Option<Instant> {
         self.deadlines.first().map(|&(deadline, _)| deadline)
     }
 
-    // --- telling ------------------------------------------------------------------------------------------------
+    // --- inputs -------------------------------------------------------------------------------------------------
 
-    /// An action was carried out, or at least its end was heard of (also of one that never went out: a node may be
-    /// fenced by hand). Says whether that was news; an unknown or confirmed action is none.
+    /// Records an action's result. The action need not have been initiated: a node may be fenced manually.
+    /// Returns false if it is unknown or already confirmed, or if the transition has ended.
     pub fn confirm(&mut self, id: ActionId, outcome: Outcome) -> bool {
         let Some(&(at, nth)) = self.places.get(&id) else { return false };
         if self.is_confirmed(id) || self.ending.is_some() {
@@ -211,8 +208,8 @@ impl Walk {
         true
     }
 
-    /// An action that should [`Output::Run`] could not be sent out at all. It counts as failed, and nothing more is
-    /// begun.
+    /// Records that an action from [`Output::Run`] could not be initiated. It fails, and the abort priority
+    /// becomes infinite.
     pub fn refuse(&mut self, id: ActionId) {
         let Some(&(at, nth)) = self.places.get(&id) else { return };
         self.settle(at, nth);
@@ -220,8 +217,8 @@ impl Walk {
         self.raise_abort_priority(Score::INFINITY.value());
     }
 
-    /// Begins nothing below `priority` any more, and remembers what should follow; the reason is kept if the priority
-    /// is higher than that of earlier aborts. Says whether anything changed. What is under way goes on.
+    /// Stops firing synapses below `priority`, and records `next` if it is more urgent than before. In-flight
+    /// actions continue. The reason of the highest-priority abort is kept. Returns whether anything changed.
     pub fn abort(&mut self, priority: i32, next: Next, reason: &str) -> bool {
         if self.ending.is_some() {
             return false;
@@ -240,9 +237,9 @@ impl Walk {
         changed
     }
 
-    /// A node is gone: all that was to be done there (fencing apart) fails, begun or not, and the walk is aborted if
-    /// there was any. Gives the actions that had gone out. The name is needed for remote nodes, which are reached through
-    /// a cluster node that goes by its name.
+    /// Fails all unconfirmed actions on a lost node except fencing, and aborts the transition if there were
+    /// any. Returns those that were in flight. `node_name` matches actions routed through the node to remote
+    /// nodes.
     pub fn lose_node(&mut self, node_id: &str, node_name: &str) -> Vec<ActionId> {
         if self.ending.is_some() {
             return Vec::new();
@@ -271,19 +268,19 @@ impl Walk {
         under_way
     }
 
-    /// Sets how many synapses may be under way at once; none for no limit.
+    /// Limits the number of in-flight synapses; `None` removes the limit.
     pub fn limit_batch(&mut self, limit: Option<u32>) {
         self.batch_limit = limit;
     }
 
-    /// Sets how many resource actions may be under way on a node at once; none for no limit.
+    /// Limits the number of in-flight resource actions on a node; `None` removes the limit.
     pub fn limit_jobs(&mut self, node_name: &str, limit: Option<u32>) {
         self.loads.limit(node_name, limit);
     }
 
-    // --- walking ------------------------------------------------------------------------------------------------
+    // --- execution ----------------------------------------------------------------------------------------------
 
-    /// The next thing to do; none if there is nothing until something is told or [`Walk::next_timeout`] has come.
+    /// Returns the next output; `None` until there is new input or [`Walk::next_timeout`] is reached.
     pub fn poll(&mut self, now: Instant) -> Option<Output> {
         loop {
             if let Some(output) = self.outputs.pop_front() {
@@ -314,7 +311,7 @@ impl Walk {
         }
     }
 
-    /// The priority never falls again, so what is below it need not be looked at again.
+    /// Raises the abort priority, and drops ready synapses below it: the priority never decreases.
     fn raise_abort_priority(&mut self, priority: i32) {
         self.abort_priority = priority;
         let (steps, synapses) = (&self.steps, &self.graph.synapses);
@@ -333,13 +330,14 @@ impl Walk {
         self.deadlines.first().filter(|(deadline, _)| *deadline <= now).map(|&(_, id)| id)
     }
 
-    /// The next synapse of this pass that may be begun.
+    /// Returns the next synapse that can fire in this pass.
     fn fireable(&self) -> Option<usize> {
         let full = self.batch_limit.is_some_and(|limit| self.pending >= limit as usize);
         let fits = |at: usize| !full || self.steps.get(at).is_some_and(|step| step.unlimited);
         let ready = |at: &usize| fits(*at) && self.may_fire(*at);
         let next = self.due.range(self.pass.from..).copied().find(ready)?;
-        // A node's last place is for what others may wait for, not for a look at what has just been started.
+        // Give a node's last job slot to an action that others may wait for, in preference to a recurring
+        // monitor.
         let Some(node) = self.repeated_on(next).filter(|node| self.loads.places_left(node) == Some(1)) else {
             return Some(next);
         };
@@ -372,7 +370,7 @@ impl Walk {
         let Some(step) = self.steps.get_mut(at) else { return };
         step.state = StepState::Fired;
         self.pending += 1;
-        // The actions are the graph's, which does not change, but a walk cannot be changed while it lends them.
+        // Iterate by index, because `start` borrows `self` mutably.
         let count = step.actions.len();
         if count == 0 {
             self.close_if_confirmed(at);
@@ -411,7 +409,7 @@ impl Walk {
         }
     }
 
-    /// Marks an action as confirmed, with all that hangs on it having been under way.
+    /// Marks an action as confirmed, and releases its deadline and job slot.
     fn settle(&mut self, at: usize, nth: usize) {
         let Some(progress) = self.steps.get_mut(at).and_then(|step| step.actions.get_mut(nth)) else {
             return;
@@ -438,7 +436,7 @@ impl Walk {
         }
     }
 
-    /// Gives a synapse up, because its node is gone.
+    /// Abandons a synapse whose node was lost.
     fn abandon(&mut self, at: usize) {
         let Some(step) = self.steps.get_mut(at) else { return };
         if step.state == StepState::Fired {
@@ -450,7 +448,7 @@ impl Walk {
         self.due.remove(&at);
     }
 
-    /// Lets go what waited for an action.
+    /// Unblocks the synapses that wait for an action.
     fn release(&mut self, id: ActionId, outcome: Outcome) {
         if outcome == Outcome::Failed {
             self.failed.insert(id);
@@ -487,7 +485,7 @@ impl Walk {
     }
 }
 
-/// A limit as the graph writes it: zero and below mean none.
+/// Parses a limit; `None` (unlimited) unless it is a positive integer.
 fn positive(text: &str) -> Option<u32> {
     text.trim().parse().ok().filter(|&limit| limit > 0)
 }

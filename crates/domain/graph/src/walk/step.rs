@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the walker remembers of each synapse, and what it has to know of an action.
-//!
-//! Decides: which actions are waited for, timed and counted. Given: synapses and actions of the graph.
+//! The execution state of each synapse, and the rules for which actions are awaited, timed and counted.
 
 use super::ActionId;
 use crate::{Action, ActionKind, GraphResource, Synapse};
@@ -9,24 +7,24 @@ use model::Instant;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How far an action is.
+/// An action's execution state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// Not gone out.
+    /// Not initiated.
     Waiting,
-    /// Gone out; lost if nothing is heard of it by then.
+    /// In flight. The action is lost if no result arrives by the deadline.
     Running { deadline: Option<Instant> },
-    /// Its end is known.
+    /// The result is known.
     Confirmed,
 }
 
-/// How far a synapse is.
+/// A synapse's execution phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StepState {
     Waiting,
     Fired,
     Confirmed,
-    /// Given up: its node is gone.
+    /// The synapse's node was lost.
     Abandoned,
 }
 
@@ -44,14 +42,15 @@ pub(super) struct Step {
     pub(super) actions: Vec<Progress>,
     /// An abort cancels it.
     pub(super) obeys_aborts: bool,
-    /// No limit holds it back: it costs nothing, or services wait for a node to be fenced.
+    /// Exempt from `batch-limit`: pseudo actions cost nothing, and recovery waits for fencing.
     pub(super) unlimited: bool,
 }
 
 /// Whether an action goes on after an abort.
 ///
-/// Pseudo actions cost nothing, and others may wait for them. A remote connection's migration is finished because the scheduler
-/// routes actions through the target of a partial one, which is not connected yet: they would fail, and get the node fenced.
+/// Pseudo actions cost nothing, and others may wait for them. A remote connection's migration is finished
+/// because the scheduler routes actions through the target of a partial one, which is not connected yet: they
+/// would fail, and get the node fenced.
 fn survives_abort(action: &Action) -> bool {
     let is_connection = |resource: &GraphResource| {
         (resource.provider.as_deref(), resource.agent.as_deref()) == (Some("pacemaker"), Some("remote"))
@@ -76,16 +75,16 @@ impl Step {
     }
 }
 
-/// How an action is to be treated once it is due.
+/// The handling of an action once its synapse fires.
 pub(super) struct Manner {
-    /// Nobody has to do anything.
+    /// Whether it is a pseudo action.
     pub(super) passes: bool,
-    /// Its end has to be heard of.
+    /// Whether a result is awaited.
     pub(super) waits: bool,
-    /// It counts among its node's jobs.
+    /// Whether it occupies a job slot on its node.
     pub(super) counts: bool,
-    /// It is lost if nothing is heard of it for this long and the cluster delay. Fencing has a keeper of its time of
-    /// its own: the fencer.
+    /// The time to wait for a result, excluding `cluster-delay`. `None` if no result is awaited, and for
+    /// fencing, which the fencer times.
     pub(super) timeout: Option<Duration>,
 }
 
@@ -102,7 +101,7 @@ pub(super) fn manner(action: &Action) -> Manner {
     }
 }
 
-/// Whether an action is a recurring one's first.
+/// Whether an action starts a recurring operation.
 pub(super) fn is_repeated(action: &Action) -> bool {
     action.identity.kind == ActionKind::Resource
         && action.meta("interval").is_some_and(|interval| interval != "0")

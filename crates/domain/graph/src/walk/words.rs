@@ -1,54 +1,54 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a walker is told and says: limits, outcomes, outputs, how it ended, what should follow.
+//! The input and output types of graph execution.
 
 use super::ActionId;
 
-/// How much may run at once, apart from what the graph itself says.
+/// Concurrency limits set by the caller.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
-    /// In place of the graph's `batch-limit`: how many synapses may be under way at once. None: the graph's own.
+    /// The maximum number of in-flight synapses; `None` uses the graph's `batch-limit`.
     pub batch: Option<u32>,
-    /// How many resource actions may be under way on any one node, unless [`super::Walk::limit_jobs`] says otherwise for it.
-    /// None: no limit.
+    /// The maximum number of in-flight resource actions per node, unless overridden by
+    /// [`super::Walk::limit_jobs`]; `None` is unlimited.
     pub jobs_per_node: Option<u32>,
 }
 
-/// What became of an action.
+/// The result of an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// What was hoped for; what waited for it may go on.
+    /// The expected result. Dependent synapses may fire.
     Done,
-    /// Something else; what waited for it stays where it is, unless its priority is infinite.
+    /// Any other result. Dependent synapses stay blocked unless their priority is infinite.
     Failed,
 }
 
-/// What the walker's owner is to do.
+/// An event for the caller to handle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Output {
-    /// A pseudo action was reached, and is confirmed. Nothing has to be done; some owners say so.
+    /// A pseudo action fired and is already confirmed. The caller may log it.
     Passed(ActionId),
     /// Carry this action out, and [`super::Walk::confirm`] it. Those marked `op_no_wait` are confirmed already.
     Run(ActionId),
-    /// Nothing was heard of this action within its timeout and the cluster delay. It counts as failed, and the walk is
-    /// aborted; record the loss if such actions are recorded.
+    /// No result arrived within the timeout plus `cluster-delay`. The action has failed and the transition is
+    /// aborted; the caller records the timeout where applicable.
     Lost(ActionId),
-    /// Nothing is under way and nothing more can be begun. Comes once.
+    /// No action is in flight and none can be initiated. Emitted once.
     Finished(Ending),
 }
 
-/// How a walk ended.
+/// The final status of a transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// All was done, or an abort kept the rest from being begun.
+    /// No synapse was skipped. After an abort, some may never have become ready.
     Complete,
-    /// Something was left out because of an abort, or because its node is gone.
+    /// A synapse was skipped because of an abort or a lost node.
     Stopped,
-    /// Something never became due though nothing aborted the walk: the graph makes no sense.
+    /// A synapse never became ready although there was no abort: the graph is invalid.
     Terminated,
 }
 
 impl Ending {
-    /// The word for the log.
+    /// Returns the name used in logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Ending::Complete => "Complete",
@@ -58,7 +58,7 @@ impl Ending {
     }
 }
 
-/// What should follow the walk, in ascending order of urgency.
+/// The action to take after a transition, in ascending order of urgency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Next {
     /// Nothing.
@@ -73,7 +73,7 @@ pub enum Next {
 }
 
 impl Next {
-    /// The word for the log.
+    /// Returns the name used in logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Next::Done => "done",
@@ -84,15 +84,15 @@ impl Next {
     }
 }
 
-/// How many synapses are where, as the log says it.
+/// The number of synapses in each state, for the transition summary in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
     /// Confirmed.
     pub completed: usize,
-    /// Begun, not confirmed.
+    /// Fired, but not confirmed.
     pub pending: usize,
     /// Left out because of an abort or a lost node.
     pub skipped: usize,
-    /// Not begun.
+    /// Not fired.
     pub incomplete: usize,
 }
