@@ -15,10 +15,10 @@ pub enum Refusal {
     #[error("'{0}' is not a CIB operation")]
     UnknownOperation(String),
     /// The operation requires XML input.
-    #[error("{0} needs an XML element to work with, and none was given")]
+    #[error("{0} requires XML input, but none was given")]
     NoInput(Operation),
     /// The input or result exceeds the nesting limit.
-    #[error("elements would lie in each other more than {limit} levels deep")]
+    #[error("elements would be nested more than {limit} levels deep")]
     TooDeep { limit: usize },
     /// The section name is unknown.
     #[error("'{0}' is not a section of the CIB")]
@@ -49,20 +49,22 @@ pub enum Refusal {
     #[error("the digest of the replacement is {found}, expected {expected}")]
     Digest { expected: String, found: String },
     /// The current CIB is newer.
-    #[error("version {offered} is older than ours, {current}")]
+    #[error("version {offered} is older than the current version {current}")]
     Old {
         current: Version,
         /// The version of the input or result.
         offered: Version,
     },
     /// The current CIB was changed more recently with quorum, although its version may be lower.
-    #[error("nodes with quorum have changed ours, {current}, later than version {offered}")]
+    #[error(
+        "version {offered} is superseded by the current version {current}, which was changed later with quorum"
+    )]
     Outvoted { current: Version, offered: Version },
     /// The patchset cannot be applied.
     #[error("{0}")]
     Patch(#[from] crate::patch::PatchError),
     /// The CIB would need software newer than ours.
-    #[error("the CIB would have feature set {found}, newer than ours, {ours}")]
+    #[error("the CIB would have feature set {found}, but the newest supported is {ours}")]
     FeatureSet { found: String, ours: FeatureSet },
     /// The result has a schema that the cluster's compatibility level lacks.
     #[error(
@@ -86,11 +88,11 @@ pub enum Refusal {
         cib: Option<Box<Element>>,
     },
     /// ACLs deny the request.
-    #[error("ACLs do not let user '{user}' do that{}", because(.notes))]
+    #[error("ACLs deny this request for user '{user}'{}", because(.notes))]
     Denied { user: String, notes: Vec<Note> },
     /// ACLs deny part of a patchset that has a digest.
     #[error(
-        "ACLs do not let user '{user}' do all of the patch{}, and the rest of it does not come to its digest, {digest}",
+        "ACLs deny part of the patch for user '{user}'{}, so the result does not match its digest {digest}",
         because(.notes)
     )]
     DeniedPatch {
@@ -112,7 +114,7 @@ pub enum Refusal {
     #[error("{0} is not supported")]
     Unsupported(Operation),
     /// The schema upgrade failed.
-    #[error("the schema stays as it is: {trouble}")]
+    #[error("cannot upgrade the schema: {trouble}")]
     Upgrade { trouble: Trouble, events: Vec<Event> },
     /// The newest schema is already in use.
     #[error("the schema {0} is the newest")]

@@ -220,7 +220,7 @@ fn a_copy_of_another_node_keeps_its_version_and_must_not_be_older() {
     let refusal = run(&copy).unwrap_err();
     assert_eq!(
         (refusal.rc(), refusal.to_string()),
-        (LegacyRc::OLD_DATA, "version 1.5.2 is older than ours, 1.5.3".into())
+        (LegacyRc::OLD_DATA, "version 1.5.2 is older than the current version 1.5.3".into())
     );
 }
 

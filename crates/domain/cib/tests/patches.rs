@@ -135,7 +135,7 @@ fn versions_are_checked_first() {
     assert!(matches!(apply_at(r#"epoch="4""#), Err(PatchError::Ahead { .. })));
     let behind = apply_at(r#"epoch="6""#).unwrap_err();
     assert!(behind.is_old_news(), "{behind}");
-    assert_eq!(behind.to_string(), "the patch is from 0.5.3 to 0.6.0, but the CIB is at 0.6.3 already");
+    assert_eq!(behind.to_string(), "the patch is from 0.5.3 to 0.6.0, but the CIB is already at 0.6.3");
     let still = parse(
         r#"<diff format="2"><version><source admin_epoch="0" epoch="5" num_updates="3"/><target admin_epoch="0" epoch="5" num_updates="3"/></version></diff>"#,
     );
@@ -150,7 +150,7 @@ fn bad_patches_are_refused_by_name() {
     assert_eq!(refuse("<diff format='1'/>"), r#"the patch has format Some("1"), expected "2""#);
     assert_eq!(
         refuse("<diff format='2'><change operation='modify' path='/cib/zoo'/></diff>"),
-        "change 1: modify of '/cib/zoo': nothing there"
+        "change 1: modify of '/cib/zoo': no matching element"
     );
     assert_eq!(
         refuse("<diff format='2'><change operation='modify' path='zoo'/></diff>"),

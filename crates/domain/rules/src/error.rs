@@ -59,7 +59,7 @@ pub enum RuleProblem {
         expected: &'static str,
     },
     /// A number that is too large, or too small.
-    #[error("{name} '{value}' is out of range (expected a whole number of 32 bits)")]
+    #[error("{name} '{value}' is out of range (expected a 32-bit integer)")]
     OutOfRange {
         /// The attribute.
         name: &'static str,
@@ -79,7 +79,7 @@ pub enum RuleProblem {
     #[error("in_range requires at least one of start or end")]
     NoRange,
     /// A `duration` is given without `start`.
-    #[error("its duration has no start to begin at")]
+    #[error("it has a duration but no start")]
     NoStart,
     /// A child element is missing.
     #[error("it has no {0} subelement")]
@@ -98,7 +98,7 @@ pub enum RuleProblem {
         limit: usize,
     },
     /// Rules are nested too deeply, or references form a cycle.
-    #[error("it is more than {0} levels deep in rules")]
+    #[error("it is nested more than {0} levels deep")]
     Nesting(usize),
 }
 

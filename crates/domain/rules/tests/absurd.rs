@@ -113,7 +113,7 @@ fn rules_within_rules_are_bounded() {
     let refused = evaluate(&nested(101), &Input::at(now()));
     assert_eq!(refused.verdict, Verdict::Unsatisfied);
     let said: Vec<String> = refused.issues.iter().map(ToString::to_string).collect();
-    assert_eq!(said, ["Treating rule r100 as not passing because it is more than 100 levels deep in rules"]);
+    assert_eq!(said, ["Treating rule r100 as not passing because it is nested more than 100 levels deep"]);
 }
 
 #[test]

@@ -99,7 +99,7 @@ pub enum XPathErrorKind {
         limit: usize,
     },
     /// Evaluation exceeded its work budget.
-    #[error("the evaluation needs more than {limit} steps; select less, or in a simpler way")]
+    #[error("the evaluation needs more than {limit} steps; use a simpler or more specific expression")]
     TooMuchWork { limit: u64 },
 }
 

@@ -113,7 +113,9 @@ fn at_xpath(
     if found.is_empty() {
         return Err(not_found(request, xpath));
     }
-    let input = input.ok_or_else(|| not_found(request, "a CIB without what it was found by"))?;
+    let input = input.ok_or_else(|| {
+        not_found(request, "the input (it is missing, or is a whole CIB used with an XPath)")
+    })?;
     let mut new = cib.clone();
     let mut missed = false;
     for found in found {

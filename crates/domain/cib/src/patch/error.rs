@@ -11,16 +11,16 @@ pub enum PatchError {
     #[error("the patch has format {0:?}, expected \"2\"")]
     Format(Option<String>),
     /// The source or target version is incomplete.
-    #[error("the patch's <{0}> lacks admin_epoch, epoch or num_updates (or has no numbers there)")]
+    #[error("the patch's <{0}> lacks admin_epoch, epoch or num_updates (or one is not an integer)")]
     BadVersion(&'static str),
     /// The patchset is for a newer CIB: an update was missed.
-    #[error("the patch is from {from} to {to}, but the CIB is at {current} only")]
+    #[error("the patch is from {from} to {to}, but the CIB is still at {current}")]
     Ahead { current: Version, from: Version, to: Version },
     /// The patchset is for an older CIB: it or another change was already applied.
-    #[error("the patch is from {from} to {to}, but the CIB is at {current} already")]
+    #[error("the patch is from {from} to {to}, but the CIB is already at {current}")]
     Behind { current: Version, from: Version, to: Version },
     /// The target version is not newer than the source.
-    #[error("the patch leads from {0} to {1}, which is not newer")]
+    #[error("the patch's target version {1} is not newer than its source version {0}")]
     NoProgress(Version, Version),
     /// A path is malformed.
     #[error("change {index}: '{path}' is not a path such as /cib/status/node_state[@id='1']")]
@@ -30,7 +30,7 @@ pub enum PatchError {
         path: String,
     },
     /// A path matches nothing.
-    #[error("change {index}: {operation} of '{path}': nothing there")]
+    #[error("change {index}: {operation} of '{path}': no matching element")]
     NoMatch {
         /// The number of the change, from 1.
         index: usize,

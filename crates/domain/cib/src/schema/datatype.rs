@@ -132,12 +132,12 @@ impl fmt::Display for Datatype {
         match self {
             Datatype::Text => f.write_str("any text"),
             Datatype::Id => f.write_str("a name (a letter or '_', then letters, digits, '.', '-', '_')"),
-            Datatype::IdRef => f.write_str("the id of something in the CIB"),
+            Datatype::IdRef => f.write_str("the id of an element in the CIB"),
             Datatype::Integer(integer) => integer.fmt(f),
             Datatype::Boolean => f.write_str("true or false"),
             Datatype::Words(words) | Datatype::Exactly(words) => f.write_str(&super::words::either(words)),
             Datatype::NotWords(words) => write!(f, "anything but {}", super::words::either(words)),
-            Datatype::Matching(expression) => write!(f, "what matches {}", expression.text),
+            Datatype::Matching(expression) => write!(f, "a value matching {}", expression.text),
             Datatype::OneOf(types) => {
                 f.write_str(&super::words::either(&types.iter().map(ToString::to_string).collect::<Vec<_>>()))
             }
@@ -175,9 +175,9 @@ impl Integer {
 impl fmt::Display for Integer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.sign {
-            Sign::Any => "a whole number",
-            Sign::NotNegative => "a whole number, 0 or more",
-            Sign::Positive => "a whole number above 0",
+            Sign::Any => "an integer",
+            Sign::NotNegative => "a non-negative integer",
+            Sign::Positive => "a positive integer",
         })?;
         match self.at_most {
             Some(most) => write!(f, ", at most {most}"),

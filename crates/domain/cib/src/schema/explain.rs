@@ -73,10 +73,7 @@ impl Explainer<'_> {
         let ever =
             self.grammar().children(parent).into_iter().map(|kind| self.name(kind)).collect::<Vec<_>>();
         let known = if ever.iter().any(|known| known == name) {
-            Some(format!(
-                "there is one too many, or it is in the wrong order (in <{parent_name}>: {})",
-                ever.join(", ")
-            ))
+            Some(format!("it is repeated or out of order (in <{parent_name}>: {})", ever.join(", ")))
         } else {
             let takes = |grammar: &Grammar| {
                 kinds_named(grammar, &parent_name).any(|kind| {
@@ -102,7 +99,7 @@ impl Explainer<'_> {
         let expected: Vec<String> = to_come.into_iter().map(str::to_owned).collect();
         let ever: BTreeSet<&str> = self.grammar().attributes(kind).map(|attribute| attribute.name).collect();
         let known = if ever.contains(name) {
-            Some("it cannot stand together with the attributes before it".to_owned())
+            Some("it conflicts with a preceding attribute".to_owned())
         } else {
             let element = self.name(kind);
             self.versions(|grammar| attributes_named(grammar, &element, name).next().is_some())

@@ -100,7 +100,7 @@ impl Grammar {
         };
         let start = Closed { name: &table.start, arguments: Vec::new(), line: 1 };
         let Content::Element(root) = builder.definition(&start, &mut Vec::new())? else {
-            return fail(1, "what the table starts with is not one element");
+            return fail(1, "the start pattern is not a single element");
         };
         while let Some((kind, element, bound)) = builder.waiting.pop_front() {
             let content = builder.content(&element.content, &bound, &mut Vec::new())?;
@@ -221,7 +221,7 @@ impl Builder {
         };
         if definition.parameters.len() != arguments.len() {
             let (wanted, found) = (definition.parameters.len(), arguments.len());
-            return fail(*line, format!("'{name}' has {wanted} parameters, and here are {found}"));
+            return fail(*line, format!("'{name}' has {wanted} parameters, but got {found}"));
         }
         let bound: Bound =
             definition.parameters.iter().map(String::as_str).zip(arguments.iter().cloned()).collect();
@@ -293,7 +293,7 @@ impl Builder {
                     "integer" => integer(Sign::Any),
                     "nonNegativeInteger" => integer(Sign::NotNegative),
                     "positiveInteger" => integer(Sign::Positive),
-                    _ if at_most.is_some() => return fail(*line, format!("'{name}' is no number")),
+                    _ if at_most.is_some() => return fail(*line, format!("'{name}' is not an integer type")),
                     "text" => Datatype::Text,
                     "ID" => Datatype::Id,
                     "IDREF" => Datatype::IdRef,
@@ -326,7 +326,10 @@ impl Builder {
     fn check(&self, element: &ElementPattern, content: &Content) -> Result<(), TableError> {
         let parts = content.parts();
         if parts.len() > 1 && parts.contains(&&Content::Anything) {
-            return fail(element.line, format!("in <{}>, anything stands beside something", element.name));
+            return fail(
+                element.line,
+                format!("in <{}>, 'anything' is combined with other content", element.name),
+            );
         }
         let mut kinds = BTreeMap::new();
         for part in parts {

@@ -165,9 +165,9 @@ impl fmt::Display for Problem {
                 "{attribute}=\"{value}\" refers to nothing; expected the id of an element of the configuration{hint}"
             ),
             Problem::Text(text) => write!(f, "text is not expected: '{text}'"),
-            Problem::Namespace(name) => write!(f, "namespace '{name}': elements of a CIB are in none"),
-            Problem::TooDeep(limit) => write!(f, "more than {limit} elements in each other"),
-            Problem::BrokenTable(problem) => write!(f, "the schema itself cannot be read: {problem}"),
+            Problem::Namespace(name) => write!(f, "namespace '{name}': namespaces are not allowed in a CIB"),
+            Problem::TooDeep(limit) => write!(f, "elements are nested more than {limit} levels deep"),
+            Problem::BrokenTable(problem) => write!(f, "the built-in schema is invalid: {problem}"),
         }
     }
 }

@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
     fn choice(&mut self) -> Read<Pattern> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return self.fail("too many parentheses in each other");
+            return self.fail("parentheses are nested too deeply");
         }
         let mut parts = vec![self.interleave()?];
         while self.take("|") {

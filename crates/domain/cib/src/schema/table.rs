@@ -32,7 +32,7 @@ impl Table {
 
 /// An error in the schema table.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line} of the table of the schema: {problem}")]
+#[error("line {line} of the schema table: {problem}")]
 pub(super) struct TableError {
     pub line: usize,
     pub problem: String,

@@ -131,12 +131,12 @@ fn wrong_tables_are_refused_with_their_line() {
         ("start = a\na = <a>{ [3.0..2.0] @b }", 2, "ends before it begins"),
         ("start = a\na = <a>{ @b @c }", 2, "expected '}'"),
         ("start = a\na = <a>{ b }\nb = b", 3, "contains itself"),
-        ("start = a\na = <a>{ b(c) }\nb = @c\nc = @d", 2, "0 parameters, and here are 1"),
+        ("start = a\na = <a>{ b(c) }\nb = @c\nc = @d", 2, "0 parameters, but got 1"),
         ("start = a\na = <a>{ <b>{} | <b>{@c} }", 2, "two kinds"),
         ("start = a\na = <a>{}\na = <a>{}", 3, "defined already"),
         ("start = a\na = <a>{ @b: {c ", 2, "expected a word"),
         ("start = a\na = <a>{ @b: /[/ }", 2, "bracket"),
-        ("start = a\na = @b", 1, "not one element"),
+        ("start = a\na = @b", 1, "not a single element"),
         ("start = a\na = <a>{\n((((((((((((((((((((((((", 3, "too many parentheses"),
     ] {
         let outcome = notation::read(text).and_then(|table| {
@@ -245,7 +245,7 @@ fn wrong_elements_are_named_with_what_was_expected_and_meant() {
         said(&cib("3.9", &format!("<clone id='c'>{DUMMY}<group id='g'/></clone>"), "")),
         [
             "[0, 2, 0, 1] <group id=\"g\"> is not expected in <clone>; expected meta_attributes or instance_attributes; \
-             there is one too many, or it is in the wrong order (in <clone>: meta_attributes, instance_attributes, \
+             it is repeated or out of order (in <clone>: meta_attributes, instance_attributes, \
              primitive, group)",
             "[0, 2, 0, 1] <group id=\"g\">: <primitive> is missing"
         ]
@@ -348,10 +348,10 @@ fn the_whole_is_looked_at_as_pacemaker_does() {
          <nodes><node uname='n'/></nodes><nodes/><resources>  </resources></configuration><status a='b'>free <x/></status></cib>",
     );
     let wanted = [
-        "[] <cib>: epoch=\"-1\" is not valid; expected a whole number, 0 or more",
+        "[] <cib>: epoch=\"-1\" is not valid; expected a non-negative integer",
         "[] <cib>: attribute 'num_updates' is missing",
         "[] <cib>: text is not expected: 'x'",
-        "[0] <configuration>: namespace 'y': elements of a CIB are in none",
+        "[0] <configuration>: namespace 'y': namespaces are not allowed in a CIB",
         "[0] <configuration>: <constraints> is missing",
         "[0, 1, 0] <node>: attribute 'id' is missing",
         "[0, 2] <nodes> is not expected in <configuration>; expected",

@@ -50,7 +50,7 @@ pub enum StoreError {
     Corrupt { path: PathBuf, why: String },
     /// The file does not match its signature.
     #[error(
-        "{path} does not fit its signature (digest {found}, signed {signed}); it was edited by hand or damaged"
+        "{path} does not match its signature (digest {found}, signed {signed}); it was edited by hand or damaged"
     )]
     Modified {
         path: PathBuf,

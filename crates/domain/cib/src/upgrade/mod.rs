@@ -122,7 +122,7 @@ pub enum Trouble {
     #[error("{0}")]
     Unknown(#[from] UnknownSchema),
     /// The CIB is invalid under every version tried.
-    #[error("the configuration follows no schema from {from} to {to}")]
+    #[error("the configuration is not valid under any schema from {from} to {to}")]
     FollowsNone {
         /// The declared version.
         from: SchemaVersion,

@@ -27,7 +27,7 @@ pub enum StepError {
     #[error("elements, or references, are nested deeper than {}", super::walk::MAX_DEPTH)]
     TooDeep,
     /// Expanding references would copy too many elements.
-    #[error("references stand for more than {} elements", super::COPIES_MAX)]
+    #[error("references expand to more than {} elements", super::COPIES_MAX)]
     TooManyCopies,
 }
 

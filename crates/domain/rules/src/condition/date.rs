@@ -122,7 +122,7 @@ fn after(duration: &Element, start: DateTime) -> Result<DateTime, RuleProblem> {
     for (name, plus) in UNITS {
         let Some(text) = duration.attr(name) else { continue };
         let value = || text.to_owned();
-        let expected = "a whole number of 32 bits";
+        let expected = "a 32-bit integer";
         let amount =
             exact_integer(text).ok_or_else(|| RuleProblem::Value { name, value: value(), expected })?;
         if i32::try_from(amount).is_err() {

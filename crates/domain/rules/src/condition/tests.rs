@@ -205,7 +205,7 @@ fn references_lead_to_rules() {
     assert_eq!(circle.verdict, Unsatisfied);
     assert_eq!(
         circle.issues[0].to_string(),
-        "Treating rule circle as not passing because it is more than 100 levels deep in rules"
+        "Treating rule circle as not passing because it is nested more than 100 levels deep"
     );
 }
 
@@ -270,7 +270,7 @@ fn what_is_wrong_is_said_with_the_element() {
         ),
         (
             "<date_expression id='d' start='2020-01-01'><duration id='u' hours='many'/></date_expression>",
-            "Treating date_expression d as not passing because 'many' is not a valid hours (expected a whole number of 32 bits)",
+            "Treating date_expression d as not passing because 'many' is not a valid hours (expected a 32-bit integer)",
         ),
         ("<op_expression id='o'/>", "Treating op_expression o as not passing because it has no name"),
         (

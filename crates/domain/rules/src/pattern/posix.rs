@@ -114,7 +114,7 @@ impl Translation<'_> {
 
     fn repeat(&mut self, how: char) -> Result<(), String> {
         let Some(atom) = &mut self.last else {
-            return Err(format!("there is nothing that '{how}' could repeat"));
+            return Err(format!("'{how}' has nothing to repeat"));
         };
         match atom.repeated {
             // Two equal quantifiers collapse to one; two different ones equal `*`.
@@ -139,8 +139,9 @@ impl Translation<'_> {
             }
         }
         let (least, most) = inner.split_once(',').unwrap_or((&inner, &inner));
-        let number =
-            |text: &str| text.parse::<u16>().map_err(|_| format!("'{{{inner}}}' is no number of times"));
+        let number = |text: &str| {
+            text.parse::<u16>().map_err(|_| format!("'{{{inner}}}' is not a valid repetition count"))
+        };
         let least = if least.is_empty() && inner.starts_with(',') { 0 } else { number(least)? };
         let repetition = match most {
             "" => format!("{{{least},}}"),
@@ -157,12 +158,12 @@ impl Translation<'_> {
 
     fn append_repetition(&mut self, how: char, repetition: &str) -> Result<(), String> {
         let Some(atom) = &mut self.last else {
-            return Err(format!("there is nothing that '{how}' could repeat"));
+            return Err(format!("'{how}' has nothing to repeat"));
         };
         if atom.repeated.is_some() {
             atom.depth += 1;
             if atom.depth > MAX_REPETITIONS {
-                return Err("it repeats repetitions too often".to_owned());
+                return Err("it has too many consecutive quantifiers".to_owned());
             }
             self.text.insert_str(atom.start, "(?:");
             self.text.push(')');
@@ -233,10 +234,10 @@ impl Translation<'_> {
         match (kind, characters.next(), characters.next()) {
             (':', ..) => {
                 let class = CLASSES.into_iter().find(|class| *class == name);
-                class.map(Element::Class).ok_or_else(|| format!("there is no class of characters '{name}'"))
+                class.map(Element::Class).ok_or_else(|| format!("unknown character class '{name}'"))
             }
             (_, Some(c), None) => Ok(Element::One(c)),
-            _ => Err(format!("there is no character called '{name}'")),
+            _ => Err(format!("unknown collating element '{name}'")),
         }
     }
 
@@ -249,7 +250,7 @@ impl Translation<'_> {
         self.rest = ahead;
         match self.element(true)? {
             Element::One(c) => Ok(Some(c)),
-            Element::Class(_) | Element::End => Err("a range ends with a class of characters".to_owned()),
+            Element::Class(_) | Element::End => Err("a range ends with a character class".to_owned()),
         }
     }
 }
@@ -309,14 +310,14 @@ mod tests {
         for (pattern, reason) in [
             ("[", "a '[' is not closed"),
             ("a\\", "it ends with a backslash"),
-            ("*a", "there is nothing that '*' could repeat"),
-            ("(?:a)", "there is nothing that '?' could repeat"),
-            ("a|{2}", "there is nothing that '{' could repeat"),
+            ("*a", "'*' has nothing to repeat"),
+            ("(?:a)", "'?' has nothing to repeat"),
+            ("a|{2}", "'{' has nothing to repeat"),
             ("a{x}", "a '{' is not followed by numbers and a '}'"),
             ("a{3,2}", "'{3,2}' has the larger number first"),
             ("[b-a]", "the range 'b-a' is empty"),
             ("[a-c-e]", "a '-' within brackets is neither part of a range nor first or last"),
-            ("[[:word:]]", "there is no class of characters 'word'"),
+            ("[[:word:]]", "unknown character class 'word'"),
             ("(a)\\1", "back-references such as \\1 are not supported"),
         ] {
             assert_eq!(Pattern::parse(pattern).unwrap_err().reason, reason, "{pattern}");

@@ -45,7 +45,7 @@ pub enum TimeErrorKind {
     #[error("it is empty")]
     Missing,
     /// The format is not recognized.
-    #[error("it has none of the known forms")]
+    #[error("its format is not recognized")]
     Unknown,
     /// The year is 0 or too large.
     #[error("'{0}' is not a valid year")]
@@ -94,7 +94,7 @@ pub enum TimeErrorKind {
     #[error("the {0} is invalid")]
     OffTheCalendar(&'static str),
     /// The text does not have the form `R[count]/period`.
-    #[error("it is not 'R', a number or none, '/', and a period")]
+    #[error("it does not have the form R[COUNT]/PERIOD")]
     NotRecurring,
     /// A recurring interval has zero or negative length.
     #[error("its end is not after its start")]

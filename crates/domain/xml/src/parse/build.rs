@@ -68,7 +68,9 @@ impl Builder {
         let scanner = match self.begun {
             None => Scanner::new(text, self.limits)?,
             Some(true) if !text.is_ascii() => {
-                let kind = ParseErrorKind::Encoding("it is not the ASCII that is declared".to_owned());
+                let kind = ParseErrorKind::Encoding(
+                    "ASCII is declared, but the text has other characters".to_owned(),
+                );
                 return Err(Fault { at: 0, kind });
             }
             Some(_) => Scanner::later(text, self.limits),

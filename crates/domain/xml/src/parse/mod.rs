@@ -111,7 +111,7 @@ pub enum ParseErrorKind {
         open: String,
     },
     /// A closing tag where nothing is open.
-    #[error("</{0}> closes nothing")]
+    #[error("</{0}> has no matching start tag")]
     Unopened(String),
     /// A character that XML does not allow.
     #[error("character U+{0:04X} is not allowed in XML")]

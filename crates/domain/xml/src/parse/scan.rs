@@ -221,13 +221,12 @@ impl<'t> Scanner<'t> {
         let target = self.name("the name of a processing instruction")?;
         if target.eq_ignore_ascii_case("xml") {
             let kind = ParseErrorKind::Syntax(
-                "an XML declaration where there can be none: only at the very begin, as <?xml version=..."
-                    .to_owned(),
+                "misplaced XML declaration; it must start the document, as <?xml version=...".to_owned(),
             );
             return Err(Fault { at, kind });
         }
         if !self.blanks() && !self.rest().starts_with(b"?>") {
-            return self.expected("a blank or '?>' after the name of a processing instruction");
+            return self.expected("whitespace or '?>' after the name of a processing instruction");
         }
         self.until("?>", "'?>'")?;
         Ok(Mark::Instruction)
@@ -296,7 +295,7 @@ impl<'t> Scanner<'t> {
                 return if self.take(">") { Ok(InTag::EmptyEnd) } else { self.expected("'>' after '/'") };
             }
             Some(_) if separated => {}
-            _ => return self.expected("a blank, '>' or '/>'"),
+            _ => return self.expected("whitespace, '>' or '/>'"),
         }
         let at = self.at;
         let name = self.name("an attribute, '>' or '/>'")?;
@@ -423,8 +422,9 @@ impl<'t> Scanner<'t> {
             let ascii = encoding.eq_ignore_ascii_case("us-ascii") || encoding.eq_ignore_ascii_case("ascii");
             self.ascii = ascii;
             if ascii && let Some(at) = self.bytes.iter().position(|byte| !byte.is_ascii()) {
-                let kind =
-                    ParseErrorKind::Encoding(format!("encoding=\"{encoding}\" is declared, but this is not"));
+                let kind = ParseErrorKind::Encoding(format!(
+                    "encoding=\"{encoding}\" is declared, but this character is not ASCII"
+                ));
                 return Err(Fault { at, kind });
             }
             if !ascii && !encoding.eq_ignore_ascii_case("utf-8") {

@@ -79,8 +79,7 @@ fn token(text: &str, column: usize, before: Option<&Token>) -> Result<(Token, us
     }
     let length = name_length(text);
     if length == 0 {
-        let found =
-            if first == '$' { "a variable, of which there are none".into() } else { format!("'{first}'") };
+        let found = if first == '$' { "a variable (not supported)".into() } else { format!("'{first}'") };
         return Err(XPathErrorKind::Syntax {
             column,
             expected: "a path, a value or an operator".into(),
@@ -89,7 +88,7 @@ fn token(text: &str, column: usize, before: Option<&Token>) -> Result<(Token, us
     }
     let name = &text[..length];
     if name.split_once(':').is_some_and(|(prefix, _)| prefix != "xml") {
-        let expected = "a name without a prefix, or '::' after an axis (there are no namespaces here)".into();
+        let expected = "a name without a prefix, or '::' after an axis (namespaces are not supported)".into();
         return Err(XPathErrorKind::Syntax { column, expected, found: format!("'{name}'") });
     }
     if after_operand {

@@ -300,7 +300,7 @@ fn refusals_say_where_and_what_was_expected() {
             ("(1)[1]", "error: at character 1: expected a set of nodes, found a number"),
             (
                 "$x",
-                "error: at character 1: expected a path, a value or an operator, found a variable, of which there are none",
+                "error: at character 1: expected a path, a value or an operator, found a variable (not supported)",
             ),
             (
                 "up::x",
@@ -309,7 +309,7 @@ fn refusals_say_where_and_what_was_expected() {
             ("not(1", "error: at character 6: expected ',' or ')', found the end"),
             (
                 "child:cib",
-                "error: at character 1: expected a name without a prefix, or '::' after an axis (there are no namespaces here), found 'child:cib'",
+                "error: at character 1: expected a name without a prefix, or '::' after an axis (namespaces are not supported), found 'child:cib'",
             ),
         ],
     );
