@@ -5,6 +5,32 @@
 //! Every node executes every change itself, and all must get byte-identical results. This crate therefore
 //! follows Pacemaker exactly in which element an operation matches, where new attributes and elements go, and
 //! which changes increment `epoch`.
+//!
+//! ```
+//! use cib::{Context, Operation, Request, Version};
+//! use model::{CompatLevel, WallTime};
+//!
+//! let context = Context {
+//!     compat: CompatLevel::NEWEST,
+//!     feature_set: None,
+//!     last_written: cib::last_written(WallTime::from_secs(0), 0),
+//!     acl: cib::acl::Facts::default(),
+//!     cib_is_valid: false,
+//!     may_go_back: false,
+//!     has_pacemaker_peers: false,
+//! };
+//! let old = cib::empty(context.compat);
+//! let node = xml::parse("<node id='1' uname='node1'/>")?;
+//! let request = Request::new(Operation::Create).section("nodes").input(node);
+//! let outcome = cib::perform(&old, &request, &context)?;
+//! assert_eq!(Version::of(&outcome.cib), Version::new(0, 1, 0));
+//!
+//! // A subscriber gets the same configuration from the patchset.
+//! let patchset = outcome.patch.ok_or("no change")?;
+//! let patched = cib::patch::apply(&old, &patchset, xml::Escaping::Modern)?;
+//! assert_eq!(patched.cib.child("configuration"), outcome.cib.child("configuration"));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod acl;
 mod change;

@@ -4,6 +4,20 @@
 //! The caller supplies the time, node attributes, resource and operation as an [`Input`]; the crate does no
 //! I/O and reads no clock. An evaluation also reports when its result may next change. An invalid rule is
 //! reported and treated as unsatisfied.
+//!
+//! ```
+//! use rules::{DateTime, Input};
+//!
+//! let rule = xml::parse("<rule id='r'><date_expression id='d' operation='lt' end='2030-01-01'/></rule>")?;
+//! let now = DateTime::from_epoch(1_700_000_000, 0); // November 2023
+//! let end = DateTime::parse("2030-01-01", &now)?;
+//!
+//! let evaluation = rules::evaluate(&rule, &Input::at(now));
+//! assert!(evaluation.is_satisfied());
+//! assert_eq!(evaluation.next_change, Some(end));
+//! assert!(!rules::evaluate(&rule, &Input::at(end)).is_satisfied());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod blocks;
 mod check;

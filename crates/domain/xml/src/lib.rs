@@ -4,6 +4,18 @@
 //!
 //! Cloning an [`Element`] copies a pointer, and a change copies only the path from the root to the changed
 //! element. Every clone is therefore an independent snapshot.
+//!
+//! ```
+//! let mut nodes = xml::parse("<nodes><node id='1'/></nodes>")?;
+//! let snapshot = nodes.clone();
+//! nodes.push(xml::Element::new("node").with_attr("id", 2));
+//! assert_eq!(xml::write_compact(&nodes), r#"<nodes><node id="1"/><node id="2"/></nodes>"#);
+//!
+//! let xpath = xml::XPath::parse("//node[@id='2']")?;
+//! assert_eq!(xpath.select(&nodes)?.len(), 1);
+//! assert!(xpath.select(&snapshot)?.is_empty());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod characters;
 mod digest;
