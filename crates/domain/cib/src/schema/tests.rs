@@ -137,7 +137,7 @@ fn wrong_tables_are_refused_with_their_line() {
         ("start = a\na = <a>{ @b: {c ", 2, "expected a word"),
         ("start = a\na = <a>{ @b: /[/ }", 2, "bracket"),
         ("start = a\na = @b", 1, "not a single element"),
-        ("start = a\na = <a>{\n((((((((((((((((((((((((", 3, "too many parentheses"),
+        ("start = a\na = <a>{\n((((((((((((((((((((((((", 3, "parentheses are nested too deeply"),
     ] {
         let outcome = notation::read(text).and_then(|table| {
             let table: &'static Table = Box::leak(Box::new(table));

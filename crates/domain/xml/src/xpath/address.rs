@@ -27,7 +27,7 @@ impl Element {
     /// The address of the element at the end of a path as Pacemaker writes it, in patches and for
     /// `cibadmin --node-path`: the names from the root, each with the `id` where there is one.
     ///
-    /// It is an XPath that selects the element, and nothing else if the ids are unique and elements without one are
+    /// As an XPath, the address selects only this element if IDs are unique and elements without one are
     /// the only ones of their name.
     pub fn address(&self, path: &[usize]) -> Option<String> {
         let mut address = String::new();
