@@ -3,7 +3,7 @@
 
 use crate::acl::{Acl, Note, NoteKind};
 use crate::schema::Issue;
-use crate::upgrade::{Event, Trouble};
+use crate::upgrade::{Event, UpgradeError};
 use crate::{Operation, Version};
 use model::{FeatureSet, LegacyRc};
 use xml::Element;
@@ -115,7 +115,7 @@ pub enum Refusal {
     Unsupported(Operation),
     /// The schema upgrade failed.
     #[error("cannot upgrade the schema: {trouble}")]
-    Upgrade { trouble: Trouble, events: Vec<Event> },
+    Upgrade { trouble: UpgradeError, events: Vec<Event> },
     /// The newest schema is already in use.
     #[error("the schema {0} is the newest")]
     SchemaUnchanged(String),
@@ -158,9 +158,9 @@ impl Refusal {
             Refusal::FeatureSet { .. } => LegacyRc::EPROTONOSUPPORT,
             Refusal::NoSchema => LegacyRc::CIB_CORRUPT,
             Refusal::Upgrade { trouble, .. } => match trouble {
-                Trouble::NoClaim | Trouble::Unknown(_) => LegacyRc::CIB_CORRUPT,
-                Trouble::FollowsNone { .. } => LegacyRc::SCHEMA_VALIDATION,
-                Trouble::Transform(_) => LegacyRc::TRANSFORM_FAILED,
+                UpgradeError::NoClaim | UpgradeError::Unknown(_) => LegacyRc::CIB_CORRUPT,
+                UpgradeError::FollowsNone { .. } => LegacyRc::SCHEMA_VALIDATION,
+                UpgradeError::Transform(_) => LegacyRc::TRANSFORM_FAILED,
             },
             Refusal::Invalid { .. } => LegacyRc::SCHEMA_VALIDATION,
             Refusal::Denied { .. } => LegacyRc::EACCES,

@@ -11,18 +11,18 @@
     reason = "a test fails by panicking"
 )]
 
-#[path = "verdicts/chance.rs"]
-mod chance;
 #[path = "verdicts/damage.rs"]
 mod damage;
 #[path = "verdicts/examples.rs"]
 #[allow(dead_code, reason = "names are for the other tests")]
 mod examples;
+#[path = "verdicts/prng.rs"]
+mod prng;
 
-use chance::Chance;
 use cib::{CallOptions, Context, Operation, Outcome, Refusal, Request, Version, patch, perform, schema};
 use damage::Damager;
 use examples::Example;
+use prng::Prng;
 use xml::{Element, Escaping, digest_v2};
 
 fn digest(cib: &Element) -> String {
@@ -70,24 +70,23 @@ impl Ground {
         Ground { damager: Damager::new(&examples), examples, valid }
     }
 
-    fn cib(&self, chance: &mut Chance) -> Element {
-        self.examples[*chance.pick(&self.valid)].tree.clone()
+    fn cib(&self, prng: &mut Prng) -> Element {
+        self.examples[*prng.pick(&self.valid)].tree.clone()
     }
 
     /// Returns a random request, usually built from a mutated copy of the CIB.
-    fn request(&self, cib: &Element, chance: &mut Chance) -> Request {
+    fn request(&self, cib: &Element, prng: &mut Prng) -> Request {
         // As it is read: text between elements is no part of a CIB.
-        let damaged =
-            |chance: &mut Chance| xml::parse(&self.damager.damage(cib, chance).to_string()).unwrap();
-        let wanted = if chance.one_in(4) { cib.clone() } else { damaged(chance) };
-        let section = *chance.pick(&["resources", "constraints", "crm_config", "nodes", "configuration"]);
+        let damaged = |prng: &mut Prng| xml::parse(&self.damager.damage(cib, prng).to_string()).unwrap();
+        let wanted = if prng.one_in(4) { cib.clone() } else { damaged(prng) };
+        let section = *prng.pick(&["resources", "constraints", "crm_config", "nodes", "configuration"]);
         let part =
             cib::find_section(&wanted, Some(section)).cloned().unwrap_or_else(|| Element::new(section));
         let elements: Vec<&Element> = part.elements().collect();
-        let element = (!elements.is_empty()).then(|| (*chance.pick(&elements)).clone());
+        let element = (!elements.is_empty()).then(|| (*prng.pick(&elements)).clone());
         let xpath =
             |element: &Element| format!("//{}[@id='{}']", element.name(), element.id().unwrap_or("-"));
-        let request = match (chance.below(9), element) {
+        let request = match (prng.below(9), element) {
             (0, _) => Request::new(Operation::Replace).section(section).input(part),
             (1, _) => {
                 Request::new(Operation::Modify).section(section).input(part).with(CallOptions::CAN_CREATE)
@@ -106,20 +105,19 @@ impl Ground {
             }
             (4, Some(element)) => {
                 let mut fresh = element;
-                fresh.set_attr("id", format!("fresh-{}", chance.below(1_000)));
+                fresh.set_attr("id", format!("fresh-{}", prng.below(1_000)));
                 Request::new(Operation::Create).section(section).input(fresh)
             }
             (5, Some(element)) => Request::new(Operation::Delete).xpath(&xpath(&element)),
             (6, Some(element)) => Request::new(Operation::Replace).xpath(&xpath(&element)).input(element),
             (7, Some(element)) => Request::new(Operation::Modify).section(section).input(element),
             _ => {
-                let state = Element::new("node_state")
-                    .with_attr("id", chance.below(5))
-                    .with_attr("x", chance.below(3));
+                let state =
+                    Element::new("node_state").with_attr("id", prng.below(5)).with_attr("x", prng.below(3));
                 Request::new(Operation::Modify).section("status").input(state).with(CallOptions::CAN_CREATE)
             }
         };
-        if chance.one_in(5) { request.with(CallOptions::SCORE_UPDATE) } else { request }
+        if prng.one_in(5) { request.with(CallOptions::SCORE_UPDATE) } else { request }
     }
 }
 
@@ -168,15 +166,15 @@ fn command(request: &Request) -> Element {
 #[test]
 fn one_by_one_and_in_a_transaction_are_the_same() {
     let ground = Ground::new();
-    let mut chance = Chance::new(31);
+    let mut prng = Prng::new(31);
     let (mut done, mut refused, mut steps) = (0, 0, 0);
     for number in 0..350 {
-        let before = ground.cib(&mut chance);
+        let before = ground.cib(&mut prng);
         let mut requests = Vec::new();
         let mut now = before.clone();
         let mut ended = Ok(());
-        for _ in 0..=chance.below(4) {
-            let request = ground.request(&now, &mut chance);
+        for _ in 0..=prng.below(4) {
+            let request = ground.request(&now, &mut prng);
             let result = run(&now, &request);
             requests.push(request);
             match result {
@@ -210,12 +208,12 @@ fn one_by_one_and_in_a_transaction_are_the_same() {
 #[test]
 fn a_patch_from_any_configuration_to_any_other_leads_there() {
     let ground = Ground::new();
-    let mut chance = Chance::new(32);
+    let mut prng = Prng::new(32);
     for number in 0..800 {
-        let old = ground.cib(&mut chance);
+        let old = ground.cib(&mut prng);
         let mut new = old.clone();
-        for _ in 0..=chance.below(3) {
-            new = ground.damager.damage(&new, &mut chance);
+        for _ in 0..=prng.below(3) {
+            new = ground.damager.damage(&new, &mut prng);
         }
         // Texts are no part of a CIB that was read.
         let new = with_version_of(xml::parse(&new.to_string()).unwrap(), &old);
@@ -272,7 +270,7 @@ fn without_resources(cib: &Element) -> Element {
 #[test]
 fn users_change_what_they_may_and_nothing_else() {
     let ground = Ground::new();
-    let mut chance = Chance::new(33);
+    let mut prng = Prng::new(33);
     let cibs: Vec<Element> = ground
         .valid
         .iter()
@@ -282,8 +280,8 @@ fn users_change_what_they_may_and_nothing_else() {
     assert!(!cibs.is_empty());
     let (mut allowed, mut denied) = (0, 0);
     for number in 0..800 {
-        let cib = chance.pick(&cibs);
-        let request = ground.request(cib, &mut chance);
+        let cib = prng.pick(&cibs);
+        let request = ground.request(cib, &mut prng);
         // The result for root determines which access is needed.
         let Ok(outcome) = run(cib, &request) else { continue };
         let as_user = |user: &str| {

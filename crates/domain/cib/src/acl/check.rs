@@ -52,9 +52,9 @@ pub(crate) fn check(acl: &Acl, old: &Element, new: &Element, change: &Change) ->
         made: Vec::new(),
     };
     for place in removed.iter().chain(written) {
-        checker.take_write_at(old, place);
+        checker.require_write_at(old, place);
     }
-    checker.pair(At::root(old), At::root(new), Judged::default());
+    checker.pair(At::root(old), At::root(new), ChangeRights::default());
     checker.finishing = true;
     for (made, rights) in std::mem::take(&mut checker.made) {
         checker.creation(made, rights);
@@ -100,7 +100,7 @@ impl<'a> At<'a> {
 
 /// The rights to existing content, and the rights to content created below it (from all applicable marks).
 #[derive(Clone, Copy, Default)]
-struct Judged {
+struct ChangeRights {
     present: Rights,
     made: Rights,
 }
@@ -139,7 +139,7 @@ impl<'a> Checker<'a> {
     }
 
     // Recursion is bounded by the depth that the parser accepts.
-    fn pair(&mut self, old_at: At<'a>, new_at: At<'a>, above: Judged) {
+    fn pair(&mut self, old_at: At<'a>, new_at: At<'a>, above: ChangeRights) {
         let (Some(old), Some(new)) = (old_at.element(), new_at.element()) else { return };
         if old.ptr_eq(new) {
             return;
@@ -152,7 +152,7 @@ impl<'a> Checker<'a> {
             (Some(_), true) => (after, after),
             (Some(_), false) => (before | after, before | after),
         };
-        let judged = Judged { present: above.present.below(present), made: above.made.below(made) };
+        let judged = ChangeRights { present: above.present.below(present), made: above.made.below(made) };
         self.attributes(old, new, &new_at, judged.present);
         self.children(&old_at, &new_at, judged);
     }
@@ -160,21 +160,21 @@ impl<'a> Checker<'a> {
     fn attributes(&mut self, old: &Element, new: &Element, at: &At<'a>, rights: Rights) {
         for attribute in old.attributes() {
             match new.attr(attribute.name()) {
-                None => self.take_write(at, None, rights),
+                None => self.require_write(at, None, rights),
                 Some(value) if value != attribute.value() => {
-                    self.take_write(at, Some(attribute.name()), rights)
+                    self.require_write(at, Some(attribute.name()), rights)
                 }
                 Some(_) => {}
             }
         }
         for attribute in new.attributes() {
             if old.attr(attribute.name()).is_none() {
-                self.take_write(at, Some(attribute.name()), rights);
+                self.require_write(at, Some(attribute.name()), rights);
             }
         }
     }
 
-    fn children(&mut self, old_at: &At<'a>, new_at: &At<'a>, judged: Judged) {
+    fn children(&mut self, old_at: &At<'a>, new_at: &At<'a>, judged: ChangeRights) {
         let (Some(old), Some(new)) = (old_at.element(), new_at.element()) else { return };
         let pairs = self.pairs(old, new, &old_at.path);
         // Skip the unchanged prefix and suffix.
@@ -183,7 +183,7 @@ impl<'a> Checker<'a> {
             match (node, pairs.new_of_old.get(&index)) {
                 (_, None) if self.is_removed(&old_at.path, index) => {}
                 (Node::Element(child), None) => self.removal(old_at.below(index, child), new_at, judged),
-                (Node::Comment(_), None) => self.take_write_of_comment(new_at, judged.present),
+                (Node::Comment(_), None) => self.require_comment_write(new_at, judged.present),
                 (Node::Element(child), Some(&place)) => {
                     let now = new.children().get(place).and_then(Node::element);
                     if let Some(now) = now.filter(|now| !now.ptr_eq(child)) {
@@ -210,21 +210,21 @@ impl<'a> Checker<'a> {
     }
 
     /// Requires write access to the node at `place` in the old tree.
-    fn take_write_at(&mut self, old: &'a Element, place: &[usize]) {
+    fn require_write_at(&mut self, old: &'a Element, place: &[usize]) {
         let mut at = At::root(old);
         let mut rights = Rights::default().below(self.old_marks.on(&at.chain, &at.path));
         for &index in place {
             match at.element().and_then(|element| element.children().get(index)) {
                 Some(Node::Element(child)) => at = at.below(index, child),
-                Some(Node::Comment(_)) => return self.take_write_of_comment(&at, rights),
+                Some(Node::Comment(_)) => return self.require_comment_write(&at, rights),
                 Some(Node::Text(_)) | None => return,
             }
             rights = rights.below(self.old_marks.on(&at.chain, &at.path));
         }
-        self.take_write(&at, None, rights);
+        self.require_write(&at, None, rights);
     }
 
-    fn removal(&mut self, old_at: At<'a>, new_parent: &At<'a>, judged: Judged) {
+    fn removal(&mut self, old_at: At<'a>, new_parent: &At<'a>, judged: ChangeRights) {
         let mark = if self.in_place() {
             self.old_marks.on(&old_at.chain, &old_at.path)
         } else {
@@ -233,7 +233,7 @@ impl<'a> Checker<'a> {
             chain.extend(old_at.element());
             self.new_marks.on_pattern(&chain) | self.old_marks.on_found(&old_at.path)
         };
-        self.take_write(&old_at, None, judged.present.below(mark));
+        self.require_write(&old_at, None, judged.present.below(mark));
     }
 
     fn creation(&mut self, made: Made<'a>, above: Rights) {
@@ -246,7 +246,7 @@ impl<'a> Checker<'a> {
         if self.merged && self.acl.is_empty() {
             // A user without any permission cannot set attributes, even on scaffolding.
             for attribute in element.attributes() {
-                self.take_write(&at, Some(attribute.name()), rights);
+                self.require_write(&at, Some(attribute.name()), rights);
             }
         }
         let described = || described(element.name(), element.id());
@@ -257,7 +257,7 @@ impl<'a> Checker<'a> {
             self.note(NoteKind::Creation, || format!("ACLs allow creation of {}", described()));
         } else {
             if !self.is_repetition() {
-                self.take_write(&at, None, rights);
+                self.require_write(&at, None, rights);
                 self.note(NoteKind::Creation, || format!("ACLs disallow creation of {}", described()));
             }
             return;
@@ -275,7 +275,7 @@ impl<'a> Checker<'a> {
         if !format!("{}/comment", parent.address()).contains("/acls/") {
             self.note(NoteKind::Creation, || scaffolding(&described("comment", None)));
         } else if !self.is_repetition() {
-            self.take_write_of_comment(parent, above);
+            self.require_comment_write(parent, above);
         }
     }
 
@@ -284,13 +284,13 @@ impl<'a> Checker<'a> {
         self.finishing && !self.in_place()
     }
 
-    fn take_write_of_comment(&mut self, parent: &At<'a>, rights: Rights) {
+    fn require_comment_write(&mut self, parent: &At<'a>, rights: Rights) {
         let address = || format!("{}/comment", parent.address());
         self.decide(address, rights.below(Mark::default()).write);
     }
 
     /// Records a denial unless the element is writable.
-    fn take_write(&mut self, at: &At<'a>, attribute: Option<&str>, rights: Rights) {
+    fn require_write(&mut self, at: &At<'a>, attribute: Option<&str>, rights: Rights) {
         let suffix = attribute.map(|name| format!("[@{name}]")).unwrap_or_default();
         self.decide(|| at.address() + &suffix, rights.write);
     }
@@ -299,7 +299,7 @@ impl<'a> Checker<'a> {
         let why = match verdict {
             _ if self.acl.is_empty() => "Lack of ",
             Verdict::Allowed => return,
-            Verdict::Unsaid => "Default ",
+            Verdict::Unspecified => "Default ",
             Verdict::Denied => "",
             Verdict::ParentDenied => "Parent ",
         };

@@ -33,7 +33,7 @@ impl BitOr for Mark {
 pub(super) enum Verdict {
     /// No permission applies to the element or its ancestors.
     #[default]
-    Unsaid,
+    Unspecified,
     Allowed,
     /// Denied on the element itself.
     Denied,

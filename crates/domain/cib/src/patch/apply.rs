@@ -3,11 +3,11 @@
 //!
 //! The first pass deletes and modifies in patchset order, and moves each moved node to the end of its
 //! siblings. The second inserts created and moved nodes in order of position. Small patchsets edit the tree
-//! directly (`few`); large ones use an index (`many`). The results are identical.
+//! directly (`direct`); large ones use an index (`indexed`). The results are identical.
 
+use super::direct::{self, DirectPatcher};
 use super::error::PatchError;
-use super::few::{self, Few};
-use super::many::Many;
+use super::indexed::IndexedPatcher;
 use super::steps::{self, Step};
 use crate::Version;
 use crate::path::Path;
@@ -103,9 +103,9 @@ fn apply_ordered(
 ) -> Result<Applied, PatchError> {
     let changes = changes(patch).count();
     let applied = if changes > FEW {
-        Many::new(cib, order).apply(patch)?
+        IndexedPatcher::new(cib, order).apply(patch)?
     } else {
-        Few::new(cib, order).apply(patch)?
+        DirectPatcher::new(cib, order).apply(patch)?
     };
     if let Some(expected) = patch.attr("digest") {
         let found = digest_v2(&applied.cib, escaping);
@@ -236,8 +236,8 @@ pub(crate) fn places(cib: &Element, patch: &Element) -> (Vec<Path>, Vec<Path>) {
     for (index, element) in changes(patch) {
         let Ok(change) = Change::read(index, element) else { continue };
         match change.operation {
-            "delete" => deleted.extend(few::find(cib, &change.steps, change.comment_position())),
-            "modify" => modified.extend(few::find(cib, &change.steps, None)),
+            "delete" => deleted.extend(direct::find(cib, &change.steps, change.comment_position())),
+            "modify" => modified.extend(direct::find(cib, &change.steps, None)),
             _ => {}
         }
     }

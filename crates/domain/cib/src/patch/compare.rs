@@ -20,7 +20,7 @@ pub(super) fn attributes<'a>(old: &'a Element, new: &'a Element) -> Vec<AttrChan
     }
     let kept: Vec<usize> =
         new.attributes().iter().filter_map(|attribute| old.attributes().position(attribute.name())).collect();
-    let mut unmoved = longest_rising(&kept).into_iter();
+    let mut unmoved = longest_increasing(&kept).into_iter();
     let mut changes = Vec::new();
     for attribute in new.attributes() {
         let (name, value) = (attribute.name().as_str(), attribute.value());
@@ -43,12 +43,12 @@ pub(super) struct Children {
     /// The old positions of deleted children, ascending.
     pub deleted: Vec<usize>,
     /// The new position and origin of each child that may have changed, ascending. All others are untouched.
-    pub changed: Vec<(usize, Fate)>,
+    pub changed: Vec<(usize, ChildChange)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    Made,
+pub(super) enum ChildChange {
+    Created,
     Kept { old: usize },
     Moved { old: usize },
 }
@@ -67,14 +67,14 @@ pub(super) fn children(old: &Element, new: &Element) -> Children {
         return Children { deleted: Vec::new(), changed };
     }
     let middle = Span::of(old, new, begin..old_end, begin..new_end);
-    if middle.may_be_taken_for(old, [0..begin, old_end..old.children().len()]) {
+    if middle.is_ambiguous_with(old, [0..begin, old_end..old.children().len()]) {
         return Span::of(old, new, 0..old.children().len(), 0..new.children().len()).compared();
     }
     middle.compared()
 }
 
 /// Fast path: returns the changed children if they are few and each keeps a unique name and ID.
-fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Option<Vec<(usize, Fate)>> {
+fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Option<Vec<(usize, ChildChange)>> {
     if old.children().len() != new.children().len() {
         return None;
     }
@@ -86,7 +86,7 @@ fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Optio
         if changed.len() == FEW || !same || others.into_iter().any(|others| may_be_at(new, others, after)) {
             return None;
         }
-        changed.push((at, Fate::Kept { old: at }));
+        changed.push((at, ChildChange::Kept { old: at }));
     }
     Some(changed)
 }
@@ -119,7 +119,7 @@ impl<'a> Span<'a> {
     }
 
     /// Whether a path to a child in the span could match one outside it.
-    fn may_be_taken_for(&self, parent: &Element, others: [Range<usize>; 2]) -> bool {
+    fn is_ambiguous_with(&self, parent: &Element, others: [Range<usize>; 2]) -> bool {
         if self.elements().nth(FEW).is_none() {
             return self
                 .elements()
@@ -138,11 +138,10 @@ impl<'a> Span<'a> {
     fn compared(self) -> Children {
         let families = Families::of(self);
         let first = families.matched(true);
-        let ambiguous_moved = first
-            .changed
-            .iter()
-            .zip(&families.span.new)
-            .any(|((_, fate), node)| matches!(fate, Fate::Moved { .. }) && families.is_ambiguous(node));
+        let ambiguous_moved =
+            first.changed.iter().zip(&families.span.new).any(|((_, child_change), node)| {
+                matches!(child_change, ChildChange::Moved { .. }) && families.is_ambiguous(node)
+            });
         if ambiguous_moved { families.matched(false) } else { first }
     }
 }
@@ -234,20 +233,21 @@ impl<'a> Families<'a> {
             }
         }
         let olds: Vec<usize> = pairs.iter().filter_map(|old| *old).collect();
-        let mut unmoved = longest_rising(&olds).into_iter();
-        let fates = pairs.iter().map(|pair| match pair {
-            None => Fate::Made,
-            Some(old) if unmoved.next() == Some(true) => Fate::Kept { old: *old },
-            Some(old) => Fate::Moved { old: *old },
+        let mut unmoved = longest_increasing(&olds).into_iter();
+        let child_changes = pairs.iter().map(|pair| match pair {
+            None => ChildChange::Created,
+            Some(old) if unmoved.next() == Some(true) => ChildChange::Kept { old: *old },
+            Some(old) => ChildChange::Moved { old: *old },
         });
-        let changed = fates.enumerate().map(|(at, fate)| (at + begin, fate)).collect();
+        let changed =
+            child_changes.enumerate().map(|(at, child_change)| (at + begin, child_change)).collect();
         let gone = kept_old.iter().enumerate().filter(|(_, kept)| !**kept);
         Children { deleted: gone.map(|(at, _)| at + begin).collect(), changed }
     }
 }
 
 /// Marks the members of a longest increasing subsequence, chosen deterministically.
-fn longest_rising(numbers: &[usize]) -> Vec<bool> {
+fn longest_increasing(numbers: &[usize]) -> Vec<bool> {
     if numbers.is_sorted() {
         return vec![true; numbers.len()];
     }
@@ -280,12 +280,12 @@ mod tests {
 
     #[test]
     fn as_few_as_possible_move() {
-        let moved = |numbers: &[usize]| longest_rising(numbers).iter().filter(|stays| !**stays).count();
+        let moved = |numbers: &[usize]| longest_increasing(numbers).iter().filter(|stays| !**stays).count();
         assert_eq!(moved(&[0, 1, 2]), 0);
         assert_eq!(moved(&[1, 2, 0]), 1);
         assert_eq!(moved(&[3, 2, 1, 0]), 3);
         assert_eq!(moved(&[0, 4, 1, 2, 3]), 1);
-        assert_eq!(longest_rising(&[]), Vec::<bool>::new());
+        assert_eq!(longest_increasing(&[]), Vec::<bool>::new());
     }
 
     #[test]
@@ -302,7 +302,7 @@ mod tests {
         let old = xml::parse("<p><a id='1'/><a/></p>").unwrap();
         let new = xml::parse("<p><a id='1'/></p>").unwrap();
         let children = children(&old, &new);
-        assert_eq!((children.deleted, children.changed), (vec![0, 1], vec![(0, Fate::Made)]));
+        assert_eq!((children.deleted, children.changed), (vec![0, 1], vec![(0, ChildChange::Created)]));
     }
 
     #[test]
@@ -312,7 +312,7 @@ mod tests {
         let mut new = old.clone();
         new.child_with_id_mut("a", "50").unwrap().set_attr("x", 1);
         let seen = children(&old, &new);
-        assert_eq!(seen.changed, [(50, Fate::Kept { old: 50 })]);
+        assert_eq!(seen.changed, [(50, ChildChange::Kept { old: 50 })]);
         // A second one of that name and id far away changes that: no path can tell them apart.
         new.push(Element::new("a").with_attr("id", 50));
         let mut old = old.clone();

@@ -131,7 +131,7 @@ fn changed_attributes(old: &Element, new: &Element, order: AttributeOrder) -> Ve
     if order == AttributeOrder::Ignored || old.attributes() == new.attributes() {
         return set;
     }
-    let (mut olds, mut news) = (Places::up_to(old.attributes().iter().count()), Places::up_to(set.len()));
+    let (mut olds, mut news) = (RankSet::up_to(old.attributes().iter().count()), RankSet::up_to(set.len()));
     for (old_at, attribute) in old.attributes().iter().enumerate() {
         let Some(new_at) = new.attributes().position(attribute.name()) else { continue };
         if set.get(new_at) == Some(&true) || olds.before(old_at) == news.before(new_at) {
@@ -146,7 +146,7 @@ fn changed_attributes(old: &Element, new: &Element, order: AttributeOrder) -> Ve
 }
 
 /// Drops a moved item from the list in which it comes later, so that the items it passed count as unmoved.
-fn pass_over(olds: &mut Places, old_at: usize, news: &mut Places, new_at: usize) {
+fn pass_over(olds: &mut RankSet, old_at: usize, news: &mut RankSet, new_at: usize) {
     if olds.before(old_at) > news.before(new_at) { olds.remove(old_at) } else { news.remove(new_at) }
 }
 
@@ -192,7 +192,7 @@ impl Pairs {
     /// For every new child, whether it moved among those that stayed.
     fn moved(&self) -> Vec<bool> {
         let (mut olds, mut news) =
-            (Places::up_to(self.new_of_old.len()), Places::up_to(self.old_of_new.len()));
+            (RankSet::up_to(self.new_of_old.len()), RankSet::up_to(self.old_of_new.len()));
         for (at, _) in self.new_of_old.iter().enumerate().filter(|(_, pair)| pair.is_none()) {
             olds.remove(at);
         }
@@ -212,15 +212,15 @@ impl Pairs {
 }
 
 /// A set of positions with removal and rank queries in O(log n).
-struct Places {
+struct RankSet {
     /// A Fenwick tree: entry `n` counts what is left of the last `n & -n` places up to the `n`-th.
     counts: Vec<usize>,
     left: Vec<bool>,
 }
 
-impl Places {
-    fn up_to(len: usize) -> Places {
-        Places { counts: (0..=len).map(|n| n & n.wrapping_neg()).collect(), left: vec![true; len] }
+impl RankSet {
+    fn up_to(len: usize) -> RankSet {
+        RankSet { counts: (0..=len).map(|n| n & n.wrapping_neg()).collect(), left: vec![true; len] }
     }
 
     fn before(&self, place: usize) -> usize {

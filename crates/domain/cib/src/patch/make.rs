@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Creates the patchset between two trees.
 
-use super::compare::{self, AttrChange, Fate};
+use super::compare::{self, AttrChange, ChildChange};
 use super::steps;
 use crate::version::FIELDS;
 use xml::{Element, Escaping, Node, digest_v2};
@@ -83,9 +83,9 @@ impl Maker {
         }
         let children = compare::children(old, new);
         self.deleted(old, &children.deleted, path)?;
-        for &(position, fate) in &children.changed {
+        for &(position, child_change) in &children.changed {
             if let Some(node) = new.children().get(position) {
-                self.child(old, node, fate, position, path)?;
+                self.child(old, node, child_change, position, path)?;
             }
         }
         Ok(())
@@ -95,17 +95,17 @@ impl Maker {
         &mut self,
         old: &Element,
         node: &Node,
-        fate: Fate,
+        child_change: ChildChange,
         position: usize,
         parent: &str,
     ) -> Result<(), Unaddressable> {
-        let (old_at, moved) = match fate {
-            Fate::Made => {
+        let (old_at, moved) = match child_change {
+            ChildChange::Created => {
                 self.create(node, position, parent);
                 return Ok(());
             }
-            Fate::Kept { old } => (old, false),
-            Fate::Moved { old } => (old, true),
+            ChildChange::Kept { old } => (old, false),
+            ChildChange::Moved { old } => (old, true),
         };
         // Comments that stay are equal.
         let (Some(Node::Element(before)), Node::Element(after)) = (old.children().get(old_at), node) else {

@@ -8,11 +8,11 @@
 mod apply;
 mod compare;
 mod describe;
+mod direct;
 mod error;
-mod few;
+mod indexed;
 mod listed;
 mod make;
-mod many;
 mod ranked;
 mod steps;
 

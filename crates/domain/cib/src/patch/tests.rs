@@ -2,8 +2,8 @@
 //! Tests that direct and indexed application give the same result for any patchset.
 
 use super::apply::Order;
-use super::few::Few;
-use super::many::Many;
+use super::direct::DirectPatcher;
+use super::indexed::IndexedPatcher;
 use super::{apply_unversioned, make};
 use proptest::prelude::*;
 use xml::{Element, Escaping, Node};
@@ -59,17 +59,17 @@ proptest! {
         let Some(patch) = make(&old, &new) else { return Ok(()) };
         let patch = how.map_or(patch.clone(), |how| damaged(&patch, which, how));
         for order in [Order::AsPatched, Order::AsBefore] {
-            let few = Few::new(&old, order).apply(&patch);
-            let many = Many::new(&old, order).apply(&patch);
-            match (few, many) {
-                (Ok(few), Ok(many)) => {
-                    prop_assert_eq!(&few.cib, &many.cib, "{}", patch);
-                    prop_assert_eq!((few.changed, few.configuration_changed), (many.changed, many.configuration_changed));
+            let direct = DirectPatcher::new(&old, order).apply(&patch);
+            let indexed = IndexedPatcher::new(&old, order).apply(&patch);
+            match (direct, indexed) {
+                (Ok(direct), Ok(indexed)) => {
+                    prop_assert_eq!(&direct.cib, &indexed.cib, "{}", patch);
+                    prop_assert_eq!((direct.changed, direct.configuration_changed), (indexed.changed, indexed.configuration_changed));
                     if how.is_none() && order == Order::AsPatched {
-                        prop_assert_eq!(&few.cib, &new);
+                        prop_assert_eq!(&direct.cib, &new);
                     }
                 }
-                (few, many) => prop_assert_eq!(few.map(|done| done.cib), many.map(|done| done.cib), "{}", patch),
+                (direct, indexed) => prop_assert_eq!(direct.map(|done| done.cib), indexed.map(|done| done.cib), "{}", patch),
             }
         }
     }

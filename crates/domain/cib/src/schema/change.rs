@@ -8,7 +8,7 @@
 use super::compiled::{Compiled, CompiledKind};
 use super::datatype::trimmed;
 use super::grammar::KindId;
-use super::machine::{Machine, State, Taken};
+use super::machine::{AttributeMatch, Machine, State};
 use super::validator::MAX_DEPTH;
 use std::collections::{BTreeMap, VecDeque};
 use xml::{Element, Node};
@@ -113,8 +113,8 @@ impl<'a> Walk<'a, '_> {
         for attribute in new.attributes() {
             let (name, value) = (attribute.name().as_str(), attribute.value());
             match self.machine.attribute_of(kind, state, name, value, self.compiled) {
-                Taken::Fit(_, next) => state = next,
-                Taken::Unfit(_) | Taken::Misplaced => return None,
+                AttributeMatch::Fit(_, next) => state = next,
+                AttributeMatch::Unfit(_) | AttributeMatch::Misplaced => return None,
             }
         }
         self.came.extend(marks(new, kind, self.compiled));

@@ -135,12 +135,12 @@ impl fmt::Display for Datatype {
             Datatype::IdRef => f.write_str("the id of an element in the CIB"),
             Datatype::Integer(integer) => integer.fmt(f),
             Datatype::Boolean => f.write_str("true or false"),
-            Datatype::Words(words) | Datatype::Exactly(words) => f.write_str(&super::words::either(words)),
-            Datatype::NotWords(words) => write!(f, "anything but {}", super::words::either(words)),
+            Datatype::Words(words) | Datatype::Exactly(words) => f.write_str(&super::suggest::either(words)),
+            Datatype::NotWords(words) => write!(f, "anything but {}", super::suggest::either(words)),
             Datatype::Matching(expression) => write!(f, "a value matching {}", expression.text),
-            Datatype::OneOf(types) => {
-                f.write_str(&super::words::either(&types.iter().map(ToString::to_string).collect::<Vec<_>>()))
-            }
+            Datatype::OneOf(types) => f.write_str(&super::suggest::either(
+                &types.iter().map(ToString::to_string).collect::<Vec<_>>(),
+            )),
         }
     }
 }

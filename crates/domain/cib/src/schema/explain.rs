@@ -7,8 +7,8 @@ use super::datatype::Datatype;
 use super::grammar::{AttributeKind, Grammar, KindId};
 use super::issue::{Hint, Problem, Wanted, short};
 use super::machine::{Machine, Missing, State};
+use super::suggest::{either, nearest};
 use super::version::SchemaVersion;
-use super::words::{either, nearest};
 use std::collections::BTreeSet;
 
 /// Longer values are in no enumeration, and are not checked against other schema versions.
@@ -93,7 +93,7 @@ impl Explainer<'_> {
     /// Describes an attribute that is not allowed, given the preceding ones.
     pub fn misplaced_attribute(&mut self, kind: KindId, state: State, name: &str) -> Problem {
         let free = self.compiled.kind(kind).free.iter().map(|(_, attribute)| *attribute);
-        let bound = self.machine.attributes_to_come(state);
+        let bound = self.machine.allowed_attributes(state);
         let to_come: BTreeSet<&str> =
             bound.into_iter().chain(free).map(|id| self.grammar().attributes[id].name).collect();
         let expected: Vec<String> = to_come.into_iter().map(str::to_owned).collect();
@@ -112,7 +112,7 @@ impl Explainer<'_> {
     /// Describes a value that is not allowed, given the preceding attributes.
     pub fn bad_value(&mut self, kind: KindId, state: State, name: &str, value: &str) -> Problem {
         let free = self.compiled.kind(kind).free.iter().map(|(_, attribute)| *attribute);
-        let candidates = self.machine.attributes_to_come(state).into_iter().chain(free);
+        let candidates = self.machine.allowed_attributes(state).into_iter().chain(free);
         let datatypes: Vec<&Datatype> = candidates
             .map(|id| &self.grammar().attributes[id])
             .filter(|attribute| attribute.name == name)

@@ -126,7 +126,7 @@ fn listed(words: &[String]) -> String {
         count if count > MAX_LISTED => {
             format!("{} and {} others", words[..MAX_LISTED].join(", "), count - MAX_LISTED)
         }
-        _ => super::words::either(words),
+        _ => super::suggest::either(words),
     }
 }
 

@@ -45,7 +45,7 @@ struct AttributeStep {
 
 /// The result of matching an attribute.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Taken {
+pub(super) enum AttributeMatch {
     /// The attribute is not allowed.
     Misplaced,
     /// The value is invalid. Validation continues from this state, as if it were valid.
@@ -112,19 +112,19 @@ impl Machine {
         name: &str,
         value: &str,
         compiled: &Compiled,
-    ) -> Taken {
-        let Some(name) = compiled.names.find(name) else { return Taken::Misplaced };
+    ) -> AttributeMatch {
+        let Some(name) = compiled.names.find(name) else { return AttributeMatch::Misplaced };
         match kind.free.iter().find(|(free, _)| *free == name) {
             Some((_, free)) if compiled.grammar.attributes[*free].datatype.admits(value) => {
-                Taken::Fit(*free, state)
+                AttributeMatch::Fit(*free, state)
             }
-            Some(_) => Taken::Unfit(state),
+            Some(_) => AttributeMatch::Unfit(state),
             None => self.attribute(state, name, value, compiled),
         }
     }
 
     /// Consumes an attribute that is not in `CompiledKind::free`.
-    fn attribute(&mut self, state: State, name: NameId, value: &str, compiled: &Compiled) -> Taken {
+    fn attribute(&mut self, state: State, name: NameId, value: &str, compiled: &Compiled) -> AttributeMatch {
         let at = match self.known[state].attributes.iter().position(|step| step.name == name) {
             Some(at) => at,
             None => {
@@ -148,7 +148,7 @@ impl Machine {
             fits = (1 << step.candidates.len()) - 1;
         }
         if fits == 0 {
-            return Taken::Misplaced;
+            return AttributeMatch::Misplaced;
         }
         let next = match step.next.iter().find(|(mask, _)| *mask == fits) {
             Some((_, next)) => *next,
@@ -161,8 +161,8 @@ impl Machine {
             }
         };
         match what {
-            Some(what) if !unfit => Taken::Fit(what, next),
-            _ => Taken::Unfit(next),
+            Some(what) if !unfit => AttributeMatch::Fit(what, next),
+            _ => AttributeMatch::Unfit(next),
         }
     }
 
@@ -180,7 +180,7 @@ impl Machine {
     }
 
     /// Returns the state as if all missing attributes were present, for error recovery.
-    pub fn forgiven(&mut self, state: State) -> State {
+    pub fn assume_attributes(&mut self, state: State) -> State {
         self.replace_attributes(state, EMPTY)
     }
 
@@ -218,7 +218,7 @@ impl Machine {
     }
 
     /// Returns the attributes that are still allowed, including alternatives.
-    pub fn attributes_to_come(&self, state: State) -> BTreeSet<AttributeId> {
+    pub fn allowed_attributes(&self, state: State) -> BTreeSet<AttributeId> {
         let mut found = BTreeSet::new();
         self.collect_attributes(state, &mut found);
         found

@@ -14,10 +14,10 @@ mod machine;
 mod ncname;
 mod notation;
 mod rng;
+mod suggest;
 mod table;
 mod validator;
 mod version;
-mod words;
 
 #[cfg(test)]
 mod tests;

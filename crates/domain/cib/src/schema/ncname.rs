@@ -6,7 +6,7 @@
 /// Whether `text` is an NCName.
 pub(super) fn is_ncname(text: &str) -> bool {
     let mut characters = text.chars();
-    characters.next().is_some_and(begins) && characters.all(goes_on)
+    characters.next().is_some_and(begins) && characters.all(is_name_char)
 }
 
 fn begins(character: char) -> bool {
@@ -16,7 +16,7 @@ fn begins(character: char) -> bool {
     is_in(&LETTERS, character)
 }
 
-fn goes_on(character: char) -> bool {
+fn is_name_char(character: char) -> bool {
     if character.is_ascii() {
         return character.is_ascii_alphanumeric() || matches!(character, '_' | '-' | '.');
     }

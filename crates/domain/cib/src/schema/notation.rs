@@ -141,7 +141,7 @@ impl<'a> Reader<'a> {
         } else {
             self.abouts.clear();
             let mut body = self.choice()?;
-            self.tell(&mut body);
+            self.attach_docs(&mut body);
             let definition = Definition { parameters, body, line };
             table.definitions.insert(name.to_owned(), definition).is_some()
         };
@@ -153,13 +153,13 @@ impl<'a> Reader<'a> {
 
     /// Attaches documentation to patterns. This is a separate pass, because the text often follows an
     /// element's content.
-    fn tell(&self, pattern: &mut Pattern) {
+    fn attach_docs(&self, pattern: &mut Pattern) {
         let about = |mention: Mention| self.abouts.get(&mention).copied().unwrap_or_default().to_owned();
         match pattern {
             Pattern::Choice(parts) | Pattern::Interleave(parts) | Pattern::Group(parts) => {
-                parts.iter_mut().for_each(|part| self.tell(&mut part.item));
+                parts.iter_mut().for_each(|part| self.attach_docs(&mut part.item));
             }
-            Pattern::Repeat(part, _) => self.tell(part),
+            Pattern::Repeat(part, _) => self.attach_docs(part),
             Pattern::Attribute(attribute) => {
                 attribute.about = about(attribute.line);
                 attribute.line = self.line_of(attribute.line);
@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
             Pattern::Element(element) => {
                 element.about = about(element.line);
                 element.line = self.line_of(element.line);
-                self.tell(&mut element.content);
+                self.attach_docs(&mut element.content);
             }
             Pattern::Reference(_) | Pattern::Anything => {}
         }
@@ -255,7 +255,7 @@ impl<'a> Reader<'a> {
         self.last = Some(mention).filter(|_| !self.abouts.contains_key(&mention));
         self.expect("}")?;
         let content = Box::new(content);
-        // Until `tell`, the line holds the mention.
+        // Until `attach_docs`, the line holds the mention.
         Ok(Pattern::Element(ElementPattern { number, name, content, about: String::new(), line: mention }))
     }
 

@@ -86,9 +86,10 @@ fn every_kind_of_element_can_be_made() {
         let mut machine = Machine::new(compiled);
         for kind in 0..compiled.kinds.len() {
             let start = machine.start(kind);
-            let forgiven = machine.forgiven(start);
+            let assume_attributes = machine.assume_attributes(start);
             let name = compiled.grammar.kinds[kind].name;
-            let possible = machine.is_complete(forgiven) || !machine.reachable(forgiven).is_empty();
+            let possible =
+                machine.is_complete(assume_attributes) || !machine.reachable(assume_attributes).is_empty();
             assert!(possible, "{}: <{name}> can never be right", compiled.grammar.version);
         }
     }
@@ -108,8 +109,8 @@ fn states_are_few() {
                 continue;
             }
             waiting.extend(machine.opened(state));
-            waiting.push(machine.forgiven(state));
-            for attribute in machine.attributes_to_come(state) {
+            waiting.push(machine.assume_attributes(state));
+            for attribute in machine.allowed_attributes(state) {
                 waiting.push(machine.after_attribute(state, &[attribute]));
             }
             for kind in machine.reachable(state) {

@@ -7,7 +7,7 @@ use super::datatype::{Datatype, trimmed};
 use super::explain::Explainer;
 use super::grammar::{AttributeId, KindId};
 use super::issue::{Hint, Issue, Problem, short};
-use super::machine::{Machine, State, Taken};
+use super::machine::{AttributeMatch, Machine, State};
 use std::collections::HashMap;
 use xml::{Element, Node};
 
@@ -144,7 +144,7 @@ impl<'a> Walk<'a, '_> {
             Some(opened) => opened,
             None => {
                 self.explain(element, place, |explainer| explainer.missing_attribute(begun));
-                self.machine.forgiven(begun)
+                self.machine.assume_attributes(begun)
             }
         };
         let mut state = opened;
@@ -182,9 +182,9 @@ impl<'a> Walk<'a, '_> {
             return next;
         }
         // If a missing attribute would make the child valid, report the attribute instead.
-        let forgiven = self.machine.forgiven(parent.begun);
-        let step = name.and_then(|name| self.machine.child(forgiven, name, self.compiled));
-        if let Some((kind, next)) = step.filter(|_| state == parent.opened && state != forgiven) {
+        let assume_attributes = self.machine.assume_attributes(parent.begun);
+        let step = name.and_then(|name| self.machine.child(assume_attributes, name, self.compiled));
+        if let Some((kind, next)) = step.filter(|_| state == parent.opened && state != assume_attributes) {
             let above = self.places[place.parent];
             self.explain(parent.element, above, |explainer| explainer.missing_attribute(parent.begun));
             if !self.is_full() {
@@ -219,20 +219,20 @@ impl<'a> Walk<'a, '_> {
         for attribute in element.attributes() {
             let (name, value) = (attribute.name().as_str(), attribute.value());
             match self.machine.attribute_of(kind, state, name, value, self.compiled) {
-                Taken::Fit(attribute, next) => {
+                AttributeMatch::Fit(attribute, next) => {
                     state = next;
                     self.remember(element, place, id, attribute, value);
                 }
-                Taken::Unfit(next) => {
+                AttributeMatch::Unfit(next) => {
                     self.explain(element, place, |explainer| explainer.bad_value(id, state, name, value));
                     state = next;
                 }
-                Taken::Misplaced if name == "xmlns" && !value.is_empty() => {
+                AttributeMatch::Misplaced if name == "xmlns" && !value.is_empty() => {
                     self.report(element, place, Problem::Namespace(short(value)));
                 }
                 // Prefix declarations are harmless: prefixed names are rejected anyway.
-                Taken::Misplaced if name == "xmlns" || name.starts_with("xmlns:") => {}
-                Taken::Misplaced => {
+                AttributeMatch::Misplaced if name == "xmlns" || name.starts_with("xmlns:") => {}
+                AttributeMatch::Misplaced => {
                     self.explain(element, place, |explainer| explainer.misplaced_attribute(id, state, name));
                 }
             }
@@ -286,7 +286,7 @@ impl<'a> Walk<'a, '_> {
             }
             let hints = !self.verdict_only && self.ids.len() < MAX_SEARCHED && self.issues.len() < MAX_HINTS;
             let ids = self.ids.keys().copied().filter(|_| hints);
-            let nearest = super::words::nearest(reference.id, ids).map(str::to_owned);
+            let nearest = super::suggest::nearest(reference.id, ids).map(str::to_owned);
             let hint = Hint { nearest, known: None };
             let attribute = self.compiled.grammar.attributes[reference.attribute].name.to_owned();
             let problem = Problem::DanglingReference { attribute, value: short(reference.id), hint };

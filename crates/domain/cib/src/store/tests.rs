@@ -36,7 +36,7 @@ struct State {
 
 /// The fault to inject, with its call number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum Fault {
     /// Power loss: this call and all later ones have no effect.
     Stops(usize),
     /// Only this call fails.
@@ -49,12 +49,12 @@ enum Fate {
 #[derive(Debug)]
 struct FakeDisk {
     state: Mutex<State>,
-    fate: Fate,
+    fault: Fault,
 }
 
 impl FakeDisk {
-    fn new(state: State, fate: Fate) -> Arc<FakeDisk> {
-        Arc::new(FakeDisk { state: Mutex::new(State { calls: 0, log: Vec::new(), ..state }), fate })
+    fn new(state: State, fault: Fault) -> Arc<FakeDisk> {
+        Arc::new(FakeDisk { state: Mutex::new(State { calls: 0, log: Vec::new(), ..state }), fault })
     }
 
     fn state(&self) -> State {
@@ -72,10 +72,10 @@ impl FakeDisk {
         let number = state.calls;
         state.calls += 1;
         state.log.push(what.to_owned());
-        match self.fate {
-            Fate::Stops(at) if number >= at => return Err(io::Error::other("no power")),
-            Fate::Fails(at) if number == at => return Err(io::Error::other("no luck")),
-            Fate::Full(at) if number >= at && needs_room => return Err(io::ErrorKind::StorageFull.into()),
+        match self.fault {
+            Fault::Stops(at) if number >= at => return Err(io::Error::other("no power")),
+            Fault::Fails(at) if number == at => return Err(io::Error::other("no luck")),
+            Fault::Full(at) if number >= at && needs_room => return Err(io::ErrorKind::StorageFull.into()),
             _ => {}
         }
         work(&mut state)
@@ -229,7 +229,7 @@ fn epoch_of(disk: &Arc<FakeDisk>) -> usize {
 
 /// A disk to which CIBs up to this epoch have been written.
 fn with_cibs(epoch: usize) -> State {
-    let disk = FakeDisk::new(State { history: vec![Names::new()], ..State::default() }, Fate::Works);
+    let disk = FakeDisk::new(State { history: vec![Names::new()], ..State::default() }, Fault::Works);
     for epoch in 1..=epoch {
         store(&disk).write(&numbered(epoch), "now").unwrap();
     }
@@ -238,14 +238,14 @@ fn with_cibs(epoch: usize) -> State {
 
 /// Counts the system calls of a successful write.
 fn calls_of_a_write(before: &State, epoch: usize) -> usize {
-    let disk = FakeDisk::new(before.clone(), Fate::Works);
+    let disk = FakeDisk::new(before.clone(), Fault::Works);
     store(&disk).write(&numbered(epoch), "now").unwrap();
     disk.state().calls
 }
 
 /// Writes with a fault injected, and returns the disk state and whether the write reported success.
-fn written(before: &State, epoch: usize, fate: Fate) -> (State, bool) {
-    let disk = FakeDisk::new(before.clone(), fate);
+fn written(before: &State, epoch: usize, fault: Fault) -> (State, bool) {
+    let disk = FakeDisk::new(before.clone(), fault);
     let done = store(&disk).write(&numbered(epoch), "now").is_ok();
     (disk.state(), done)
 }
@@ -259,10 +259,10 @@ fn a_crash_between_any_two_calls_leaves_the_old_or_the_new() {
         let calls = calls_of_a_write(&before, new);
         assert!(calls > 10, "{calls}");
         for at in 0..=calls {
-            let (state, done) = written(&before, new, Fate::Stops(at));
+            let (state, done) = written(&before, new, Fault::Stops(at));
             assert_eq!(done, at == calls);
             for after in state.after_a_crash() {
-                let disk = FakeDisk::new(after, Fate::Works);
+                let disk = FakeDisk::new(after, Fault::Works);
                 let found = epoch_of(&disk);
                 let context = || format!("power lost after call {at} of {:?}: {found}", state.log);
                 assert!(found == new || found == old && !done, "{}", context());
@@ -282,17 +282,17 @@ fn a_call_that_fails_or_a_full_disk_leave_the_old_or_the_new() {
         let before = with_cibs(old);
         let new = old + 1;
         for at in 0..calls_of_a_write(&before, new) {
-            for fate in [Fate::Fails(at), Fate::Full(at)] {
-                let (state, done) = written(&before, new, fate);
-                let disk = FakeDisk::new(state.clone(), Fate::Works);
+            for fault in [Fault::Fails(at), Fault::Full(at)] {
+                let (state, done) = written(&before, new, fault);
+                let disk = FakeDisk::new(state.clone(), Fault::Works);
                 let found = epoch_of(&disk);
-                assert!(found == new || found == old && !done, "{fate:?} of {:?}: {found}", state.log);
+                assert!(found == new || found == old && !done, "{fault:?} of {:?}: {found}", state.log);
                 assert!(
                     !state.names.contains_key(Path::new("/cib/cib.new")),
-                    "{fate:?} leaves half a CIB behind"
+                    "{fault:?} leaves half a CIB behind"
                 );
                 store(&disk).write(&numbered(new + 1), "now").unwrap();
-                assert_eq!(epoch_of(&disk), new + 1, "{fate:?} of {:?}", state.log);
+                assert_eq!(epoch_of(&disk), new + 1, "{fault:?} of {:?}", state.log);
             }
         }
     }
@@ -302,11 +302,11 @@ fn a_call_that_fails_or_a_full_disk_leave_the_old_or_the_new() {
 fn a_disk_that_stays_full_keeps_what_it_has() {
     let mut state = with_cibs(3);
     for epoch in 4..8 {
-        let (after, done) = written(&state, epoch, Fate::Full(0));
+        let (after, done) = written(&state, epoch, Fault::Full(0));
         assert!(!done);
         state = after;
     }
-    assert_eq!(epoch_of(&FakeDisk::new(state, Fate::Works)), 3);
+    assert_eq!(epoch_of(&FakeDisk::new(state, Fault::Works)), 3);
 }
 
 #[test]
@@ -339,7 +339,7 @@ fn what_is_damaged_is_not_used_and_the_newest_backup_is() {
         damage(&mut content);
         state.inodes.push(Inode { synced: content.clone(), content, changed_at: 1_000 });
         state.names.insert(path, state.inodes.len() - 1);
-        let disk = FakeDisk::new(state, Fate::Works);
+        let disk = FakeDisk::new(state, Fault::Works);
         let loaded = store(&disk).read().unwrap();
         assert_eq!(loaded.cib.attr("epoch"), Some("2"), "damage {number}: {:?}", loaded.warnings);
         assert!(matches!(loaded.source, Source::Backup(_)), "damage {number}");
@@ -353,7 +353,7 @@ fn what_is_damaged_is_not_used_and_the_newest_backup_is() {
     // A CIB without a signature is accepted, as in Pacemaker.
     let mut state = with_cibs(3);
     state.names.remove(&signature());
-    assert_eq!(epoch_of(&FakeDisk::new(state, Fate::Works)), 3);
+    assert_eq!(epoch_of(&FakeDisk::new(state, Fault::Works)), 3);
 }
 
 #[test]
@@ -378,44 +378,44 @@ fn notes(quorum_record: &str, bytes: usize) -> Notes {
 }
 
 /// Like [`written`], with metadata and a reserve.
-fn noted(before: &State, epoch: usize, notes: &Notes, fate: Fate) -> State {
-    let disk = FakeDisk::new(before.clone(), fate);
+fn noted(before: &State, epoch: usize, notes: &Notes, fault: Fault) -> State {
+    let disk = FakeDisk::new(before.clone(), fault);
     let done = store(&disk).keeping_reserve().write_noted(&numbered(epoch), "now", notes).is_ok();
-    assert_eq!(done, fate == Fate::Works);
+    assert_eq!(done, fault == Fault::Works);
     disk.state()
 }
 
 #[track_caller]
 fn assert_kept(state: &State, epoch: usize, notes: &Notes) {
     for after in state.after_a_crash() {
-        let disk = FakeDisk::new(after, Fate::Works);
+        let disk = FakeDisk::new(after, Fault::Works);
         assert_eq!((epoch_of(&disk), &store(&disk).read().unwrap().notes), (epoch, notes));
     }
 }
 
 #[test]
 fn a_full_disk_takes_what_is_known_of_nodes() {
-    let well = noted(&with_cibs(1), 2, &notes("4/4 1", 1), Fate::Works);
-    let full = noted(&well, 3, &notes("8/8 1 2", 900), Fate::Full(0));
+    let well = noted(&with_cibs(1), 2, &notes("4/4 1", 1), Fault::Works);
+    let full = noted(&well, 3, &notes("8/8 1 2", 900), Fault::Full(0));
     // The change of ring 8 is not in the CIB that is there.
     assert_kept(&full, 2, &notes("8/4 1 2", 900));
-    let full = noted(&full, 3, &notes("12/8 1 3", 5), Fate::Full(0));
+    let full = noted(&full, 3, &notes("12/8 1 3", 5), Fault::Full(0));
     assert_kept(&full, 2, &notes("12/4 1 3", 5));
     let too_much = notes("16/8 1 4", 300_000);
-    assert_kept(&noted(&full, 3, &too_much, Fate::Full(0)), 2, &notes("16/4 1 4", 5));
-    let grown = noted(&full, 3, &too_much, Fate::Works);
+    assert_kept(&noted(&full, 3, &too_much, Fault::Full(0)), 2, &notes("16/4 1 4", 5));
+    let grown = noted(&full, 3, &too_much, Fault::Works);
     let more = notes("20/8 1", 500_000);
-    assert_kept(&noted(&grown, 3, &more, Fate::Full(0)), 3, &more);
+    assert_kept(&noted(&grown, 3, &more, Fault::Full(0)), 3, &more);
 }
 
 #[test]
 fn a_reserve_that_is_outdated_or_torn_says_nothing() {
     let (first, last) = (notes("4/4 1", 1), notes("12/4 1 3", 3));
-    let well = noted(&with_cibs(1), 2, &first, Fate::Works);
-    let mut full = noted(&well, 2, &notes("8/4 1 2", 900), Fate::Full(0));
-    assert_kept(&noted(&full, 2, &last, Fate::Works), 2, &last);
+    let well = noted(&with_cibs(1), 2, &first, Fault::Works);
+    let mut full = noted(&well, 2, &notes("8/4 1 2", 900), Fault::Full(0));
+    assert_kept(&noted(&full, 2, &last, Fault::Works), 2, &last);
     // A write by a store that keeps no reserve.
-    assert_kept(&written(&full, 3, Fate::Works).0, 3, &Notes::default());
+    assert_kept(&written(&full, 3, Fault::Works).0, 3, &Notes::default());
     let reserve = full.inode(Path::new("/cib/cib.reserve")).unwrap();
     (reserve.content[512], reserve.synced[512]) = (b' ', b' ');
     assert_kept(&full, 2, &first);

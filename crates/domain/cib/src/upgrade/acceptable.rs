@@ -4,7 +4,7 @@
 //! The scheduler and status tools understand only that version. If the upgrade fails they must stop, because
 //! they would misread older syntax.
 
-use super::{Event, Trouble, upgrade};
+use super::{Event, UpgradeError, upgrade};
 use crate::schema::SchemaVersion;
 use model::CompatLevel;
 use std::fmt;
@@ -25,7 +25,7 @@ pub struct Acceptable {
 /// A failure to upgrade a CIB to the newest major schema version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unacceptable {
-    pub why: Trouble,
+    pub why: UpgradeError,
     /// The declared schema; `None` if missing or unknown.
     pub claimed: Option<SchemaVersion>,
     /// The version at which the upgrade stopped; `None` if it ended with an error.
@@ -69,9 +69,9 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
         }
         (claimed, reached) => {
             let failed = new.trouble.is_some();
-            let why = new.trouble.or(claimed.map(|from| Trouble::FollowsNone { from, to: newest }));
+            let why = new.trouble.or(claimed.map(|from| UpgradeError::FollowsNone { from, to: newest }));
             Err(Unacceptable {
-                why: why.unwrap_or(Trouble::NoClaim),
+                why: why.unwrap_or(UpgradeError::NoClaim),
                 claimed,
                 reached: reached.filter(|_| !failed),
                 needed,

@@ -5,7 +5,7 @@
 //! `auto-USER`. `<read>`, `<write>` and `<deny>` become `<acl_permission>`.
 
 use super::note::{AclScope, Note};
-use super::walk::{self, Above, Transform, descend, renamed};
+use super::walk::{self, Ancestors, Transform, descend, renamed};
 use xml::{Element, Node};
 
 /// From `pacemaker-1.3` to `pacemaker-2.0`.
@@ -18,7 +18,7 @@ struct Acls<'a> {
 }
 
 impl Transform for Acls<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         match element.name() {
             "cib" => {
                 let claiming = element.clone().with_attr("validate-with", "pacemaker-2.0");

@@ -114,7 +114,7 @@ impl fmt::Display for Event {
 
 /// The reason why an upgrade stopped.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Trouble {
+pub enum UpgradeError {
     /// `validate-with` is missing.
     #[error("the CIB has no 'validate-with'")]
     NoClaim,
@@ -144,7 +144,7 @@ pub struct Upgraded {
     /// The resulting schema; `None` if `from` is.
     pub to: Option<SchemaVersion>,
     /// The error that stopped the upgrade, if any.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<UpgradeError>,
     /// The upgrade's events in order, for logging.
     pub events: Vec<Event>,
 }
@@ -175,36 +175,36 @@ fn upgrade_if(
     let from = match Claim::of(cib) {
         Ok(Some(Claim::Version(version))) => version,
         Ok(Some(Claim::Nothing)) => return unchanged(None, None),
-        Ok(None) => return unchanged(None, Some(Trouble::NoClaim)),
-        Err(unknown) => return unchanged(None, Some(Trouble::Unknown(unknown))),
+        Ok(None) => return unchanged(None, Some(UpgradeError::NoClaim)),
+        Err(unknown) => return unchanged(None, Some(UpgradeError::Unknown(unknown))),
     };
     if from >= limit {
         return unchanged(Some(from), None);
     }
-    let mut journey =
-        Journey { cib: cib.clone(), follows: None, best: None, trouble: None, events: Vec::new() };
+    let mut upgrader =
+        Upgrader { cib: cib.clone(), follows: None, best: None, trouble: None, events: Vec::new() };
     let mut version = Some(from);
     while let Some(current) = version.filter(|version| *version <= limit) {
-        if !journey.pass(current, limit, from, &mut follows) {
+        if !upgrader.pass(current, limit, from, &mut follows) {
             break;
         }
         version = current.next();
     }
-    journey.arrive(from)
+    upgrader.finish(from)
 }
 
 /// The state of an upgrade in progress.
-struct Journey {
+struct Upgrader {
     cib: Element,
     /// A version under which the CIB is known to be valid, to avoid validating twice.
     follows: Option<SchemaVersion>,
     /// The newest version that validated.
     best: Option<SchemaVersion>,
-    trouble: Option<Trouble>,
+    trouble: Option<UpgradeError>,
     events: Vec<Event>,
 }
 
-impl Journey {
+impl Upgrader {
     /// Validates against `current`, and transforms the CIB if the next version needs it. Returns whether to
     /// continue.
     fn pass(
@@ -219,7 +219,7 @@ impl Journey {
             if self.best.is_some() {
                 return false;
             }
-            self.trouble = Some(Trouble::FollowsNone { from, to: limit });
+            self.trouble = Some(UpgradeError::FollowsNone { from, to: limit });
             return true;
         }
         self.events.push(Event::Follows(current));
@@ -231,7 +231,7 @@ impl Journey {
         }
         if !follows(&self.cib, next) {
             let Some(new) = self.transform(current, next, follows) else {
-                self.trouble = Some(Trouble::Transform(current));
+                self.trouble = Some(UpgradeError::Transform(current));
                 return true;
             };
             self.cib = new;
@@ -269,7 +269,7 @@ impl Journey {
         Some(cib)
     }
 
-    fn arrive(mut self, from: SchemaVersion) -> Upgraded {
+    fn finish(mut self, from: SchemaVersion) -> Upgraded {
         let to = self.best.filter(|best| *best > from).unwrap_or(from);
         if to > from {
             self.events.push(Event::Claims(to));

@@ -60,16 +60,16 @@ static FIRST: [Step; 1] =
     [Step { name: "upgrade-1.3-0.xsl", run: |cib, notes| Ok(first::upgrade(cib, notes)) }];
 
 static SECOND: [Step; 3] = [
-    Step { name: "upgrade-2.10-0.xsl", run: |cib, _| second::references::copy_out(cib) },
+    Step { name: "upgrade-2.10-0.xsl", run: |cib, _| second::references::expand(cib) },
     Step { name: "upgrade-2.10-1.xsl", run: |cib, notes| Ok(second::by_tables(cib, notes)) },
-    Step { name: "upgrade-2.10-2.xsl", run: second::references::refer_again },
+    Step { name: "upgrade-2.10-2.xsl", run: second::references::restore },
 ];
 
 static THIRD: [Step; 6] = [
-    Step { name: "upgrade-3.10-0.xsl", run: |cib, _| third::references::copy_out(cib) },
+    Step { name: "upgrade-3.10-0.xsl", run: |cib, _| third::references::expand(cib) },
     Step { name: "upgrade-3.10-1.xsl", run: |cib, notes| Ok(third::values::upgrade(cib, notes)) },
     Step { name: "upgrade-3.10-2.xsl", run: |cib, _| Ok(third::legacy::upgrade(cib)) },
     Step { name: "upgrade-3.10-3.xsl", run: |cib, notes| Ok(third::lifetime::upgrade(cib, notes)) },
     Step { name: "upgrade-3.10-4.xsl", run: |cib, notes| Ok(third::unsupported::upgrade(cib, notes)) },
-    Step { name: "upgrade-3.10-99.xsl", run: |cib, notes| Ok(third::references::refer_again(cib, notes)) },
+    Step { name: "upgrade-3.10-99.xsl", run: |cib, notes| Ok(third::references::restore(cib, notes)) },
 ];

@@ -85,16 +85,16 @@ fn what_follows_nothing_stays_and_says_why() {
     let zoo = cib("pacemaker-3.5", "<zoo/>", "");
     let new = upgrade(&zoo, None, CompatLevel::NEWEST);
     assert!(!new.advanced() && new.cib.ptr_eq(&zoo));
-    assert!(matches!(new.trouble, Some(Trouble::FollowsNone { .. })));
+    assert!(matches!(new.trouble, Some(UpgradeError::FollowsNone { .. })));
     assert_eq!(
         upgrade(&cib("pacemaker-1.1", "", ""), None, CompatLevel::NEWEST)
             .trouble
-            .map(|trouble| matches!(trouble, Trouble::Unknown(_))),
+            .map(|trouble| matches!(trouble, UpgradeError::Unknown(_))),
         Some(true)
     );
     let mut silent = cib("", "", "");
     silent.remove_attr("validate-with");
-    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(Trouble::NoClaim));
+    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(UpgradeError::NoClaim));
     let unchecked = upgrade(&cib("none", "<zoo/>", ""), None, CompatLevel::NEWEST);
     assert_eq!((unchecked.advanced(), unchecked.trouble), (false, None));
 }
@@ -104,7 +104,7 @@ fn a_transform_that_comes_to_nothing_valid_ends_it_there() {
     let old = cib("pacemaker-3.10", "", "");
     let limit = version("pacemaker-4.0");
     let new = upgrade_if(&old, limit, |_, version| version < limit);
-    assert_eq!((new.to, &new.trouble), (new.from, &Some(Trouble::Transform(version("pacemaker-3.10")))));
+    assert_eq!((new.to, &new.trouble), (new.from, &Some(UpgradeError::Transform(version("pacemaker-3.10")))));
     assert!(told(&new).iter().any(|text| text.contains("produced an invalid configuration")));
     assert_eq!(new.cib, old);
     // From an older version it comes as far as it can.
@@ -150,7 +150,7 @@ fn programs_get_the_newest_series_or_nothing() {
 #[test]
 fn programs_do_not_get_what_is_stuck_on_the_way() {
     let stuck = Unacceptable {
-        why: Trouble::FollowsNone { from: version("pacemaker-2.0"), to: version("pacemaker-4.0") },
+        why: UpgradeError::FollowsNone { from: version("pacemaker-2.0"), to: version("pacemaker-4.0") },
         claimed: Some(version("pacemaker-2.0")),
         reached: Some(version("pacemaker-2.5")),
         needed: version("pacemaker-4.0"),

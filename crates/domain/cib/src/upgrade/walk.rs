@@ -11,12 +11,12 @@ pub(super) const MAX_DEPTH: usize = 256;
 
 /// An element's ancestors, as a linked list.
 #[derive(Clone, Copy)]
-pub(super) struct Above<'a> {
+pub(super) struct Ancestors<'a> {
     element: &'a Element,
-    next: Option<&'a Above<'a>>,
+    next: Option<&'a Ancestors<'a>>,
 }
 
-impl Above<'_> {
+impl Ancestors<'_> {
     /// The parent's name.
     pub fn parent(&self) -> &str {
         self.element.name()
@@ -29,7 +29,7 @@ impl Above<'_> {
 
     /// The name of the parent's parent.
     pub fn grandparent(&self) -> &str {
-        self.next.map_or("", Above::parent)
+        self.next.map_or("", Ancestors::parent)
     }
 }
 
@@ -37,7 +37,7 @@ impl Above<'_> {
 pub(super) trait Transform {
     /// Appends an element's replacement (zero or more nodes) to `out`. Implementations default to
     /// [`descend`].
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>);
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>);
 }
 
 /// The whole tree, transformed. A root for which there is not exactly one element afterwards stays as it was.
@@ -51,7 +51,11 @@ pub(super) fn transform(root: &Element, rules: &mut impl Transform) -> Element {
 }
 
 /// The element, with everything below it transformed.
-pub(super) fn descend<T: Transform>(rules: &mut T, element: &Element, above: Option<&Above<'_>>) -> Element {
+pub(super) fn descend<T: Transform>(
+    rules: &mut T,
+    element: &Element,
+    above: Option<&Ancestors<'_>>,
+) -> Element {
     descend_in_order(rules, element, element.children().iter(), above)
 }
 
@@ -60,10 +64,10 @@ pub(super) fn descend_in_order<'a, T: Transform>(
     rules: &mut T,
     element: &Element,
     children: impl ExactSizeIterator<Item = &'a Node>,
-    above: Option<&Above<'_>>,
+    above: Option<&Ancestors<'_>>,
 ) -> Element {
     let mut out = Vec::with_capacity(children.len());
-    let here = Above { element, next: above };
+    let here = Ancestors { element, next: above };
     for child in children {
         match child {
             Node::Element(child) => rules.element(child, Some(&here), &mut out),

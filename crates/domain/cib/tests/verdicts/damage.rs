@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Random mutations that drop, duplicate, rename, move or change elements and attributes.
 
-use crate::chance::Chance;
 use crate::examples::Example;
+use crate::prng::Prng;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::{Element, Node};
 
@@ -88,23 +88,23 @@ impl Damager {
     }
 
     /// Returns a copy with one to three mutations.
-    pub fn damage(&self, tree: &Element, chance: &mut Chance) -> Element {
+    pub fn damage(&self, tree: &Element, prng: &mut Prng) -> Element {
         let mut tree = tree.clone();
-        for _ in 0..=chance.below(3) {
+        for _ in 0..=prng.below(3) {
             // The status holds anything; so hardly anything is done there.
             let paths = paths(&tree);
-            let path = chance.pick(&paths);
-            self.damage_at(&mut tree, path, chance);
+            let path = prng.pick(&paths);
+            self.damage_at(&mut tree, path, prng);
         }
         tree
     }
 
-    fn damage_at(&self, root: &mut Element, path: &[usize], chance: &mut Chance) {
+    fn damage_at(&self, root: &mut Element, path: &[usize], prng: &mut Prng) {
         let Some((last, above)) = path.split_last() else {
-            return self.damage_attributes(root, chance);
+            return self.damage_attributes(root, prng);
         };
         let Some(parent) = follow(root, above) else { return };
-        match chance.below(12) {
+        match prng.below(12) {
             0 => {
                 parent.remove(*last);
             }
@@ -118,14 +118,14 @@ impl Damager {
                     .children()
                     .get(*last)
                     .and_then(Node::element)
-                    .map(|element| self.with_own_ids(element, chance));
+                    .map(|element| self.with_own_ids(element, prng));
                 if let Some(copy) = copy {
                     parent.insert(*last, copy);
                 }
             }
             3 => {
                 if let Some(element) = parent.children().get(*last).and_then(Node::element) {
-                    let mut renamed = Element::new(self.element_name(chance));
+                    let mut renamed = Element::new(self.element_name(prng));
                     renamed.replace_attrs(element);
                     renamed.set_children(element.children().iter().cloned());
                     parent.replace(*last, renamed);
@@ -133,79 +133,75 @@ impl Damager {
             }
             4 => {
                 if let Some(moved) = parent.remove(*last) {
-                    let to = chance.below(parent.children().len() + 1);
+                    let to = prng.below(parent.children().len() + 1);
                     parent.insert(to, moved);
                 }
             }
             5 => {
-                let part = self.with_own_ids(chance.pick(&self.parts), chance);
+                let part = self.with_own_ids(prng.pick(&self.parts), prng);
                 parent.insert(*last, part);
             }
-            6 if chance.one_in(4) => {
-                let text: std::sync::Arc<str> = (*chance.pick(&["text", " ", "\n  "])).into();
+            6 if prng.one_in(4) => {
+                let text: std::sync::Arc<str> = (*prng.pick(&["text", " ", "\n  "])).into();
                 parent.insert(*last, Node::Text(text));
             }
             _ => {
                 if let Some(element) = parent.element_at_mut(*last) {
-                    self.damage_attributes(element, chance);
+                    self.damage_attributes(element, prng);
                 }
             }
         }
     }
 
-    fn damage_attributes(&self, element: &mut Element, chance: &mut Chance) {
+    fn damage_attributes(&self, element: &mut Element, prng: &mut Prng) {
         let names: Vec<String> =
             element.attributes().into_iter().map(|a| a.name().as_str().to_owned()).collect();
-        if names.is_empty() || chance.one_in(4) {
-            let name = self.attribute_name(chance);
-            let value = self.value(&name, chance);
+        if names.is_empty() || prng.one_in(4) {
+            let name = self.attribute_name(prng);
+            let value = self.value(&name, prng);
             return element.set_attr(name, value);
         }
-        let name = chance.pick(&names);
-        match chance.below(4) {
+        let name = prng.pick(&names);
+        match prng.below(4) {
             0 => {
                 element.remove_attr(name);
             }
             1 => {
                 let value = element.attr(name).unwrap_or_default().to_owned();
                 element.remove_attr(name);
-                element.set_attr(self.attribute_name(chance), value);
+                element.set_attr(self.attribute_name(prng), value);
             }
             _ => {
-                let value = self.value(name, chance);
+                let value = self.value(name, prng);
                 element.set_attr(name.clone(), value);
             }
         }
     }
 
-    fn element_name(&self, chance: &mut Chance) -> String {
-        if chance.one_in(8) {
-            (*chance.pick(&ODD_NAMES)).to_owned()
-        } else {
-            chance.pick(&self.elements).clone()
-        }
+    fn element_name(&self, prng: &mut Prng) -> String {
+        if prng.one_in(8) { (*prng.pick(&ODD_NAMES)).to_owned() } else { prng.pick(&self.elements).clone() }
     }
 
-    fn attribute_name(&self, chance: &mut Chance) -> String {
-        match chance.below(12) {
+    fn attribute_name(&self, prng: &mut Prng) -> String {
+        match prng.below(12) {
             0 => "id-ref".to_owned(),
-            1 => (*chance.pick(&["ID", "scor", "xml:lang", "clas", "xmlns:foo"])).to_owned(),
-            _ => chance.pick(&self.attributes).clone(),
+            1 => (*prng.pick(&["ID", "scor", "xml:lang", "clas", "xmlns:foo"])).to_owned(),
+            _ => prng.pick(&self.attributes).clone(),
         }
     }
 
-    fn value(&self, name: &str, chance: &mut Chance) -> String {
+    fn value(&self, name: &str, prng: &mut Prng) -> String {
         let value = match self.values.get(name) {
-            Some(values) if !chance.one_in(3) => chance.pick(values).clone(),
-            _ => (*chance.pick(&ODD_VALUES)).to_owned(),
+            Some(values) if !prng.one_in(3) => prng.pick(values).clone(),
+            _ => (*prng.pick(&ODD_VALUES)).to_owned(),
         };
         if name.starts_with("xmlns") && value.is_empty() { "urn:x".to_owned() } else { value }
     }
 
     /// A copy with ids that nothing else has, mostly.
-    fn with_own_ids(&self, element: &Element, chance: &mut Chance) -> Element {
+    fn with_own_ids(&self, element: &Element, prng: &mut Prng) -> Element {
         let mut copy = element.clone();
-        let suffix = chance.below(100_000);
+        let suffix = prng.below(100_000);
         rename_ids(&mut copy, suffix);
         copy
     }

@@ -8,17 +8,17 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod chance;
 mod damage;
 mod examples;
+mod prng;
 mod readers;
 mod xmllint;
 
-use chance::Chance;
 use cib::schema::{self, SchemaVersion};
 use damage::Damager;
 use examples::Example;
 use model::CompatLevel;
+use prng::Prng;
 use std::path::{Path, PathBuf};
 use xml::Element;
 use xmllint::Xmllint;
@@ -127,10 +127,10 @@ fn versions(xmllint: &Xmllint) -> Vec<SchemaVersion> {
 
 /// Every example under the version it claims, and a few others.
 fn undamaged<'a>(examples: &'a [Example], versions: &'a [SchemaVersion]) -> impl Iterator<Item = Trial> + 'a {
-    let mut chance = Chance::new(1);
+    let mut prng = Prng::new(1);
     examples.iter().flat_map(move |example| {
         let claimed = example.claimed.filter(|version| versions.contains(version));
-        let other = *chance.pick(versions);
+        let other = *prng.pick(versions);
         claimed.into_iter().chain([other]).map(|version| Trial {
             what: example.name.clone(),
             tree: example.tree.clone(),
@@ -146,15 +146,15 @@ fn damaged<'a>(
     seed: u64,
     count: usize,
 ) -> impl Iterator<Item = Trial> + 'a {
-    let mut chance = Chance::new(seed);
+    let mut prng = Prng::new(seed);
     let damager = Damager::new(examples);
     // Small ones show as much as large ones, and faster.
     let small: Vec<&Example> = examples.iter().filter(|example| example.size < 12_000).collect();
     (0..count).map(move |number| {
-        let example = if chance.one_in(20) { chance.pick(examples) } else { *chance.pick(&small) };
-        let claimed = example.claimed.filter(|version| versions.contains(version) && !chance.one_in(4));
-        let version = claimed.unwrap_or_else(|| *chance.pick(versions));
-        let tree = damager.damage(&example.tree, &mut chance);
+        let example = if prng.one_in(20) { prng.pick(examples) } else { *prng.pick(&small) };
+        let claimed = example.claimed.filter(|version| versions.contains(version) && !prng.one_in(4));
+        let version = claimed.unwrap_or_else(|| *prng.pick(versions));
+        let tree = damager.damage(&example.tree, &mut prng);
         Trial { what: format!("seed {seed} number {number} of {}", example.name), tree, version }
     })
 }
@@ -197,7 +197,7 @@ fn damaged_cibs_are_judged_as_xmllint_does_with_the_schemas_we_ship() {
 fn changes_are_judged_as_the_whole_is() {
     let examples = all_examples();
     let damager = Damager::new(&examples);
-    let mut chance = Chance::new(number("SYSTOLE_SEED", 22) as u64);
+    let mut prng = Prng::new(number("SYSTOLE_SEED", 22) as u64);
     let valid: Vec<&Example> = examples
         .iter()
         .filter(|example| example.size < 12_000 && example.claimed.is_some())
@@ -206,10 +206,10 @@ fn changes_are_judged_as_the_whole_is() {
     let (mut good, mut seen) = (0, 0);
     let count = number("SYSTOLE_DAMAGED", 2_000) / 2;
     for number in 0..count {
-        let mut before = chance.pick(&valid).tree.clone();
+        let mut before = prng.pick(&valid).tree.clone();
         // Several changes in a row, as long as each leaves it valid.
         for _ in 0..4 {
-            let after = damager.damage(&before, &mut chance);
+            let after = damager.damage(&before, &mut prng);
             let whole = schema::validate(&after);
             let stays = schema::stays_valid(&before, &after);
             assert!(whole.is_empty() || !stays, "number {number}: {whole:?} from {before} to {after}");

@@ -16,7 +16,7 @@ pub mod table;
 mod tests;
 
 use super::note::Note;
-use super::walk::{self, Above, Transform, descend};
+use super::walk::{self, Ancestors, Transform, descend};
 use pairs::{Rest, sift};
 use table::{Entry, Table};
 use xml::{Element, Node};
@@ -43,7 +43,7 @@ struct ByTables<'a> {
 }
 
 impl Transform for ByTables<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let new = match element.name() {
             "cib" => {
                 let claiming = element.clone().with_attr("validate-with", "pacemaker-3.0");

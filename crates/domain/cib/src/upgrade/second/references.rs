@@ -7,7 +7,7 @@
 use crate::upgrade::COPIES_MAX;
 use crate::upgrade::StepError;
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, MAX_DEPTH, Transform, deeper_than, descend, with_children};
+use crate::upgrade::walk::{self, Ancestors, MAX_DEPTH, Transform, deeper_than, descend, with_children};
 use std::collections::HashMap;
 use xml::{Element, Node};
 
@@ -42,7 +42,7 @@ impl<'a> Sets<'a> {
 }
 
 /// Replaces each reference to a set with a copy of its target.
-pub(in crate::upgrade) fn copy_out(cib: &Element) -> Result<Element, StepError> {
+pub(in crate::upgrade) fn expand(cib: &Element) -> Result<Element, StepError> {
     if !cib.descendants().any(|element| is_set(element) && element.attr("id-ref").is_some()) {
         return Ok(cib.clone());
     }
@@ -62,7 +62,7 @@ struct Copier<'a> {
 }
 
 impl Transform for Copier<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         match element.attr("id-ref") {
             Some(id) if is_set(element) => match self.copy_of(element, id, 0) {
                 Ok(copy) => out.push(copy.into()),
@@ -127,7 +127,7 @@ impl Copier<'_> {
 }
 
 /// Replaces copies that still equal their originals with references.
-pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> Result<Element, StepError> {
+pub(in crate::upgrade) fn restore(cib: &Element, notes: &mut Vec<Note>) -> Result<Element, StepError> {
     let is_copy =
         |element: &Element| is_set(element) && element.id().is_some_and(|id| id.starts_with(PREFIX));
     if !cib.descendants().any(is_copy) {
@@ -148,7 +148,7 @@ struct Referrer<'a> {
 }
 
 impl Transform for Referrer<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         if is_set(element)
             && let Some(id) = element.id().and_then(|id| id.strip_prefix(PREFIX))
         {

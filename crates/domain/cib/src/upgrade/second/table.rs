@@ -123,7 +123,7 @@ impl Entry {
         Entry { advice: Some(advice), ..self }
     }
 
-    const fn loudly(self) -> Entry {
+    const fn with_warning(self) -> Entry {
         Entry { loud: true, ..self }
     }
 }
@@ -245,7 +245,7 @@ pub static RESOURCE_INSTANCE: Table = Table {
 };
 
 const fn isolated(what: &'static str) -> Entry {
-    Entry::renamed(what, "target-role").redefined_as("Stopped").advising(ISOLATION).loudly()
+    Entry::renamed(what, "target-role").redefined_as("Stopped").advising(ISOLATION).with_warning()
 }
 
 /// Meta-attributes of a resource, by their values.

@@ -3,7 +3,7 @@
 //! rules.
 
 use super::{PREFIX, as_copy, id, marked_changed, marked_new};
-use crate::upgrade::walk::{self, Above, Transform, descend, descend_in_order};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend, descend_in_order};
 use std::collections::HashMap;
 use xml::{Element, Node};
 
@@ -32,7 +32,7 @@ struct Legacy<'a> {
 }
 
 impl Transform for Legacy<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         match element.name() {
             "node" if element.attr("type") == Some("ping") => {
                 let member = marked_changed(element.clone().with_attr("type", "member"));
@@ -81,7 +81,7 @@ impl Legacy<'_> {
     }
 
     /// Converts `<master>` to a clone with `promotable=true` in a set of the highest priority.
-    fn promotable(&mut self, master: &Element, above: Option<&Above<'_>>) -> Element {
+    fn promotable(&mut self, master: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let mut clone = Element::new("clone");
         clone.replace_attrs(&self.with_new_attributes(master));
         let set_id = format!("{PREFIX}promotable-legacy-{}-meta_attributes", id(master));
@@ -98,7 +98,7 @@ impl Legacy<'_> {
     }
 
     /// One constraint for each rule. The first keeps what else was there, the others have copies.
-    fn location_per_rule(&mut self, location: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn location_per_rule(&mut self, location: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let attributes = self.with_new_attributes(location).without_children();
         let whole = descend(self, location, above);
         for (index, rule) in whole.elements_named("rule").enumerate() {
@@ -117,7 +117,7 @@ impl Legacy<'_> {
     }
 
     /// Drops shadowed nvpairs. For each name the first is effective, or the first after the last `#default`.
-    fn with_effective_pairs(&mut self, element: &Element, above: Option<&Above<'_>>) -> Element {
+    fn with_effective_pairs(&mut self, element: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let children = element.children();
         let mut names: HashMap<&str, Named> = HashMap::new();
         let mut several = false;

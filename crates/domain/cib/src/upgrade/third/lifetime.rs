@@ -4,7 +4,7 @@
 
 use super::{PREFIX, id, is_original, marked_new};
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, Transform, descend};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
@@ -23,17 +23,17 @@ struct Lifetimes<'a> {
 }
 
 impl Transform for Lifetimes<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         match element.name() {
             "lifetime" if above.is_some_and(|above| is_dependent(above.parent())) => {
-                let constraint = above.map_or("", Above::parent_id).to_owned();
+                let constraint = above.map_or("", Ancestors::parent_id).to_owned();
                 self.notes.push(Note::Lifetime { constraint });
             }
             "rsc_location" if element.child("lifetime").is_some() => {
                 out.push(self.location(element, above).into());
             }
             "constraints" => {
-                let living = self.living_rules(element);
+                let living = self.referenced_rules(element);
                 let constraints = descend(self, element, above);
                 out.push(match living.is_empty() {
                     true => constraints.into(),
@@ -52,7 +52,7 @@ fn is_dependent(constraint: &str) -> bool {
 
 impl Lifetimes<'_> {
     /// Combines the constraint's condition with the disjunction of its lifetime rules.
-    fn location(&mut self, location: &Element, above: Option<&Above<'_>>) -> Element {
+    fn location(&mut self, location: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let whole = descend(self, location, above);
         let mut rule = marked_new(Element::new("rule"))
             .with_attr("id", format!("{PREFIX}{}-lifetime-and-rule", id(location)))
@@ -82,7 +82,7 @@ impl Lifetimes<'_> {
     }
 
     /// Returns the rules in dropped lifetimes that are referenced from elsewhere.
-    fn living_rules(&self, constraints: &Element) -> Vec<Element> {
+    fn referenced_rules(&self, constraints: &Element) -> Vec<Element> {
         constraints
             .elements()
             .filter(|constraint| is_dependent(constraint.name()))
@@ -137,9 +137,9 @@ impl Uses {
                 places.extend(lifetime);
             }
             for child in element.elements() {
-                let goes = child.name() == "lifetime" && is_dependent(element.name());
-                lifetimes += usize::from(goes);
-                open.push((child, if goes { Some(lifetimes) } else { lifetime }));
+                let is_dropped = child.name() == "lifetime" && is_dependent(element.name());
+                lifetimes += usize::from(is_dropped);
+                open.push((child, if is_dropped { Some(lifetimes) } else { lifetime }));
             }
         }
         Uses(uses)

@@ -3,13 +3,13 @@
 
 use super::{CHANGED, ORIGINAL, PREFIX, id, is_original, marked_new};
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, MAX_DEPTH, Transform, deeper_than, descend, with_children};
+use crate::upgrade::walk::{self, Ancestors, MAX_DEPTH, Transform, deeper_than, descend, with_children};
 use crate::upgrade::{COPIES_MAX, StepError};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
 /// Replaces each `id-ref` with a marked copy of its target. Strips `original` attributes from the input.
-pub(in crate::upgrade) fn copy_out(cib: &Element) -> Result<Element, StepError> {
+pub(in crate::upgrade) fn expand(cib: &Element) -> Result<Element, StepError> {
     let matters = |element: &Element| element.attr("id-ref").is_some() || element.attr(ORIGINAL).is_some();
     if !cib.descendants().any(matters) {
         return Ok(cib.clone());
@@ -36,7 +36,7 @@ struct Copier<'a> {
 }
 
 impl Transform for Copier<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         if self.error.is_some() {
             return;
         }
@@ -123,14 +123,14 @@ impl<'a> Copier<'a> {
 }
 
 /// Turns copies back into references, strips the markers, and fixes permissions whose target was dropped.
-pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> Element {
-    let mut settler = Settler::default();
+pub(in crate::upgrade) fn restore(cib: &Element, notes: &mut Vec<Note>) -> Element {
+    let mut restorer = ReferenceRestorer::default();
     let (mut changed, mut by_xpath) = (false, false);
     for element in cib.descendants() {
         if let Some(id) = element.id() {
-            settler.ids.insert(id);
+            restorer.ids.insert(id);
             if is_original(element) {
-                settler.originals.insert(id);
+                restorer.originals.insert(id);
             }
         }
         changed |= element.attr(CHANGED).is_some();
@@ -139,11 +139,11 @@ pub(in crate::upgrade) fn refer_again(cib: &Element, notes: &mut Vec<Note>) -> E
     if changed && by_xpath {
         notes.push(Note::AclXPath);
     }
-    walk::transform(cib, &mut settler)
+    walk::transform(cib, &mut restorer)
 }
 
 #[derive(Default)]
-struct Settler<'a> {
+struct ReferenceRestorer<'a> {
     /// All ids.
     ids: HashSet<&'a str>,
     /// The IDs of input elements.
@@ -152,8 +152,8 @@ struct Settler<'a> {
     seen: HashSet<String>,
 }
 
-impl Transform for Settler<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+impl Transform for ReferenceRestorer<'_> {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         if element.name() == "dropped" {
             element.descendants().for_each(|below| self.see(below));
             return;
@@ -169,12 +169,12 @@ impl Transform for Settler<'_> {
         let mut element = element.clone();
         element.remove_attr(ORIGINAL);
         element.remove_attr(CHANGED);
-        let element = self.with_living_reference(element);
+        let element = self.without_dangling_reference(element);
         out.push(descend(self, &element, above).into());
     }
 }
 
-impl Settler<'_> {
+impl ReferenceRestorer<'_> {
     fn see(&mut self, element: &Element) {
         if let Some(id) = element.id()
             && !self.originals.contains(id)
@@ -185,7 +185,7 @@ impl Settler<'_> {
 
     /// Makes a permission whose target was dropped match nothing. It is kept because other permissions may
     /// refer to it.
-    fn with_living_reference(&self, element: Element) -> Element {
+    fn without_dangling_reference(&self, element: Element) -> Element {
         let dead = element.name() == "acl_permission"
             && element.attr("reference").is_some_and(|reference| !self.ids.contains(reference));
         if !dead {
@@ -195,10 +195,10 @@ impl Settler<'_> {
             "reference" => ("xpath".into(), "/*[false()]"),
             _ => (attribute.name().clone(), attribute.value()),
         });
-        let mut mended = Element::new(element.name_shared().clone());
+        let mut fixed = Element::new(element.name_shared().clone());
         for (name, value) in attributes {
-            mended.set_attr(name, value);
+            fixed.set_attr(name, value);
         }
-        mended.with_children(element.children().iter().cloned())
+        fixed.with_children(element.children().iter().cloned())
     }
 }

@@ -4,7 +4,7 @@
 
 use super::id;
 use crate::upgrade::note::{Holder, Note};
-use crate::upgrade::walk::{self, Above, Transform, descend};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
@@ -26,7 +26,7 @@ struct Unsupported<'a> {
 }
 
 impl Transform for Unsupported<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let note = match element.name() {
             "nvpair" => above.and_then(|above| meta_attribute(element, above)),
             _ => self.gone.resource(element),
@@ -40,7 +40,7 @@ impl Transform for Unsupported<'_> {
 }
 
 /// Returns the message for an unsupported meta-attribute; `None` if it is kept.
-fn meta_attribute(pair: &Element, above: &Above<'_>) -> Option<Note> {
+fn meta_attribute(pair: &Element, above: &Ancestors<'_>) -> Option<Note> {
     if above.parent() != "meta_attributes" {
         return None;
     }
@@ -77,23 +77,23 @@ impl<'a> Gone<'a> {
             }
         }
         let resources =
-            cib.descendants().filter(|element| element.name() != "template" && gone.goes(element));
+            cib.descendants().filter(|element| element.name() != "template" && gone.is_dropped(element));
         gone.resources = resources.filter_map(Element::id).collect();
         gone
     }
 
     /// Whether a resource or template is dropped. That includes a primitive whose template does not exist.
-    fn goes(&self, element: &Element) -> bool {
+    fn is_dropped(&self, element: &Element) -> bool {
         match element.name() {
             "template" => is_of_gone_class(element),
             "primitive" => {
-                let template = |id: &str| self.templates.get(id).is_none_or(|(goes, _)| *goes);
+                let template = |id: &str| self.templates.get(id).is_none_or(|(is_dropped, _)| *is_dropped);
                 is_of_gone_class(element) || element.attr("template").is_some_and(template)
             }
-            "group" => element.elements_named("primitive").all(|member| self.goes(member)),
+            "group" => element.elements_named("primitive").all(|member| self.is_dropped(member)),
             "clone" => {
                 let mut below = element.descendants().filter(|below| below.name() == "primitive");
-                below.all(|primitive| self.goes(primitive))
+                below.all(|primitive| self.is_dropped(primitive))
             }
             "bundle" => element.child("rkt").is_some(),
             _ => false,
@@ -102,7 +102,7 @@ impl<'a> Gone<'a> {
 
     /// Returns the message for a dropped resource or template; `None` if it is kept.
     fn resource(&self, element: &Element) -> Option<Note> {
-        if !self.goes(element) {
+        if !self.is_dropped(element) {
             return None;
         }
         let id = id(element).to_owned();

@@ -6,7 +6,7 @@
 
 use super::{CHANGED, id, marked_changed};
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, Transform, descend, descend_in_order};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend, descend_in_order};
 use std::cmp::Ordering;
 use xml::{Element, Node};
 
@@ -30,10 +30,10 @@ struct Values<'a> {
 }
 
 impl Transform for Values<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let element = match element.name() {
             "cib" => element.clone().with_attr("validate-with", "pacemaker-4.0"),
-            "nvpair" => match self.pair(element, above.map_or("", Above::parent)) {
+            "nvpair" => match self.pair(element, above.map_or("", Ancestors::parent)) {
                 Some(pair) => pair,
                 None => return,
             },
@@ -77,7 +77,7 @@ impl Values<'_> {
         new
     }
 
-    fn with_sets_in_order(&mut self, element: &Element, above: Option<&Above<'_>>) -> Element {
+    fn with_sets_in_order(&mut self, element: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let is_set = |node: &Node| {
             node.element().is_some_and(|element| {
                 matches!(

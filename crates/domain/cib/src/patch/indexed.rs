@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use xml::{Element, Node};
 
 /// A patch being applied.
-pub(super) struct Many<'a> {
+pub(super) struct IndexedPatcher<'a> {
     /// The first is the root.
     opened: Vec<Opened>,
     order: Order,
@@ -29,7 +29,7 @@ struct Placement<'a> {
 
 #[derive(Clone, Copy)]
 enum Placed<'a> {
-    Made(&'a Node),
+    Created(&'a Node),
     /// The child in that slot.
     Moved(usize),
 }
@@ -144,10 +144,10 @@ impl Opened {
     }
 }
 
-impl<'a> Many<'a> {
-    pub fn new(cib: &Element, order: Order) -> Many<'a> {
+impl<'a> IndexedPatcher<'a> {
+    pub fn new(cib: &Element, order: Order) -> IndexedPatcher<'a> {
         let applied = Applied { cib: cib.clone(), changed: false, configuration_changed: false };
-        Many {
+        IndexedPatcher {
             opened: vec![Opened::new(cib, None)],
             order,
             applied,
@@ -184,7 +184,7 @@ impl<'a> Many<'a> {
             }
             "create" => {
                 let parent = found.element.ok_or_else(|| change.no_match())?;
-                let what = Placed::Made(change.made()?);
+                let what = Placed::Created(change.made()?);
                 self.later.push(Placement { position: change.placement(), parent, what });
             }
             "move" => {
@@ -315,7 +315,7 @@ impl<'a> Many<'a> {
 
     fn place_one(&mut self, position: Position, parent: usize, what: Placed<'_>) -> Result<(), PatchError> {
         let gone = match what {
-            Placed::Made(_) => || ("create", "parent"),
+            Placed::Created(_) => || ("create", "parent"),
             Placed::Moved(_) => || ("move", "element"),
         };
         let missing = || position.incomplete(gone().0, gone().1);
@@ -324,7 +324,7 @@ impl<'a> Many<'a> {
         }
         let parent = self.opened.get_mut(parent).ok_or_else(missing)?;
         match what {
-            Placed::Made(node) => {
+            Placed::Created(node) => {
                 let at = position.among(parent.list.len());
                 let slot = parent.push(Slot::Is(node.clone()));
                 parent.list.insert(at, slot);

@@ -20,21 +20,21 @@ struct Placement<'a> {
 
 #[derive(Clone, Copy)]
 enum Placed<'a> {
-    Made(&'a Node),
+    Created(&'a Node),
     Moved,
 }
 
 /// A patch being applied.
-pub(super) struct Few<'a> {
+pub(super) struct DirectPatcher<'a> {
     applied: Applied,
     order: Order,
     later: Vec<Placement<'a>>,
 }
 
-impl<'a> Few<'a> {
-    pub fn new(cib: &Element, order: Order) -> Few<'a> {
+impl<'a> DirectPatcher<'a> {
+    pub fn new(cib: &Element, order: Order) -> DirectPatcher<'a> {
         let applied = Applied { cib: cib.clone(), changed: false, configuration_changed: false };
-        Few { applied, order, later: Vec::new() }
+        DirectPatcher { applied, order, later: Vec::new() }
     }
 
     /// Attempts every change, and returns the last error if any fails.
@@ -65,7 +65,7 @@ impl<'a> Few<'a> {
             }
             "create" => {
                 self.applied.cib.at(&found).ok_or_else(|| change.no_match())?;
-                let what = Placed::Made(change.made()?);
+                let what = Placed::Created(change.made()?);
                 self.later.push(Placement { position: change.placement(), place: Some(found), what });
             }
             "move" => return self.move_later(change, &found),
@@ -159,7 +159,7 @@ impl<'a> Few<'a> {
         what: Placed<'_>,
     ) -> Result<(), PatchError> {
         match what {
-            Placed::Made(node) => {
+            Placed::Created(node) => {
                 let placed = place.and_then(|parent| self.insert(&parent, position, node.clone()));
                 placed.ok_or_else(|| position.incomplete("create", "parent"))
             }
