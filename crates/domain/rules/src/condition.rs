@@ -85,13 +85,13 @@ impl Evaluation {
 
 /// Evaluates a `rule`, a reference to one, or a single condition.
 pub fn evaluate(condition: &Element, input: &Input<'_>) -> Evaluation {
-    let mut judge =
-        Judge { input, next_change: None, issues: Vec::new(), depth: 0, conditions: 0, references: 0 };
-    let verdict = judge.condition(condition);
-    Evaluation { verdict, next_change: judge.next_change, issues: judge.issues }
+    let mut evaluator =
+        Evaluator { input, next_change: None, issues: Vec::new(), depth: 0, conditions: 0, references: 0 };
+    let verdict = evaluator.condition(condition);
+    Evaluation { verdict, next_change: evaluator.next_change, issues: evaluator.issues }
 }
 
-struct Judge<'i, 'a> {
+struct Evaluator<'i, 'a> {
     input: &'i Input<'a>,
     next_change: Option<DateTime>,
     issues: Vec<RuleError>,
@@ -102,7 +102,7 @@ struct Judge<'i, 'a> {
     references: usize,
 }
 
-impl Judge<'_, '_> {
+impl Evaluator<'_, '_> {
     fn condition(&mut self, condition: &Element) -> Verdict {
         if self.conditions >= MAX_CONDITIONS || self.references >= MAX_REFERENCES {
             // The condition that hit the limit has already reported it.

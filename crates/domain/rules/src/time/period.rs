@@ -18,7 +18,7 @@ impl Period {
     ///
     /// As in Pacemaker, a computed start or end is rejected if it is an invalid date or 24:00:00.
     pub fn parse(text: &str, now: &DateTime) -> Result<Period, TimeError> {
-        Ok(Halves::parse(text, now)?.0)
+        Ok(ParsedPeriod::parse(text, now)?.0)
     }
 }
 
@@ -27,10 +27,10 @@ fn duration(text: &str) -> Result<Duration, TimeError> {
 }
 
 /// A period, and the duration it was written with.
-struct Halves(Period, Option<Duration>);
+struct ParsedPeriod(Period, Option<Duration>);
 
-impl Halves {
-    fn parse(text: &str, now: &DateTime) -> Result<Halves, TimeError> {
+impl ParsedPeriod {
+    fn parse(text: &str, now: &DateTime) -> Result<ParsedPeriod, TimeError> {
         let refused = |why| TimeError::Period { text: text.to_owned(), why };
         if text.is_empty() {
             return Err(refused(TimeErrorKind::Missing));
@@ -50,7 +50,7 @@ impl Halves {
                     Period { start: end.minus_within(&span).ok_or_else(|| off("start"))?, end }
                 }
             };
-            return Ok(Halves(period, Some(span)));
+            return Ok(ParsedPeriod(period, Some(span)));
         }
         let start = DateTime::parse(text, now)?;
         match second {
@@ -58,9 +58,9 @@ impl Halves {
             Some(second) if second.starts_with('P') => {
                 let span = duration(second)?;
                 let end = start.plus_within(&span).ok_or_else(|| off("end"))?;
-                Ok(Halves(Period { start, end }, Some(span)))
+                Ok(ParsedPeriod(Period { start, end }, Some(span)))
             }
-            Some(second) => Ok(Halves(Period { start, end: DateTime::parse(second, now)? }, None)),
+            Some(second) => Ok(ParsedPeriod(Period { start, end: DateTime::parse(second, now)? }, None)),
         }
     }
 }
@@ -73,7 +73,7 @@ pub struct Recurrence {
     first: Period,
     span: Duration,
     /// The number of repetitions after the first period; `None` for unlimited.
-    again: Option<u64>,
+    repetitions: Option<u64>,
 }
 
 impl Recurrence {
@@ -84,7 +84,7 @@ impl Recurrence {
             .strip_prefix('R')
             .and_then(|rest| rest.split_once('/'))
             .ok_or_else(|| refused(TimeErrorKind::NotRecurring))?;
-        let again = match count {
+        let repetitions = match count {
             "" => None,
             digits if digits.bytes().all(|byte| byte.is_ascii_digit()) => {
                 // Only digits are left, so a failure is an overflow, which is as good as no end.
@@ -92,13 +92,13 @@ impl Recurrence {
             }
             _ => return Err(refused(TimeErrorKind::NotRecurring)),
         };
-        let Halves(first, span) = Halves::parse(period, now)?;
+        let ParsedPeriod(first, span) = ParsedPeriod::parse(period, now)?;
         let length_s = first.end.seconds() - first.start.seconds();
         if length_s <= 0 {
             return Err(refused(TimeErrorKind::NotForward));
         }
         let span = span.unwrap_or(Duration { seconds: length_s, ..Duration::default() });
-        Ok(Recurrence { first, span, again })
+        Ok(Recurrence { first, span, repetitions })
     }
 
     /// Returns the period with this number, from 0; `None` after the last.
@@ -106,7 +106,7 @@ impl Recurrence {
     /// Computed from the first start to avoid drift: monthly from 31 January gives 28 February, then 31
     /// March.
     pub fn occurrence(&self, number: u64) -> Option<Period> {
-        if self.again.is_some_and(|again| number > again) {
+        if self.repetitions.is_some_and(|repetitions| number > repetitions) {
             return None;
         }
         let start_of = |number: u64| {
