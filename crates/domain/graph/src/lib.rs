@@ -26,7 +26,7 @@
 //! ```
 
 mod dot;
-mod leaving;
+mod shutdown;
 mod transition;
 pub mod walk;
 mod xml_form;

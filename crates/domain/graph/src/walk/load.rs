@@ -33,17 +33,17 @@ impl Loads {
             return true;
         }
         let (nodes, _) = charged(action);
-        nodes.into_iter().flatten().all(|node| self.has_room(node, is_migration(action)))
+        nodes.into_iter().flatten().all(|node| self.has_capacity(node, is_migration(action)))
     }
 
     /// Returns a node's free job slots; `None` if unlimited.
-    pub(super) fn places_left(&self, node: &str) -> Option<u32> {
+    pub(super) fn free_slots(&self, node: &str) -> Option<u32> {
         let limit = self.limits.get(node).copied().unwrap_or(self.default_limit)?;
         Some(limit.saturating_sub(self.of.get(node).map_or(0, |load| load.jobs)))
     }
 
-    fn has_room(&self, node: &str, migration: bool) -> bool {
-        let full = self.places_left(node) == Some(0);
+    fn has_capacity(&self, node: &str, migration: bool) -> bool {
+        let full = self.free_slots(node) == Some(0);
         let migrations = self.of.get(node).map_or(0, |load| load.migrations);
         let migrates = migration && self.migration_limit.is_some_and(|limit| migrations >= limit);
         !full && !migrates

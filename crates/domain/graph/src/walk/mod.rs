@@ -25,7 +25,7 @@ mod load;
 mod step;
 #[cfg(test)]
 mod tests;
-mod words;
+mod types;
 
 use crate::{Action, TransitionGraph};
 use load::Loads;
@@ -33,7 +33,7 @@ use model::{Flaw, Instant, Score, flaw};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use step::{Progress, Step, StepState};
-pub use words::{Counts, Ending, Limits, Next, Outcome, Output};
+pub use types::{Counts, Ending, Limits, Next, Outcome, Output};
 
 /// The number of an action in its graph.
 pub type ActionId = i32;
@@ -338,21 +338,21 @@ impl Walk {
         let next = self.due.range(self.pass.from..).copied().find(ready)?;
         // Give a node's last job slot to an action that others may wait for, in preference to a recurring
         // monitor.
-        let Some(node) = self.repeated_on(next).filter(|node| self.loads.places_left(node) == Some(1)) else {
+        let Some(node) = self.recurring_on(next).filter(|node| self.loads.free_slots(node) == Some(1)) else {
             return Some(next);
         };
         let urgent = |at: &usize| self.works_once_on(*at, node) && ready(at);
         Some(self.due.iter().copied().find(urgent).unwrap_or(next))
     }
 
-    fn repeated_on(&self, at: usize) -> Option<&str> {
+    fn recurring_on(&self, at: usize) -> Option<&str> {
         let actions = &self.graph.synapses.get(at)?.actions;
-        actions.iter().find(|action| step::is_repeated(action)).and_then(load::node)
+        actions.iter().find(|action| step::is_recurring(action)).and_then(load::node)
     }
 
     fn works_once_on(&self, at: usize, node: &str) -> bool {
         let actions = self.graph.synapses.get(at).into_iter().flat_map(|synapse| &synapse.actions);
-        actions.into_iter().any(|action| !step::is_repeated(action) && load::node(action) == Some(node))
+        actions.into_iter().any(|action| !step::is_recurring(action) && load::node(action) == Some(node))
     }
 
     fn may_fire(&self, at: usize) -> bool {
@@ -389,11 +389,11 @@ impl Walk {
             self.close_if_confirmed(at);
             return;
         }
-        let manner = step::manner(action);
-        if manner.counts {
+        let handling = step::handling(action);
+        if handling.counts {
             self.loads.add(action);
         }
-        let deadline = manner.timeout.map(|timeout| {
+        let deadline = handling.timeout.map(|timeout| {
             let timeout = if timeout.is_zero() { self.cluster_delay } else { timeout };
             now + timeout + self.cluster_delay
         });
@@ -403,8 +403,8 @@ impl Walk {
         if let Some(progress) = self.steps.get_mut(at).and_then(|step| step.actions.get_mut(nth)) {
             *progress = Progress::Running { deadline };
         }
-        self.outputs.push_back(if manner.passes { Output::Passed(id) } else { Output::Run(id) });
-        if !manner.waits {
+        self.outputs.push_back(if handling.passes { Output::Passed(id) } else { Output::Run(id) });
+        if !handling.waits {
             self.confirm(id, Outcome::Done);
         }
     }
@@ -420,7 +420,7 @@ impl Walk {
             if let Some(deadline) = deadline {
                 self.deadlines.remove(&(deadline, action.identity.id));
             }
-            if step::manner(action).counts {
+            if step::handling(action).counts {
                 self.loads.remove(action);
             }
         }

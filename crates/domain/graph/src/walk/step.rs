@@ -76,7 +76,7 @@ impl Step {
 }
 
 /// The handling of an action once its synapse fires.
-pub(super) struct Manner {
+pub(super) struct Handling {
     /// Whether it is a pseudo action.
     pub(super) passes: bool,
     /// Whether a result is awaited.
@@ -88,12 +88,12 @@ pub(super) struct Manner {
     pub(super) timeout: Option<Duration>,
 }
 
-pub(super) fn manner(action: &Action) -> Manner {
+pub(super) fn handling(action: &Action) -> Handling {
     let kind = action.identity.kind;
     let passes = kind == ActionKind::Pseudo;
     let waits = !passes && !action.meta("op_no_wait").is_some_and(is_true);
     let fencing = action.is_fencing();
-    Manner {
+    Handling {
         passes,
         waits,
         counts: waits && kind == ActionKind::Resource,
@@ -102,7 +102,7 @@ pub(super) fn manner(action: &Action) -> Manner {
 }
 
 /// Whether an action starts a recurring operation.
-pub(super) fn is_repeated(action: &Action) -> bool {
+pub(super) fn is_recurring(action: &Action) -> bool {
     action.identity.kind == ActionKind::Resource
         && action.meta("interval").is_some_and(|interval| interval != "0")
 }
