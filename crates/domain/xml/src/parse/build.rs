@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Builds a tree from tokens, checking nesting and size limits.
 
-use super::scan::{Fault, InTag, Mark, Raw, Scanner};
-use super::shapes::{Place, Shapes, Twice};
+use super::scan::{Fault, InTag, Raw, Scanner, Token};
+use super::shapes::{DuplicateName, Place, Shapes};
 use super::{Limits, ParseErrorKind, TextPolicy};
 use crate::characters;
 use crate::tree::{Packer, Shape, Values};
@@ -141,20 +141,20 @@ impl<'t> Reading<'t, '_> {
     /// Processes one token. Returns false at the end of the chunk.
     fn step(&mut self) -> Result<bool> {
         let at = self.scanner.at;
-        match self.scanner.mark()? {
-            Mark::Open(name) => self.element(at, name)?,
-            Mark::Close(name) => self.close(at, name)?,
-            Mark::Text(raw) => {
+        match self.scanner.token()? {
+            Token::Open(name) => self.element(at, name)?,
+            Token::Close(name) => self.close(at, name)?,
+            Token::Text(raw) => {
                 if self.to.open.is_empty() && !raw.text.bytes().all(characters::is_blank) {
                     return Err(Fault { at, kind: ParseErrorKind::StrayText });
                 }
                 self.to.text(raw, characters::unescape_text);
             }
-            Mark::Data(_) if self.to.open.is_empty() => {
+            Token::Data(_) if self.to.open.is_empty() => {
                 return Err(Fault { at, kind: ParseErrorKind::StrayText });
             }
-            Mark::Data(raw) => self.to.text(raw, characters::normalize_line_ends),
-            Mark::Comment(raw) => {
+            Token::Data(raw) => self.to.text(raw, characters::normalize_line_ends),
+            Token::Comment(raw) => {
                 self.to.end_text(at)?;
                 if !self.to.open.is_empty() {
                     let text = if raw.plain {
@@ -167,8 +167,8 @@ impl<'t> Reading<'t, '_> {
                     self.to.place(at, Node::Comment(text))?;
                 }
             }
-            Mark::Instruction => {}
-            Mark::End => return Ok(false),
+            Token::Instruction => {}
+            Token::End => return Ok(false),
         }
         Ok(true)
     }
@@ -195,7 +195,7 @@ impl<'t> Reading<'t, '_> {
             }
             match self.scanner.attribute()? {
                 InTag::Attribute { at, name: attribute, value } => {
-                    place = self.to.shapes.attribute(place, attribute).map_err(|Twice| {
+                    place = self.to.shapes.attribute(place, attribute).map_err(|DuplicateName| {
                         let (attribute, element) = (attribute.to_owned(), name.to_owned());
                         Fault { at, kind: ParseErrorKind::DuplicateAttribute { attribute, element } }
                     })?;

@@ -2,7 +2,7 @@
 //! Source positions for error messages. Elements do not store theirs, so the text is rescanned on demand.
 
 use super::Limits;
-use super::scan::{InTag, Mark, Scanner};
+use super::scan::{InTag, Scanner, Token};
 use std::fmt;
 
 /// A line and column, both counted from 1.
@@ -66,15 +66,15 @@ fn locate_each(
     found: &mut [Option<Position>],
 ) -> Option<()> {
     let mut scanner = Scanner::new(text, Limits::NONE).ok()?;
-    let mut ruler = Ruler { text, at: 0, here: Position { line: 1, column: 1 } };
+    let mut ruler = LineCounter { text, at: 0, here: Position { line: 1, column: 1 } };
     // The path to the innermost open element, and the child count so far of the document and each open
     // element.
     let (mut path, mut counts) = (Vec::new(), vec![0_usize]);
     let mut next = 0;
     while next < places.len() {
         let at = scanner.at;
-        match scanner.mark().ok()? {
-            Mark::Open(_) => {
+        match scanner.token().ok()? {
+            Token::Open(_) => {
                 let count = counts.last_mut()?;
                 let index = *count;
                 *count += 1;
@@ -110,26 +110,26 @@ fn locate_each(
                     path.pop();
                 }
             }
-            Mark::Close(_) => {
+            Token::Close(_) => {
                 counts.pop();
                 path.pop();
             }
-            Mark::Comment(_) if counts.len() > 1 => *counts.last_mut()? += 1,
-            Mark::End => return None,
-            Mark::Comment(_) | Mark::Text(_) | Mark::Data(_) | Mark::Instruction => {}
+            Token::Comment(_) if counts.len() > 1 => *counts.last_mut()? += 1,
+            Token::End => return None,
+            Token::Comment(_) | Token::Text(_) | Token::Data(_) | Token::Instruction => {}
         }
     }
     Some(())
 }
 
 /// Converts ascending byte offsets to positions incrementally.
-struct Ruler<'t> {
+struct LineCounter<'t> {
     text: &'t str,
     at: usize,
     here: Position,
 }
 
-impl Ruler<'_> {
+impl LineCounter<'_> {
     /// The position of a byte that is not before the last one asked for.
     fn position(&mut self, at: usize) -> Position {
         let between = self.text.get(self.at..at).unwrap_or_default();
@@ -153,10 +153,10 @@ fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
     let (mut open, mut on_path, mut count) = (0_usize, 0_usize, 0_usize);
     loop {
         let at = scanner.at;
-        let mark = scanner.mark().ok()?;
+        let token = scanner.token().ok()?;
         let here = open == on_path;
-        match mark {
-            Mark::Open(_) => {
+        match token {
+            Token::Open(_) => {
                 let wanted = on_path.checked_sub(1).map_or(Some(0), |step| path.get(step).copied());
                 if here && wanted == Some(count) {
                     if on_path == path.len() {
@@ -173,15 +173,15 @@ fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
                     return None;
                 }
             }
-            Mark::Close(_) => {
+            Token::Close(_) => {
                 if here {
                     return None;
                 }
                 open = open.checked_sub(1)?;
             }
-            Mark::Comment(_) if here && open > 0 => count += 1,
-            Mark::End => return None,
-            Mark::Comment(_) | Mark::Text(_) | Mark::Data(_) | Mark::Instruction => {}
+            Token::Comment(_) if here && open > 0 => count += 1,
+            Token::End => return None,
+            Token::Comment(_) | Token::Text(_) | Token::Data(_) | Token::Instruction => {}
         }
     }
 }

@@ -16,7 +16,7 @@ type Result<T> = std::result::Result<T, Fault>;
 
 /// A token. The scanner's offset is just after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Mark<'t> {
+pub(super) enum Token<'t> {
     /// `<name`: [`Scanner::attribute`] is to be called until the tag ends.
     Open(&'t str),
     /// `</name>`.
@@ -96,10 +96,10 @@ impl<'t> Scanner<'t> {
         self.bytes.get(self.at).copied()
     }
 
-    fn take(&mut self, mark: &str) -> bool {
-        let there = self.rest().starts_with(mark.as_bytes());
+    fn take(&mut self, token: &str) -> bool {
+        let there = self.rest().starts_with(token.as_bytes());
         if there {
-            self.at += mark.len();
+            self.at += token.len();
         }
         there
     }
@@ -126,30 +126,30 @@ impl<'t> Scanner<'t> {
     }
 
     /// Returns the next token.
-    pub fn mark(&mut self) -> Result<Mark<'t>> {
+    pub fn token(&mut self) -> Result<Token<'t>> {
         match self.peek() {
-            None => Ok(Mark::End),
+            None => Ok(Token::End),
             Some(b'<') => match self.bytes.get(self.at + 1) {
                 Some(b'/') => self.close(),
                 Some(b'!') => self.declared(),
                 Some(b'?') => self.instruction(),
                 _ => {
                     self.at += 1;
-                    Ok(Mark::Open(self.name("the name of an element")?))
+                    Ok(Token::Open(self.name("the name of an element")?))
                 }
             },
             Some(_) => self.characters(),
         }
     }
 
-    fn close(&mut self) -> Result<Mark<'t>> {
+    fn close(&mut self) -> Result<Token<'t>> {
         self.at += 2;
         let name = self.name("the name of an element")?;
         self.blanks();
-        if self.take(">") { Ok(Mark::Close(name)) } else { self.expected("'>'") }
+        if self.take(">") { Ok(Token::Close(name)) } else { self.expected("'>'") }
     }
 
-    fn declared(&mut self) -> Result<Mark<'t>> {
+    fn declared(&mut self) -> Result<Token<'t>> {
         let at = self.at;
         if self.take("<!--") {
             return self.comment();
@@ -157,7 +157,7 @@ impl<'t> Scanner<'t> {
         if self.take("<![CDATA[") {
             let begin = self.at;
             let (end, plain) = self.until("]]>", "']]>'")?;
-            return Ok(Mark::Data(Raw { text: self.slice(begin, end), plain }));
+            return Ok(Token::Data(Raw { text: self.slice(begin, end), plain }));
         }
         if self.take("<!DOCTYPE") {
             return Err(Fault { at, kind: ParseErrorKind::DocumentType });
@@ -166,14 +166,14 @@ impl<'t> Scanner<'t> {
         self.expected("a comment or CDATA after '<!'")
     }
 
-    fn comment(&mut self) -> Result<Mark<'t>> {
+    fn comment(&mut self) -> Result<Token<'t>> {
         let begin = self.at;
         let (end, plain) = self.until("--", "'-->'")?;
         if !self.take(">") {
             self.at = end;
             return self.expected("no '--' in a comment");
         }
-        Ok(Mark::Comment(Raw { text: self.slice(begin, end), plain }))
+        Ok(Token::Comment(Raw { text: self.slice(begin, end), plain }))
     }
 
     /// Consumes valid characters through `end`. Returns the offset of `end`, and whether no carriage return
@@ -215,7 +215,7 @@ impl<'t> Scanner<'t> {
         Fault { at: self.at, kind: ParseErrorKind::BadCharacter(c.map_or(0, u32::from)) }
     }
 
-    fn instruction(&mut self) -> Result<Mark<'t>> {
+    fn instruction(&mut self) -> Result<Token<'t>> {
         let at = self.at;
         self.at += 2;
         let target = self.name("the name of a processing instruction")?;
@@ -229,10 +229,10 @@ impl<'t> Scanner<'t> {
             return self.expected("whitespace or '?>' after the name of a processing instruction");
         }
         self.until("?>", "'?>'")?;
-        Ok(Mark::Instruction)
+        Ok(Token::Instruction)
     }
 
-    fn characters(&mut self) -> Result<Mark<'t>> {
+    fn characters(&mut self) -> Result<Token<'t>> {
         let begin = self.at;
         let mut plain = true;
         loop {
@@ -256,7 +256,7 @@ impl<'t> Scanner<'t> {
                 Some(byte) => plain &= self.odd(byte)?,
             }
         }
-        Ok(Mark::Text(Raw { text: self.slice(begin, self.at), plain }))
+        Ok(Token::Text(Raw { text: self.slice(begin, self.at), plain }))
     }
 
     /// Fast path for an attribute that starts with `lead` (space, name, `=`, quote), as nearly all do in a

@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The limits on trie nodes, in total and per parent. Beyond them, parsing is slower but the trie does not
 /// grow.
 const STEPS: usize = 1 << 16;
-const BESIDES: u32 = 64;
+const MAX_SIBLINGS: u32 = 64;
 /// The maximum number of element names.
 const ELEMENTS: u32 = 512;
 /// The maximum path length.
@@ -45,7 +45,7 @@ pub(crate) struct Shapes {
 }
 
 /// A duplicate attribute name.
-pub(crate) struct Twice;
+pub(crate) struct DuplicateName;
 
 impl Shapes {
     pub fn new() -> Shapes {
@@ -86,7 +86,7 @@ impl Shapes {
     }
 
     /// Advances by one attribute name.
-    pub fn attribute(&mut self, place: Place, name: &str) -> Result<Place, Twice> {
+    pub fn attribute(&mut self, place: Place, name: &str) -> Result<Place, DuplicateName> {
         let Some(from) = place else { return Ok(None) };
         let last = self.steps.get(from as usize).map_or(0, |step| step.last);
         if last != 0 && self.steps.get(last as usize).is_some_and(|step| *step.name == *name) {
@@ -94,8 +94,8 @@ impl Shapes {
         }
         let found = match self.find(from, name) {
             Some(found) => Some(found),
-            None if self.is_on_way(from, name) => return Err(Twice),
-            None => self.make(from, name, BESIDES),
+            None if self.is_on_path(from, name) => return Err(DuplicateName),
+            None => self.make(from, name, MAX_SIBLINGS),
         };
         if let (Some(found), Some(step)) = (found, self.steps.get_mut(from as usize)) {
             step.last = found;
@@ -115,7 +115,7 @@ impl Shapes {
         None
     }
 
-    fn is_on_way(&self, mut place: u32, name: &str) -> bool {
+    fn is_on_path(&self, mut place: u32, name: &str) -> bool {
         while let Some(step) = self.steps.get(place as usize)
             && step.length > 1
         {

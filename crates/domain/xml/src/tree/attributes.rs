@@ -33,7 +33,7 @@ pub(crate) struct Values(String);
 /// Below this total length, offsets take two bytes.
 const SHORT: usize = 0x4000;
 /// The initial capacity, enough for most elements that are built one attribute at a time.
-const FIRST_ROOM: usize = 96;
+const INITIAL_CAPACITY: usize = 96;
 
 impl Values {
     /// Returns value `index` of `count`.
@@ -59,7 +59,7 @@ impl Values {
             return false;
         }
         if self.0.pop().is_none() {
-            self.0.reserve(FIRST_ROOM);
+            self.0.reserve(INITIAL_CAPACITY);
         }
         let length = self.0.len() - 2 * count;
         if index == count {

@@ -13,36 +13,36 @@ use std::ops::Range;
 const FEW: usize = 16;
 
 #[derive(Clone)]
-pub(super) enum Kids {
+pub(super) enum ChildList {
     Few(Vec<Node>),
     Many(Tree),
 }
 
-impl Default for Kids {
-    fn default() -> Kids {
-        Kids::Few(Vec::new())
+impl Default for ChildList {
+    fn default() -> ChildList {
+        ChildList::Few(Vec::new())
     }
 }
 
-impl From<Vec<Node>> for Kids {
-    fn from(nodes: Vec<Node>) -> Kids {
-        if nodes.len() <= FEW { Kids::Few(nodes) } else { Kids::Many(Tree::of(nodes)) }
+impl From<Vec<Node>> for ChildList {
+    fn from(nodes: Vec<Node>) -> ChildList {
+        if nodes.len() <= FEW { ChildList::Few(nodes) } else { ChildList::Many(Tree::of(nodes)) }
     }
 }
 
-impl Kids {
+impl ChildList {
     pub fn len(&self) -> usize {
         match self {
-            Kids::Few(nodes) => nodes.len(),
-            Kids::Many(tree) => tree.len(),
+            ChildList::Few(nodes) => nodes.len(),
+            ChildList::Many(tree) => tree.len(),
         }
     }
 
     /// Returns the contiguous block that contains `index`, and the position of its first child.
     fn block_at(&self, index: usize) -> (&[Node], usize) {
         match self {
-            Kids::Few(nodes) => (nodes, 0),
-            Kids::Many(tree) => tree.block_at(index),
+            ChildList::Few(nodes) => (nodes, 0),
+            ChildList::Many(tree) => tree.block_at(index),
         }
     }
 
@@ -53,15 +53,15 @@ impl Kids {
 
     pub fn get_mut(&mut self, index: usize) -> Option<&mut Node> {
         match self {
-            Kids::Few(nodes) => nodes.get_mut(index),
-            Kids::Many(tree) => tree.node_mut(index),
+            ChildList::Few(nodes) => nodes.get_mut(index),
+            ChildList::Many(tree) => tree.node_mut(index),
         }
     }
 
     pub fn all_mut(&mut self) -> Vec<&mut Node> {
         match self {
-            Kids::Few(nodes) => nodes.iter_mut().collect(),
-            Kids::Many(tree) => {
+            ChildList::Few(nodes) => nodes.iter_mut().collect(),
+            ChildList::Many(tree) => {
                 let mut all = Vec::with_capacity(tree.len());
                 tree.for_each_mut(&mut all);
                 all
@@ -72,13 +72,13 @@ impl Kids {
     pub fn insert(&mut self, index: usize, node: Node) {
         let index = index.min(self.len());
         match self {
-            Kids::Few(nodes) if nodes.len() < FEW => nodes.insert(index, node),
-            Kids::Few(nodes) => {
+            ChildList::Few(nodes) if nodes.len() < FEW => nodes.insert(index, node),
+            ChildList::Few(nodes) => {
                 let mut tree = Tree::of(std::mem::take(nodes));
                 tree.insert(index, node);
-                *self = Kids::Many(tree);
+                *self = ChildList::Many(tree);
             }
-            Kids::Many(tree) => tree.insert(index, node),
+            ChildList::Many(tree) => tree.insert(index, node),
         }
     }
 
@@ -87,11 +87,11 @@ impl Kids {
             return None;
         }
         match self {
-            Kids::Few(nodes) => Some(nodes.remove(index)),
-            Kids::Many(tree) => {
+            ChildList::Few(nodes) => Some(nodes.remove(index)),
+            ChildList::Many(tree) => {
                 let node = tree.remove(index);
                 if tree.len() <= FEW / 2 {
-                    *self = Kids::Few(Children(self).iter().cloned().collect());
+                    *self = ChildList::Few(Children(self).iter().cloned().collect());
                 }
                 node
             }
@@ -101,24 +101,24 @@ impl Kids {
     /// The names of the children and of all below them, down to a depth.
     pub fn marks(&self, depth: usize) -> Marks {
         match self {
-            Kids::Few(nodes) => marks_of(nodes, depth),
-            Kids::Many(tree) => tree.marks(depth),
+            ChildList::Few(nodes) => marks_of(nodes, depth),
+            ChildList::Many(tree) => tree.marks(depth),
         }
     }
 
     /// Moves out all uniquely owned nodes.
     pub fn dismantle(self, into: &mut Vec<Node>) {
         match self {
-            Kids::Few(nodes) if into.is_empty() => *into = nodes,
-            Kids::Few(nodes) => into.extend(nodes),
-            Kids::Many(tree) => tree.dismantle(into),
+            ChildList::Few(nodes) if into.is_empty() => *into = nodes,
+            ChildList::Few(nodes) => into.extend(nodes),
+            ChildList::Many(tree) => tree.dismantle(into),
         }
     }
 }
 
 /// The children of an element, in order: elements, comments, text.
 #[derive(Clone, Copy)]
-pub struct Children<'a>(pub(super) &'a Kids);
+pub struct Children<'a>(pub(super) &'a ChildList);
 
 impl<'a> Children<'a> {
     pub fn len(&self) -> usize {
@@ -164,7 +164,7 @@ impl<'a> Children<'a> {
     pub fn position(&self, within: Range<usize>, name: &str, ids: Ids<'_>) -> Option<usize> {
         let wanted = Wanted::new(name, ids);
         match self.0 {
-            Kids::Few(nodes) => {
+            ChildList::Few(nodes) => {
                 let begin = within.start;
                 nodes
                     .get(begin..within.end.min(nodes.len()))?
@@ -172,7 +172,7 @@ impl<'a> Children<'a> {
                     .position(|node| wanted.is(node))
                     .map(|at| at + begin)
             }
-            Kids::Many(tree) => tree.position(within, &wanted),
+            ChildList::Many(tree) => tree.position(within, &wanted),
         }
     }
 
@@ -180,7 +180,7 @@ impl<'a> Children<'a> {
     /// blocks are skipped whole.
     pub fn shared_begin(&self, other: Children<'_>) -> usize {
         let mut count = match (self.0, other.0) {
-            (Kids::Many(a), Kids::Many(b)) => a.shared_begin(b),
+            (ChildList::Many(a), ChildList::Many(b)) => a.shared_begin(b),
             _ => 0,
         };
         let rest = self.range(count..self.len()).zip(other.range(count..other.len()));
@@ -191,7 +191,7 @@ impl<'a> Children<'a> {
     /// Like [`Children::shared_begin`], for the common suffix, up to `most`.
     pub fn shared_end(&self, other: Children<'_>, most: usize) -> usize {
         let mut count = match (self.0, other.0) {
-            (Kids::Many(a), Kids::Many(b)) => a.shared_end(b),
+            (ChildList::Many(a), ChildList::Many(b)) => a.shared_end(b),
             _ => 0,
         };
         let rest = self.range(0..self.len() - count).rev().zip(other.range(0..other.len() - count).rev());
@@ -250,7 +250,7 @@ impl fmt::Debug for Children<'_> {
 /// Iterates over children, see [`Children::iter`].
 #[derive(Clone)]
 pub struct ChildrenIter<'a> {
-    kids: &'a Kids,
+    kids: &'a ChildList,
     front: std::slice::Iter<'a, Node>,
     /// Positions not taken into `front` or `back` yet.
     left: Range<usize>,

@@ -2,9 +2,9 @@
 //! Copy-on-write elements and their child nodes.
 
 use super::attributes::{Attribute, Attributes, Packer, Values};
-use super::children::{Children, Elements, Kids};
+use super::children::{ChildList, Children, Elements};
 use super::key::Ids;
-use super::marks::{Kept, Mark, Marks};
+use super::marks::{CachedMarks, Mark, Marks};
 use super::name::Name;
 use super::shape::{self, Shape};
 use std::borrow::Cow;
@@ -58,9 +58,9 @@ impl From<Element> for Node {
 struct Inner {
     shape: Arc<Shape>,
     values: Values,
-    children: Kids,
+    children: ChildList,
     /// The cached filter of descendant names.
-    below: Kept,
+    below: CachedMarks,
 }
 
 /// The recursion limit for computing name filters. Deeper subtrees are assumed to contain every name.
@@ -100,7 +100,7 @@ impl Element {
 
     /// An element of parts; there must be as many values as the shape has attributes.
     pub(crate) fn of_shape(shape: Arc<Shape>, values: Values, children: Vec<Node>) -> Element {
-        Element(Arc::new(Inner { shape, values, children: children.into(), below: Kept::default() }))
+        Element(Arc::new(Inner { shape, values, children: children.into(), below: CachedMarks::default() }))
     }
 
     pub fn name(&self) -> &str {
@@ -403,7 +403,7 @@ impl Element {
     /// Removes all children.
     pub fn clear(&mut self) {
         if !self.children().is_empty() {
-            *self.children_mut() = Kids::default();
+            *self.children_mut() = ChildList::default();
         }
     }
 
@@ -484,7 +484,7 @@ impl Element {
             return Marks::NONE;
         }
         let Some(depth) = depth.checked_sub(1) else { return Marks::ALL };
-        self.0.below.or_find(|| self.0.children.marks(depth))
+        self.0.below.get_or_compute(|| self.0.children.marks(depth))
     }
 
     /// Returns the filter of this element's name and those of its descendants, down to `depth`.
@@ -497,7 +497,7 @@ impl Element {
         Arc::make_mut(&mut self.0)
     }
 
-    fn children_mut(&mut self) -> &mut Kids {
+    fn children_mut(&mut self) -> &mut ChildList {
         let inner = Arc::make_mut(&mut self.0);
         inner.below.forget();
         &mut inner.children

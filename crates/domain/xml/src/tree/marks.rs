@@ -47,10 +47,10 @@ impl Marks {
 
 /// A lazily computed filter. Races are harmless, because every thread computes the same value.
 #[derive(Default)]
-pub(super) struct Kept(AtomicU64);
+pub(super) struct CachedMarks(AtomicU64);
 
-impl Kept {
-    pub fn or_find(&self, find: impl FnOnce() -> Marks) -> Marks {
+impl CachedMarks {
+    pub fn get_or_compute(&self, find: impl FnOnce() -> Marks) -> Marks {
         match self.0.load(Relaxed) {
             0 => {
                 let found = find();
@@ -66,8 +66,8 @@ impl Kept {
     }
 }
 
-impl Clone for Kept {
-    fn clone(&self) -> Kept {
-        Kept(AtomicU64::new(self.0.load(Relaxed)))
+impl Clone for CachedMarks {
+    fn clone(&self) -> CachedMarks {
+        CachedMarks(AtomicU64::new(self.0.load(Relaxed)))
     }
 }

@@ -4,7 +4,7 @@
 
 use super::element::Node;
 use super::key::{self, Wanted};
-use super::marks::{Kept, Marks};
+use super::marks::{CachedMarks, Marks};
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -23,7 +23,7 @@ pub(super) struct Leaf {
     keys: Vec<AtomicU64>,
     nodes: Vec<Node>,
     /// The names of the children and of all below them.
-    marks: Kept,
+    marks: CachedMarks,
 }
 
 impl Clone for Leaf {
@@ -43,7 +43,7 @@ pub(super) struct Branch {
 impl Leaf {
     fn of(nodes: Vec<Node>) -> Leaf {
         let keys = nodes.iter().map(|node| AtomicU64::new(key::of(node))).collect();
-        Leaf { keys, nodes, marks: Kept::default() }
+        Leaf { keys, nodes, marks: CachedMarks::default() }
     }
 
     fn changing(leaf: &mut Arc<Leaf>) -> &mut Leaf {
@@ -136,7 +136,7 @@ impl Tree {
     /// The names of the children and of all below them, down to a depth.
     pub fn marks(&self, depth: usize) -> Marks {
         match self {
-            Tree::Leaf(leaf) => leaf.marks.or_find(|| marks_of(&leaf.nodes, depth)),
+            Tree::Leaf(leaf) => leaf.marks.get_or_compute(|| marks_of(&leaf.nodes, depth)),
             Tree::Branch(branch) => {
                 branch.parts.iter().fold(Marks::NONE, |marks, part| marks.and(part.marks(depth)))
             }
@@ -229,7 +229,7 @@ impl Tree {
                 }
                 let at = split_at(index);
                 let (keys, nodes) = (leaf.keys.split_off(at), leaf.nodes.split_off(at));
-                let right = Leaf { keys, nodes, marks: Kept::default() };
+                let right = Leaf { keys, nodes, marks: CachedMarks::default() };
                 Some(Tree::Leaf(Arc::new(right)))
             }
             Tree::Branch(branch) => {

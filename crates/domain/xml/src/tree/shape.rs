@@ -108,7 +108,7 @@ const LONGEST: usize = 2_000;
 /// The capacity of the intern table. Unused shapes are evicted when it is full.
 const KNOWN: usize = 4_096;
 /// The maximum number of shapes per hash, which bounds the cost of deliberate collisions.
-const ALIKE: usize = 8;
+const MAX_COLLISIONS: usize = 8;
 
 /// The process-wide intern table. It holds weak references, so names from untrusted input are freed with
 /// their document.
@@ -137,7 +137,7 @@ impl Table {
             // Reuse dead entries, or a shape recreated for each message would fill its bucket.
             if let Some(dead) = alike.iter_mut().find(|known| known.strong_count() == 0) {
                 *dead = Arc::downgrade(&shape);
-            } else if alike.len() < ALIKE {
+            } else if alike.len() < MAX_COLLISIONS {
                 alike.push(Arc::downgrade(&shape));
                 self.count += 1;
             }
@@ -183,7 +183,7 @@ mod tests {
     fn a_shape_is_shared_however_often_it_has_died() {
         let mut table = Table { known: BTreeMap::new(), count: 0 };
         let mut find = || table.find("a", &[], || Arc::new(Shape::new("a".into(), Vec::new())));
-        for _ in 0..2 * ALIKE {
+        for _ in 0..2 * MAX_COLLISIONS {
             assert!(Arc::ptr_eq(&find(), &find()));
         }
     }
