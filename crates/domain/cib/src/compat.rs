@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Keeps a cluster's CIB at its compatibility level.
 //!
-//! Only a request for just that changes `crm_feature_set`. A configuration that was saved elsewhere carries another
-//! cluster's feature set and schema name. Loading it must neither lock out Pacemaker peers nor blind the local programs
-//! that read the CIB with Pacemaker's libraries.
+//! Only a request for just that changes `crm_feature_set`. A configuration that was saved elsewhere carries
+//! another cluster's feature set and schema name. Loading it must neither lock out Pacemaker peers nor blind
+//! the local programs that read the CIB with Pacemaker's libraries.
 
 use crate::schema::{Claim, SchemaVersion};
 use crate::{Operation, Refusal, Request};

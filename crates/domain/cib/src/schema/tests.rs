@@ -278,8 +278,8 @@ fn wrong_attributes_are_named_with_what_was_expected_and_meant() {
     assert_eq!(
         primitive("id='p' class='lsb' type='x' template='y'"),
         [
-            "[0, 2, 0] <primitive id=\"p\">: attribute 'template' is not expected; expected description; it cannot stand \
-          together with the attributes before it"
+            "[0, 2, 0] <primitive id=\"p\">: attribute 'template' is not expected; expected description; it conflicts \
+          with a preceding attribute"
         ]
     );
     assert_eq!(

@@ -182,9 +182,9 @@ impl<'a> Walk<'a, '_> {
             return next;
         }
         // If a missing attribute would make the child valid, report the attribute instead.
-        let assume_attributes = self.machine.assume_attributes(parent.begun);
-        let step = name.and_then(|name| self.machine.child(assume_attributes, name, self.compiled));
-        if let Some((kind, next)) = step.filter(|_| state == parent.opened && state != assume_attributes) {
+        let lenient = self.machine.assume_attributes(parent.begun);
+        let step = name.and_then(|name| self.machine.child(lenient, name, self.compiled));
+        if let Some((kind, next)) = step.filter(|_| state == parent.opened && state != lenient) {
             let above = self.places[place.parent];
             self.explain(parent.element, above, |explainer| explainer.missing_attribute(parent.begun));
             if !self.is_full() {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The upgrade from schema 3.x to 4.0, which converts or drops deprecated syntax.
 //!
-//! References are expanded first ([`references::copy_out`]), because their meaning may depend on context.
+//! References are expanded first ([`references::expand`]), because their meaning may depend on context.
 //! Then come [`values`], [`legacy`], [`lifetime`] and [`unsupported`]. Finally copies become references
-//! again; if the original was dropped, the first copy replaces it ([`references::refer_again`]).
+//! again; if the original was dropped, the first copy replaces it ([`references::restore`]).
 //!
 //! Two temporary attributes, which no schema allows, carry state between the steps: [`ORIGINAL`] is `0` on
 //! elements that were not in the input, and [`CHANGED`] marks elements with a changed attribute.
