@@ -1,11 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The transition graph: what is to be done, and what has to be done before what.
+//! The transition graph: the actions that the scheduler plans for the controller, and their ordering.
 //!
-//! Decides: what a graph is, its XML form (what the scheduler sends and the controller reads) and its dot form. Given:
-//! what the scheduler planned, or XML. Leaves to others: why anything is in it (scheduler), doing it (controller).
+//! The crate provides the data types, their XML and Graphviz formats, and the state machine that decides
+//! which action to initiate next ([`walk`]).
+//!
+//! ```
+//! use graph::TransitionGraph;
+//! use graph::walk::{Ending, Limits, Outcome, Output, Walk};
+//!
+//! let element = xml::parse(
+//!     "<transition_graph transition_id='1'>
+//!        <synapse id='0'>
+//!          <action_set><rsc_op id='7' operation='start' on_node='node1'/></action_set>
+//!        </synapse>
+//!      </transition_graph>",
+//! )?;
+//! let mut walk = Walk::new(TransitionGraph::from_xml(&element)?, Limits::default());
+//! let now = model::Instant::since_origin(std::time::Duration::ZERO);
+//!
+//! assert_eq!(walk.poll(now), Some(Output::Run(7)));
+//! assert_eq!(walk.poll(now), None); // The action is in flight.
+//! walk.confirm(7, Outcome::Done);
+//! assert_eq!(walk.poll(now), Some(Output::Finished(Ending::Complete)));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod dot;
-mod leaving;
+mod shutdown;
 mod transition;
 pub mod walk;
 mod xml_form;

@@ -1,13 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules: when, where and for what a part of the configuration holds; and the dates and times they are written with.
+//! Rule evaluation, nvpair set precedence, and ISO 8601 dates and times. See Pacemaker Explained, "Rules".
 //!
-//! Decides: what an ISO 8601 text means, whether a rule is satisfied and when that will change, which of several sets
-//! of name/value pairs hold and which of their values wins. Given: elements of a CIB, and what they are judged by
-//! (an [`Input`]): the time, node attributes, the resource, the operation. Leaves to others: where the rules stand and
-//! what follows from them. No I/O, no clock: `now` is always said.
+//! The caller supplies the time, node attributes, resource and operation as an [`Input`]; the crate does no
+//! I/O and reads no clock. An evaluation also reports when its result may next change. An invalid rule is
+//! reported and treated as unsatisfied.
 //!
-//! What is wrong in a rule makes it not pass, and is reported; it never stops anything. Documented in Pacemaker
-//! Explained, "Rules".
+//! ```
+//! use rules::{DateTime, Input};
+//!
+//! let rule = xml::parse("<rule id='r'><date_expression id='d' operation='lt' end='2030-01-01'/></rule>")?;
+//! let now = DateTime::from_epoch(1_700_000_000, 0); // November 2023
+//! let end = DateTime::parse("2030-01-01", &now)?;
+//!
+//! let evaluation = rules::evaluate(&rule, &Input::at(now));
+//! assert!(evaluation.is_satisfied());
+//! assert_eq!(evaluation.next_change, Some(end));
+//! assert!(!rules::evaluate(&rule, &Input::at(end)).is_satisfied());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod blocks;
 mod check;

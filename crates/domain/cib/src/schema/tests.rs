@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The table makes sense, and what it says is said back in words that help.
+//! Tests of the schema table's consistency and of validation messages.
 
 use super::table::{Pattern, Reference, Type};
 use super::*;
@@ -86,15 +86,16 @@ fn every_kind_of_element_can_be_made() {
         let mut machine = Machine::new(compiled);
         for kind in 0..compiled.kinds.len() {
             let start = machine.start(kind);
-            let forgiven = machine.forgiven(start);
+            let assume_attributes = machine.assume_attributes(start);
             let name = compiled.grammar.kinds[kind].name;
-            let possible = machine.is_complete(forgiven) || !machine.reachable(forgiven).is_empty();
+            let possible =
+                machine.is_complete(assume_attributes) || !machine.reachable(assume_attributes).is_empty();
             assert!(possible, "{}: <{name}> can never be right", compiled.grammar.version);
         }
     }
 }
 
-/// Walks to every state there is, so that what a machine remembers has a known bound.
+/// Enumerates all states, which bounds the automaton's memory use.
 #[test]
 fn states_are_few() {
     let mut most = 0;
@@ -108,8 +109,8 @@ fn states_are_few() {
                 continue;
             }
             waiting.extend(machine.opened(state));
-            waiting.push(machine.forgiven(state));
-            for attribute in machine.attributes_to_come(state) {
+            waiting.push(machine.assume_attributes(state));
+            for attribute in machine.allowed_attributes(state) {
                 waiting.push(machine.after_attribute(state, &[attribute]));
             }
             for kind in machine.reachable(state) {
@@ -131,13 +132,13 @@ fn wrong_tables_are_refused_with_their_line() {
         ("start = a\na = <a>{ [3.0..2.0] @b }", 2, "ends before it begins"),
         ("start = a\na = <a>{ @b @c }", 2, "expected '}'"),
         ("start = a\na = <a>{ b }\nb = b", 3, "contains itself"),
-        ("start = a\na = <a>{ b(c) }\nb = @c\nc = @d", 2, "0 parameters, and here are 1"),
+        ("start = a\na = <a>{ b(c) }\nb = @c\nc = @d", 2, "0 parameters, but got 1"),
         ("start = a\na = <a>{ <b>{} | <b>{@c} }", 2, "two kinds"),
         ("start = a\na = <a>{}\na = <a>{}", 3, "defined already"),
         ("start = a\na = <a>{ @b: {c ", 2, "expected a word"),
         ("start = a\na = <a>{ @b: /[/ }", 2, "bracket"),
-        ("start = a\na = @b", 1, "not one element"),
-        ("start = a\na = <a>{\n((((((((((((((((((((((((", 3, "too many parentheses"),
+        ("start = a\na = @b", 1, "not a single element"),
+        ("start = a\na = <a>{\n((((((((((((((((((((((((", 3, "parentheses are nested too deeply"),
     ] {
         let outcome = notation::read(text).and_then(|table| {
             let table: &'static Table = Box::leak(Box::new(table));
@@ -148,7 +149,7 @@ fn wrong_tables_are_refused_with_their_line() {
     }
 }
 
-/// What a child is, its name and its parent say; so it can be told without looking at what stands before it.
+/// A child's kind depends only on its name and parent, not on its siblings.
 #[test]
 fn children_of_one_name_are_of_one_kind() {
     for ready in all() {
@@ -162,7 +163,7 @@ fn children_of_one_name_are_of_one_kind() {
     }
 }
 
-/// What an attribute is, its kind of element says; so it can be told without looking at the others.
+/// An attribute's ID type depends only on its element's kind, not on other attributes.
 #[test]
 fn an_id_is_always_an_id() {
     for ready in all() {
@@ -183,7 +184,7 @@ fn an_id_is_always_an_id() {
     }
 }
 
-// --- what is said -----------------------------------------------------------------------------------------------
+// --- messages ---------------------------------------------------------------------------------------------------
 
 /// All issues, text between elements included.
 fn issues_of(text: &str) -> Vec<Issue> {
@@ -245,7 +246,7 @@ fn wrong_elements_are_named_with_what_was_expected_and_meant() {
         said(&cib("3.9", &format!("<clone id='c'>{DUMMY}<group id='g'/></clone>"), "")),
         [
             "[0, 2, 0, 1] <group id=\"g\"> is not expected in <clone>; expected meta_attributes or instance_attributes; \
-             there is one too many, or it is in the wrong order (in <clone>: meta_attributes, instance_attributes, \
+             it is repeated or out of order (in <clone>: meta_attributes, instance_attributes, \
              primitive, group)",
             "[0, 2, 0, 1] <group id=\"g\">: <primitive> is missing"
         ]
@@ -277,8 +278,8 @@ fn wrong_attributes_are_named_with_what_was_expected_and_meant() {
     assert_eq!(
         primitive("id='p' class='lsb' type='x' template='y'"),
         [
-            "[0, 2, 0] <primitive id=\"p\">: attribute 'template' is not expected; expected description; it cannot stand \
-          together with the attributes before it"
+            "[0, 2, 0] <primitive id=\"p\">: attribute 'template' is not expected; expected description; it conflicts \
+          with a preceding attribute"
         ]
     );
     assert_eq!(
@@ -348,10 +349,10 @@ fn the_whole_is_looked_at_as_pacemaker_does() {
          <nodes><node uname='n'/></nodes><nodes/><resources>  </resources></configuration><status a='b'>free <x/></status></cib>",
     );
     let wanted = [
-        "[] <cib>: epoch=\"-1\" is not valid; expected a whole number, 0 or more",
+        "[] <cib>: epoch=\"-1\" is not valid; expected a non-negative integer",
         "[] <cib>: attribute 'num_updates' is missing",
         "[] <cib>: text is not expected: 'x'",
-        "[0] <configuration>: namespace 'y': elements of a CIB are in none",
+        "[0] <configuration>: namespace 'y': namespaces are not allowed in a CIB",
         "[0] <configuration>: <constraints> is missing",
         "[0, 1, 0] <node>: attribute 'id' is missing",
         "[0, 2] <nodes> is not expected in <configuration>; expected",
@@ -396,7 +397,7 @@ fn issues_are_found_in_the_text_of_what_was_made_ready() {
     assert!(said[0].starts_with("line 4, column 13: <primitive id=\"p\">: id=\"p\" is already"), "{said:#?}");
 }
 
-// --- what strangers send ----------------------------------------------------------------------------------------
+// --- untrusted input --------------------------------------------------------------------------------------------
 
 #[test]
 fn ten_thousand_wrong_elements_make_a_hundred_issues() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which versions an upgrade goes through, and where it ends.
+//! Tests of the version sequence and end point of upgrades.
 
 use super::*;
 
@@ -67,7 +67,7 @@ fn it_goes_no_further_than_is_wanted_or_known() {
     assert_eq!(to(None, CompatLevel::V2_1_5), "pacemaker-3.9");
     assert_eq!(to(Some(version("pacemaker-4.0")), CompatLevel::V2_1_5), "pacemaker-3.9");
     assert_eq!(to(Some(version("pacemaker-1.0")), CompatLevel::NEWEST), "pacemaker-4.0");
-    // What is as new as is wanted stays.
+    // A CIB that is already new enough is unchanged.
     let same = upgrade(&old, Some(version("pacemaker-2.3")), CompatLevel::NEWEST);
     assert!(!same.advanced() && same.events.is_empty() && same.cib.ptr_eq(&old));
 }
@@ -85,16 +85,16 @@ fn what_follows_nothing_stays_and_says_why() {
     let zoo = cib("pacemaker-3.5", "<zoo/>", "");
     let new = upgrade(&zoo, None, CompatLevel::NEWEST);
     assert!(!new.advanced() && new.cib.ptr_eq(&zoo));
-    assert!(matches!(new.trouble, Some(Trouble::FollowsNone { .. })));
+    assert!(matches!(new.trouble, Some(UpgradeError::FollowsNone { .. })));
     assert_eq!(
         upgrade(&cib("pacemaker-1.1", "", ""), None, CompatLevel::NEWEST)
             .trouble
-            .map(|trouble| matches!(trouble, Trouble::Unknown(_))),
+            .map(|trouble| matches!(trouble, UpgradeError::Unknown(_))),
         Some(true)
     );
     let mut silent = cib("", "", "");
     silent.remove_attr("validate-with");
-    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(Trouble::NoClaim));
+    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(UpgradeError::NoClaim));
     let unchecked = upgrade(&cib("none", "<zoo/>", ""), None, CompatLevel::NEWEST);
     assert_eq!((unchecked.advanced(), unchecked.trouble), (false, None));
 }
@@ -104,7 +104,7 @@ fn a_transform_that_comes_to_nothing_valid_ends_it_there() {
     let old = cib("pacemaker-3.10", "", "");
     let limit = version("pacemaker-4.0");
     let new = upgrade_if(&old, limit, |_, version| version < limit);
-    assert_eq!((new.to, &new.trouble), (new.from, &Some(Trouble::Transform(version("pacemaker-3.10")))));
+    assert_eq!((new.to, &new.trouble), (new.from, &Some(UpgradeError::Transform(version("pacemaker-3.10")))));
     assert!(told(&new).iter().any(|text| text.contains("produced an invalid configuration")));
     assert_eq!(new.cib, old);
     // From an older version it comes as far as it can.
@@ -133,7 +133,7 @@ fn programs_get_the_newest_series_or_nothing() {
     let from = |claim: &str, resources: &str| acceptable(&cib(claim, resources, ""), CompatLevel::NEWEST);
     let old = from("pacemaker-2.4", old_resource()).unwrap();
     assert_eq!(old.upgraded, Some((version("pacemaker-2.4"), version("pacemaker-4.0"))));
-    // What is new enough is taken at its word; what asks not to be looked at, too.
+    // A recent enough schema is not validated, nor is `none`.
     let new = from("pacemaker-4.0", "<zoo/>").unwrap();
     assert_eq!((new.upgraded, new.unchecked), (None, false));
     assert!(from("none", "<zoo/>").unwrap().unchecked);
@@ -143,14 +143,14 @@ fn programs_get_the_newest_series_or_nothing() {
          validate with any schema from pacemaker-2.4 to the latest"
     );
     assert_eq!(from("pacemaker-9.9", "").unwrap_err().claimed, None);
-    // The older software is content with the third series.
+    // Pacemaker 2 accepts schema 3.x.
     assert_eq!(acceptable(&cib("pacemaker-3.0", "", ""), CompatLevel::V2_1_5).unwrap().upgraded, None);
 }
 
 #[test]
 fn programs_do_not_get_what_is_stuck_on_the_way() {
     let stuck = Unacceptable {
-        why: Trouble::FollowsNone { from: version("pacemaker-2.0"), to: version("pacemaker-4.0") },
+        why: UpgradeError::FollowsNone { from: version("pacemaker-2.0"), to: version("pacemaker-4.0") },
         claimed: Some(version("pacemaker-2.0")),
         reached: Some(version("pacemaker-2.5")),
         needed: version("pacemaker-4.0"),

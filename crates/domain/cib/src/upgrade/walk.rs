@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a transform goes through a tree: from the root down, with what is above each element at hand.
+//! Top-down tree traversal for transforms, with access to each element's ancestors.
 //!
-//! What no rule touches is shared with the old tree, down from the highest element of which that is true. The way down
-//! is recursive; [`deeper_than`] keeps everything out that would take it too far.
+//! Unchanged subtrees stay shared with the input. The traversal is recursive, so callers reject deep trees
+//! with [`deeper_than`].
 
 use xml::{Element, Node};
 
-/// Elements within elements that an upgrade goes down into: what the parser lets in.
+/// The nesting limit, equal to the parser's.
 pub(super) const MAX_DEPTH: usize = 256;
 
-/// What is above an element.
+/// An element's ancestors, as a linked list.
 #[derive(Clone, Copy)]
-pub(super) struct Above<'a> {
+pub(super) struct Ancestors<'a> {
     element: &'a Element,
-    next: Option<&'a Above<'a>>,
+    next: Option<&'a Ancestors<'a>>,
 }
 
-impl Above<'_> {
+impl Ancestors<'_> {
     /// The parent's name.
     pub fn parent(&self) -> &str {
         self.element.name()
@@ -29,15 +29,15 @@ impl Above<'_> {
 
     /// The name of the parent's parent.
     pub fn grandparent(&self) -> &str {
-        self.next.map_or("", Above::parent)
+        self.next.map_or("", Ancestors::parent)
     }
 }
 
 /// A transform: a rule for every element it wants to change.
 pub(super) trait Transform {
-    /// Writes what becomes of an element (one, several, nothing) to `out`. Whoever has no rule for it pushes what
-    /// [`descend`] makes of it.
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>);
+    /// Appends an element's replacement (zero or more nodes) to `out`. Implementations default to
+    /// [`descend`].
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>);
 }
 
 /// The whole tree, transformed. A root for which there is not exactly one element afterwards stays as it was.
@@ -51,7 +51,11 @@ pub(super) fn transform(root: &Element, rules: &mut impl Transform) -> Element {
 }
 
 /// The element, with everything below it transformed.
-pub(super) fn descend<T: Transform>(rules: &mut T, element: &Element, above: Option<&Above<'_>>) -> Element {
+pub(super) fn descend<T: Transform>(
+    rules: &mut T,
+    element: &Element,
+    above: Option<&Ancestors<'_>>,
+) -> Element {
     descend_in_order(rules, element, element.children().iter(), above)
 }
 
@@ -60,10 +64,10 @@ pub(super) fn descend_in_order<'a, T: Transform>(
     rules: &mut T,
     element: &Element,
     children: impl ExactSizeIterator<Item = &'a Node>,
-    above: Option<&Above<'_>>,
+    above: Option<&Ancestors<'_>>,
 ) -> Element {
     let mut out = Vec::with_capacity(children.len());
-    let here = Above { element, next: above };
+    let here = Ancestors { element, next: above };
     for child in children {
         match child {
             Node::Element(child) => rules.element(child, Some(&here), &mut out),
@@ -89,7 +93,7 @@ pub(super) fn renamed(element: &Element, name: &'static str) -> Element {
     renamed.with_children(element.children().iter().cloned())
 }
 
-/// True if there are more elements within elements than `max`.
+/// Whether the tree has more than `max` levels.
 pub(super) fn deeper_than(root: &Element, max: usize) -> bool {
     let mut open = vec![(root, 1)];
     while let Some((element, depth)) = open.pop() {

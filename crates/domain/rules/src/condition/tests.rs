@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Tables of conditions and what comes of them.
+//! Table-driven tests of conditions.
 
 use super::*;
 use crate::Pattern;
@@ -35,7 +35,7 @@ fn dates() {
         (r#"start="2020-01-01" end="2020-01-31""#, "2020-01-31 00:00:01Z", AfterRange, None),
         (r#"operation="in_range" start="2020-01-01""#, "2030-01-01", Satisfied, None),
         (r#"operation="in_range" end="2020-01-01""#, "2000-01-01", Satisfied, Some("2020-01-01 00:00:01Z")),
-        // The same moment in another place.
+        // The same instant in another time zone.
         (r#"operation="lt" end="2020-01-01 02:00:00 +02:00""#, "2020-01-01", AfterRange, None),
     ] {
         let condition = parse(&format!("<date_expression id='d' {condition}/>")).unwrap();
@@ -205,7 +205,7 @@ fn references_lead_to_rules() {
     assert_eq!(circle.verdict, Unsatisfied);
     assert_eq!(
         circle.issues[0].to_string(),
-        "Treating rule circle as not passing because it is more than 100 levels deep in rules"
+        "Treating rule circle as not passing because it is nested more than 100 levels deep"
     );
 }
 
@@ -270,7 +270,7 @@ fn what_is_wrong_is_said_with_the_element() {
         ),
         (
             "<date_expression id='d' start='2020-01-01'><duration id='u' hours='many'/></date_expression>",
-            "Treating date_expression d as not passing because 'many' is not a valid hours (expected a whole number of 32 bits)",
+            "Treating date_expression d as not passing because 'many' is not a valid hours (expected a 32-bit integer)",
         ),
         ("<op_expression id='o'/>", "Treating op_expression o as not passing because it has no name"),
         (
@@ -291,7 +291,7 @@ fn rules_of_constraints_have_scores_and_roles() {
     let score = |rule: &str| score_of(&parse(rule).unwrap(), &input).map(|score| score.value(&input));
     assert_eq!(score("<rule id='r' score='100'/>"), Ok(Some(Score::new(100))));
     assert_eq!(score("<rule id='r' score-attribute='loc-%1'/>"), Ok(Some(Score::MINUS_INFINITY)));
-    // What follows a number does not count.
+    // Text after the number is ignored.
     assert_eq!(score("<rule id='r' score='100 points'/>"), Ok(Some(Score::new(100))));
     assert_eq!(score("<rule id='r' score-attribute='loose'/>"), Ok(Some(Score::new(7))));
     assert_eq!(score("<rule id='r' score-attribute='bad'/>"), Ok(None));

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Periods with a start and an end, and those that come again.
+//! ISO 8601 periods and recurring intervals.
 
 use super::date_time::DateTime;
 use super::error::{TimeError, TimeErrorKind};
 use model::Duration;
 
-/// From a moment to another.
+/// A time interval.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// Its first second.
+    /// The inclusive start.
     pub start: DateTime,
-    /// Its end.
     pub end: DateTime,
 }
 
 impl Period {
-    /// Reads `start/end`, `start/duration`, `duration/end`, or a duration alone, which begins now.
+    /// Parses `start/end`, `start/duration`, `duration/end`, or a duration that starts at `now`.
     ///
-    /// As in Pacemaker, an end is refused that arithmetic leads off the calendar, or to the last moment of a day (24:00:00).
+    /// As in Pacemaker, a computed start or end is rejected if it is an invalid date or 24:00:00.
     pub fn parse(text: &str, now: &DateTime) -> Result<Period, TimeError> {
-        Ok(Halves::parse(text, now)?.0)
+        Ok(ParsedPeriod::parse(text, now)?.0)
     }
 }
 
@@ -28,10 +27,10 @@ fn duration(text: &str) -> Result<Duration, TimeError> {
 }
 
 /// A period, and the duration it was written with.
-struct Halves(Period, Option<Duration>);
+struct ParsedPeriod(Period, Option<Duration>);
 
-impl Halves {
-    fn parse(text: &str, now: &DateTime) -> Result<Halves, TimeError> {
+impl ParsedPeriod {
+    fn parse(text: &str, now: &DateTime) -> Result<ParsedPeriod, TimeError> {
         let refused = |why| TimeError::Period { text: text.to_owned(), why };
         if text.is_empty() {
             return Err(refused(TimeErrorKind::Missing));
@@ -51,7 +50,7 @@ impl Halves {
                     Period { start: end.minus_within(&span).ok_or_else(|| off("start"))?, end }
                 }
             };
-            return Ok(Halves(period, Some(span)));
+            return Ok(ParsedPeriod(period, Some(span)));
         }
         let start = DateTime::parse(text, now)?;
         match second {
@@ -59,33 +58,33 @@ impl Halves {
             Some(second) if second.starts_with('P') => {
                 let span = duration(second)?;
                 let end = start.plus_within(&span).ok_or_else(|| off("end"))?;
-                Ok(Halves(Period { start, end }, Some(span)))
+                Ok(ParsedPeriod(Period { start, end }, Some(span)))
             }
-            Some(second) => Ok(Halves(Period { start, end: DateTime::parse(second, now)? }, None)),
+            Some(second) => Ok(ParsedPeriod(Period { start, end: DateTime::parse(second, now)? }, None)),
         }
     }
 }
 
-/// A period that comes again, each time beginning where the last one ended: `R5/2024-01-01/P1M`.
+/// A series of consecutive periods, such as `R5/2024-01-01/P1M`.
 ///
-/// Pacemaker's rules have no word for these; they are for those who plan around the cluster.
+/// Pacemaker's rules have no such syntax; it is meant for planning outside the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Recurrence {
     first: Period,
     span: Duration,
-    /// How often it comes again after the first time; without end if not said.
-    again: Option<u64>,
+    /// The number of repetitions after the first period; `None` for unlimited.
+    repetitions: Option<u64>,
 }
 
 impl Recurrence {
-    /// Reads `R`, how often it comes again (or nothing: without end), `/`, and a period.
+    /// Parses `R[count]/period`. Without a count, the period repeats forever.
     pub fn parse(text: &str, now: &DateTime) -> Result<Recurrence, TimeError> {
         let refused = |why| TimeError::Recurrence { text: text.to_owned(), why };
         let (count, period) = text
             .strip_prefix('R')
             .and_then(|rest| rest.split_once('/'))
             .ok_or_else(|| refused(TimeErrorKind::NotRecurring))?;
-        let again = match count {
+        let repetitions = match count {
             "" => None,
             digits if digits.bytes().all(|byte| byte.is_ascii_digit()) => {
                 // Only digits are left, so a failure is an overflow, which is as good as no end.
@@ -93,20 +92,21 @@ impl Recurrence {
             }
             _ => return Err(refused(TimeErrorKind::NotRecurring)),
         };
-        let Halves(first, span) = Halves::parse(period, now)?;
+        let ParsedPeriod(first, span) = ParsedPeriod::parse(period, now)?;
         let length_s = first.end.seconds() - first.start.seconds();
         if length_s <= 0 {
             return Err(refused(TimeErrorKind::NotForward));
         }
         let span = span.unwrap_or(Duration { seconds: length_s, ..Duration::default() });
-        Ok(Recurrence { first, span, again })
+        Ok(Recurrence { first, span, repetitions })
     }
 
-    /// The period with a number, the first being 0; `None` after the last.
+    /// Returns the period with this number, from 0; `None` after the last.
     ///
-    /// Counted from the first start, so that months after 31 January do not wander: February's 28th, March's 31st.
+    /// Computed from the first start to avoid drift: monthly from 31 January gives 28 February, then 31
+    /// March.
     pub fn occurrence(&self, number: u64) -> Option<Period> {
-        if self.again.is_some_and(|again| number > again) {
+        if self.repetitions.is_some_and(|repetitions| number > repetitions) {
             return None;
         }
         let start_of = |number: u64| {
@@ -123,13 +123,13 @@ impl Recurrence {
             return Some(self.first);
         }
         let period = Period { start: start_of(number), end: start_of(number.saturating_add(1)) };
-        // At the end of time nothing moves any more.
+        // Arithmetic saturates at the last representable date.
         (period.end > period.start).then_some(period)
     }
 
-    /// The period in which a moment is, or the next one after it; `None` after the last.
+    /// Returns the period that contains `moment`, or else the next one; `None` after the last.
     pub fn at_or_after(&self, moment: &DateTime) -> Option<Period> {
-        // Ends only grow with the number, so the first that is after the moment is found by halving.
+        // End times are monotonic, so use an exponential and then a binary search.
         let (mut low, mut high) = (0, 1);
         while self.occurrence(high).is_some_and(|period| period.end <= *moment) {
             (low, high) = (high, high.saturating_mul(2));

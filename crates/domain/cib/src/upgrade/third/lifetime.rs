@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Lifetimes of constraints. A location constraint's becomes part of its rule; those of colocations and orders go, as
-//! they have no rules any more.
+//! Merges a location constraint's `lifetime` into its rule. Drops those of colocations and orderings, which
+//! have no rules in schema 4.0.
 
 use super::{PREFIX, id, is_original, marked_new};
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, Transform, descend};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
@@ -23,17 +23,17 @@ struct Lifetimes<'a> {
 }
 
 impl Transform for Lifetimes<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         match element.name() {
             "lifetime" if above.is_some_and(|above| is_dependent(above.parent())) => {
-                let constraint = above.map_or("", Above::parent_id).to_owned();
+                let constraint = above.map_or("", Ancestors::parent_id).to_owned();
                 self.notes.push(Note::Lifetime { constraint });
             }
             "rsc_location" if element.child("lifetime").is_some() => {
                 out.push(self.location(element, above).into());
             }
             "constraints" => {
-                let living = self.living_rules(element);
+                let living = self.referenced_rules(element);
                 let constraints = descend(self, element, above);
                 out.push(match living.is_empty() {
                     true => constraints.into(),
@@ -51,8 +51,8 @@ fn is_dependent(constraint: &str) -> bool {
 }
 
 impl Lifetimes<'_> {
-    /// The constraint applies where it did, while one of the lifetime's rules does.
-    fn location(&mut self, location: &Element, above: Option<&Above<'_>>) -> Element {
+    /// Combines the constraint's condition with the disjunction of its lifetime rules.
+    fn location(&mut self, location: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let whole = descend(self, location, above);
         let mut rule = marked_new(Element::new("rule"))
             .with_attr("id", format!("{PREFIX}{}-lifetime-and-rule", id(location)))
@@ -81,8 +81,8 @@ impl Lifetimes<'_> {
         new.without_children().with_children(whole.elements_named("resource_set").cloned()).with_child(rule)
     }
 
-    /// The rules in lifetimes that go to which others outside of them refer.
-    fn living_rules(&self, constraints: &Element) -> Vec<Element> {
+    /// Returns the rules in dropped lifetimes that are referenced from elsewhere.
+    fn referenced_rules(&self, constraints: &Element) -> Vec<Element> {
         constraints
             .elements()
             .filter(|constraint| is_dependent(constraint.name()))
@@ -107,8 +107,8 @@ fn rule_from_node(location: &Element) -> Element {
     rule.with_child(expression)
 }
 
-/// A constraint about no resource at all, as a place for rules that others refer to. Only in location constraints may
-/// rules ask for a node's attributes.
+/// Builds a location constraint that matches no resource, to hold referenced rules. Only location rules may
+/// test node attributes.
 fn holder(rules: Vec<Element>) -> Element {
     let holder_id = format!("{PREFIX}coloc-order-lifetime-rules");
     let rule = marked_new(Element::new("rule"))
@@ -121,8 +121,8 @@ fn holder(rules: Vec<Element>) -> Element {
         .with_child(rule)
 }
 
-/// Where rules are used: by id, how many there are and in how many of the lifetimes that go. Upstream takes a rule to be
-/// used elsewhere if these numbers differ, and so do we.
+/// For each rule ID, its number of occurrences and the dropped lifetimes that contain it. As in Pacemaker, a
+/// rule counts as used elsewhere if the two counts differ.
 struct Uses(HashMap<String, (usize, HashSet<usize>)>);
 
 impl Uses {
@@ -137,9 +137,9 @@ impl Uses {
                 places.extend(lifetime);
             }
             for child in element.elements() {
-                let goes = child.name() == "lifetime" && is_dependent(element.name());
-                lifetimes += usize::from(goes);
-                open.push((child, if goes { Some(lifetimes) } else { lifetime }));
+                let is_dropped = child.name() == "lifetime" && is_dependent(element.name());
+                lifetimes += usize::from(is_dropped);
+                open.push((child, if is_dropped { Some(lifetimes) } else { lifetime }));
             }
         }
         Uses(uses)

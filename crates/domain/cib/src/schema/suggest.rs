@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Words in messages: lists of them, and which one somebody may have meant.
+//! Lists of alternatives and spelling suggestions for error messages.
 
-/// Several words, of which one is to be chosen.
+/// Formats alternatives as "a, b or c".
 pub(super) fn either<T: AsRef<str>>(words: &[T]) -> String {
     match words {
         [] => "nothing".to_owned(),
@@ -13,10 +13,10 @@ pub(super) fn either<T: AsRef<str>>(words: &[T]) -> String {
     }
 }
 
-/// Words longer than this are no slips of the pen.
+/// The maximum length, in bytes, of a word considered for suggestions.
 const MAX_LENGTH: usize = 64;
 
-/// The one of `known` that is nearest to `word`, if one is near enough to have been meant.
+/// Returns the closest of `known`, if `word` is a plausible typo for it.
 pub(super) fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     if word.is_empty() || word.len() > MAX_LENGTH {
         return None;
@@ -30,26 +30,10 @@ pub(super) fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) 
         .map(|(_, candidate)| candidate)
 }
 
-/// How many letters must be changed, added, dropped or swapped with their neighbour. Case and the kind of dash count nothing.
+/// Returns the optimal string alignment distance, ignoring ASCII case and treating `_` as `-`.
 fn distance(a: &str, b: &str) -> usize {
-    let plain = |text: &str| -> Vec<char> {
-        text.chars().map(|c| if c == '_' { '-' } else { c.to_ascii_lowercase() }).collect()
-    };
-    let (a, b) = (plain(a), plain(b));
-    let mut before: Vec<usize> = Vec::new();
-    let mut last: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, y) in b.iter().enumerate() {
-            let mut best = (row[j] + 1).min(last[j + 1] + 1).min(last[j] + usize::from(x != y));
-            if i > 0 && j > 0 && *x == b[j - 1] && a[i - 1] == *y {
-                best = best.min(before[j - 1] + 1);
-            }
-            row.push(best);
-        }
-        before = std::mem::replace(&mut last, row);
-    }
-    last[b.len()]
+    let normalized = |text: &str| text.to_ascii_lowercase().replace('_', "-");
+    strsim::osa_distance(&normalized(a), &normalized(b))
 }
 
 #[cfg(test)]
