@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One program under many names has one allocator: the one that suits the name.
+//! Selects the multi-call binary's allocator by executable name.
 //!
-//! Planning for a large cluster is a fifth to a quarter faster with mimalloc, which takes more for itself, though built
-//! without huge pages (they would be 8 MB for the smallest tool, and no faster). The daemons that always run and have little to
-//! do take the C library's.
+//! mimalloc schedules a large cluster 20 to 25 % faster, but uses more memory, even without huge pages (which would
+//! cost the smallest tool 8 MB for no gain). The long-running, mostly idle daemons use the C library's allocator.
 
 use mimalloc::MiMalloc;
 use nix::libc;
@@ -11,14 +10,14 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::ffi::{CStr, c_char};
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// The allocator of this program, as its name wants it.
+/// A global allocator that delegates to mimalloc or to the system allocator.
 #[derive(Debug, Default)]
 pub struct Allocator {
     choice: AtomicU8,
 }
 
-/// All of mimalloc's blocks are whole words in pages that begin at one (`mi_bin` in its page-queue.c). Who needs no more than that is
-/// spared the longer way of `mi_malloc_aligned`.
+/// All mimalloc blocks are word-aligned (`mi_bin` in its page-queue.c), so requests up to this alignment can skip
+/// the slower `mi_malloc_aligned`.
 const WORD: usize = size_of::<usize>();
 
 const OPEN: u8 = 0;
@@ -26,7 +25,7 @@ const SMALL: u8 = 1;
 const FAST: u8 = 2;
 
 impl Allocator {
-    /// One that chooses when it is first used.
+    /// Creates an allocator that makes its choice on first use.
     pub const fn new() -> Allocator {
         Allocator { choice: AtomicU8::new(OPEN) }
     }
@@ -35,7 +34,7 @@ impl Allocator {
     fn is_small(&self) -> bool {
         match self.choice.load(Ordering::Relaxed) {
             OPEN => {
-                // Whoever else asks at the same time comes to the same answer.
+                // Racing threads compute the same value.
                 let choice = if is_small_program() { SMALL } else { FAST };
                 self.choice.store(choice, Ordering::Relaxed);
                 choice == SMALL
@@ -45,39 +44,40 @@ impl Allocator {
     }
 }
 
-/// Whether the file that was executed is a daemon's other than the scheduler's. Must not allocate.
+/// Whether the executable is a daemon other than the scheduler. Must not allocate.
 #[cold]
 fn is_small_program() -> bool {
-    // SAFETY: reads a vector that the kernel has laid down for this process.
+    // SAFETY: only reads this process's auxiliary vector.
     let name = unsafe { libc::getauxval(libc::AT_EXECFN) } as *const c_char;
     if name.is_null() {
         return false;
     }
-    // SAFETY: not null, so it is the path given to execve(2), which ends with a NUL and stays for the process' life, see
-    // getauxval(3).
+    // SAFETY: a non-null value is the NUL-terminated path given to execve(2), valid for the life of the process;
+    // see getauxval(3).
     let name = unsafe { CStr::from_ptr(name) };
     is_small(name.to_bytes())
 }
 
 fn is_small(path: &[u8]) -> bool {
     let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
-    // A process that keeps itself in memory (sbd, which starts itself as `exe`) must not have more than it needs.
+    // sbd, which re-executes itself as `exe`, locks its memory and must keep it small.
     name.starts_with(b"pacemaker") && name != b"pacemaker-schedulerd" || matches!(name, b"sbd" | b"exe")
 }
 
-// SAFETY: all calls go to one of two allocators, always the same one: the choice depends on the name alone, which does not
-// change. So what one of them gave, it gets back, and what it promises holds.
+// SAFETY: every call goes to the same underlying allocator, because the choice depends only on the executable's
+// name. Blocks therefore return to the allocator that made them, and its guarantees hold.
 unsafe impl GlobalAlloc for Allocator {
     #[inline]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         if self.is_small() {
-            // SAFETY: the caller's promises are those that the allocator asks for.
+            // SAFETY: the caller upholds the `GlobalAlloc` contract.
             unsafe { System.alloc(layout) }
         } else if layout.align() <= WORD {
-            // SAFETY: takes any size; the block is aligned, see `WORD`, and is freed and resized as all of mimalloc's are.
+            // SAFETY: any size is valid; the block is sufficiently aligned (see `WORD`), and is freed and resized
+            // like any mimalloc block.
             unsafe { libmimalloc_sys::mi_malloc(layout.size()).cast() }
         } else {
-            // SAFETY: the caller's promises are those that the allocator asks for.
+            // SAFETY: the caller upholds the `GlobalAlloc` contract.
             unsafe { MiMalloc.alloc(layout) }
         }
     }
@@ -127,7 +127,7 @@ mod tests {
         assert!(
             !is_small(b"/usr/sbin/crm_simulate") && !is_small(b"/opt/pacemaker/systole") && !is_small(b"")
         );
-        // What runs this test.
+        // The test binary itself.
         assert!(!is_small_program());
     }
 

@@ -6,7 +6,7 @@ use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd as _;
 
-/// What a watchdog says of itself, as `linux/watchdog.h` lays it out.
+/// `struct watchdog_info` of `linux/watchdog.h`.
 #[repr(C)]
 #[derive(Clone, Copy)]
 struct Info {
@@ -24,7 +24,7 @@ mod request {
 
     // The encoding of these numbers differs between processors.
     pub const SUPPORT: Number = nix::request_code_read!(b'W', 0, size_of::<Info>());
-    // The header says "read", though the value is read by the kernel.
+    // The header declares this `_IOR`, although the kernel reads the value.
     pub const OPTIONS: Number = nix::request_code_read!(b'W', 4, size_of::<c_int>());
     pub const TIMEOUT: Number = nix::request_code_readwrite!(b'W', 6, size_of::<c_int>());
 
@@ -34,18 +34,18 @@ mod request {
     nix::ioctl_readwrite_bad!(timeout, TIMEOUT, c_int);
 }
 
-/// The size of a block device's sectors, in bytes; an error if it is none.
+/// Returns a block device's sector size in bytes. Fails for other files.
 pub fn sector_size(device: &File) -> io::Result<usize> {
     let mut size: c_int = 0;
-    // SAFETY: the descriptor is open as long as `device` is borrowed; the kernel writes one int to where one is.
+    // SAFETY: the descriptor is open while `device` is borrowed; the kernel writes one int through a valid pointer.
     unsafe { request::sector_size(device.as_raw_fd(), &raw mut size) }?;
     Ok(usize::try_from(size).unwrap_or(0))
 }
 
-/// Tells a watchdog how long to wait for food, in seconds; what it waits from now on.
+/// Sets a watchdog's timeout, and returns the one that the driver applied, in seconds.
 pub fn set_watchdog_timeout(watchdog: &File, seconds: u32) -> io::Result<u32> {
     let mut value = c_int::try_from(seconds).unwrap_or(c_int::MAX);
-    // SAFETY: the descriptor is open as long as `watchdog` is borrowed; the kernel reads and writes one int where one is.
+    // SAFETY: the descriptor is open while `watchdog` is borrowed; the kernel reads and writes one valid int.
     unsafe { request::timeout(watchdog.as_raw_fd(), &raw mut value) }?;
     Ok(u32::try_from(value).unwrap_or(0))
 }
@@ -53,16 +53,16 @@ pub fn set_watchdog_timeout(watchdog: &File, seconds: u32) -> io::Result<u32> {
 /// Turns a watchdog off.
 pub fn disable_watchdog(watchdog: &File) -> io::Result<()> {
     let mut value = DISABLE;
-    // SAFETY: the descriptor is open as long as `watchdog` is borrowed; the kernel reads one int where one is.
+    // SAFETY: the descriptor is open while `watchdog` is borrowed; the kernel reads one valid int.
     unsafe { request::options(watchdog.as_raw_fd(), &raw mut value) }?;
     Ok(())
 }
 
-/// What a watchdog calls itself.
+/// Returns the identity string of a watchdog's driver.
 pub fn watchdog_identity(watchdog: &File) -> io::Result<String> {
     let mut info = Info { options: 0, firmware_version: 0, identity: [0; 32] };
-    // SAFETY: the descriptor is open as long as `watchdog` is borrowed; the kernel writes a `watchdog_info`, as which `Info`
-    // is laid out.
+    // SAFETY: the descriptor is open while `watchdog` is borrowed; the kernel writes a `watchdog_info`, whose
+    // layout `Info` has.
     unsafe { request::support(watchdog.as_raw_fd(), &raw mut info) }?;
     let text = info.identity.split(|byte| *byte == 0).next().unwrap_or_default();
     Ok(String::from_utf8_lossy(text).into_owned())

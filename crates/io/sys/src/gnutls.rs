@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! GnuTLS's functions, found when they are first needed: most programs never speak TLS, and would only start later with it.
+//! Loads `libgnutls.so.30` on first use, so that programs without TLS do not pay for it at start.
 //!
-//! Decides nothing. The types are those of `gnutls/gnutls.h`, which have been the same since version 3.6.3 (2018), in
-//! `libgnutls.so.30`. Leaves to others: using them ([`super::tls`]).
+//! The signatures follow `gnutls/gnutls.h`, unchanged since version 3.6.3 (2018). [`super::tls`] is the safe
+//! wrapper.
 
 use nix::libc::{self, c_char, c_int, c_uint, c_void};
 use std::ffi::CStr;
 use std::sync::OnceLock;
 
-/// `gnutls_datum_t`: some bytes.
+/// `gnutls_datum_t`: a byte buffer.
 #[repr(C)]
 pub(crate) struct Datum {
     pub data: *mut u8,
     pub size: c_uint,
 }
 
-/// `gnutls_session_t` and the various credentials: all are pointers to what only GnuTLS knows.
+/// An opaque pointer: `gnutls_session_t` or a credentials type.
 pub(crate) type Handle = *mut c_void;
 
 pub(crate) type Push = unsafe extern "C" fn(*mut c_void, *const c_void, usize) -> isize;
@@ -30,22 +30,22 @@ macro_rules! functions {
 
         impl Gnutls {
             fn load() -> Result<Gnutls, String> {
-                // SAFETY: a string with its end, and flags; the library's own initialisation is safe at any time.
+                // SAFETY: the name is NUL-terminated; the library's initializers are safe to run at any time.
                 let library = unsafe {
                     libc::dlopen(c"libgnutls.so.30".as_ptr(), libc::RTLD_NOW | libc::RTLD_LOCAL)
                 };
                 if library.is_null() {
-                    return Err(format!("GnuTLS cannot be loaded, install it (libgnutls30): {}", last_error()));
+                    return Err(format!("cannot load GnuTLS (install libgnutls30): {}", last_error()));
                 }
                 Ok(Gnutls {
                     $($field: {
-                        // SAFETY: the library is loaded, and never unloaded; the name has its end.
+                        // SAFETY: the library is loaded and never unloaded; the name is NUL-terminated.
                         let found = unsafe { libc::dlsym(library, $name.as_ptr()) };
                         if found.is_null() {
                             return Err(format!("GnuTLS is too old: {}", last_error()));
                         }
-                        // SAFETY: the function of that name has that type in GnuTLS's header, and a pointer to a function
-                        // is as large as any.
+                        // SAFETY: the symbol has this type in GnuTLS's header, and function and data pointers have
+                        // the same size.
                         unsafe { std::mem::transmute::<*mut c_void, $kind>(found) }
                     },)+
                 })
@@ -103,28 +103,28 @@ functions! {
     set_primes = c"gnutls_certificate_set_known_dh_params": unsafe extern "C" fn(Handle, c_int) -> c_int;
     demand_certificate = c"gnutls_certificate_server_set_request": unsafe extern "C" fn(Handle, c_int);
     verify_peer = c"gnutls_session_set_verify_cert": unsafe extern "C" fn(Handle, *const c_char, c_uint);
-    // A variable that has the function, as programs may replace it.
+    // A variable that holds a function pointer, because programs may replace the allocator.
     allocate = c"gnutls_malloc": *const unsafe extern "C" fn(usize) -> *mut c_void;
 }
 
-// SAFETY: functions, and the address of a variable that nobody writes.
+// SAFETY: holds only function pointers, and the address of a variable that is never written.
 unsafe impl Send for Gnutls {}
 // SAFETY: the same.
 unsafe impl Sync for Gnutls {}
 
-/// GnuTLS, or why there is none.
+/// Returns the library's functions, or the error from loading it.
 pub(crate) fn gnutls() -> Result<&'static Gnutls, String> {
     static GNUTLS: OnceLock<Result<Gnutls, String>> = OnceLock::new();
     GNUTLS.get_or_init(Gnutls::load).as_ref().map_err(Clone::clone)
 }
 
-/// Why the last look into a library has failed.
+/// The last `dlopen` or `dlsym` error.
 fn last_error() -> String {
     // SAFETY: may be called at any time.
     let text = unsafe { libc::dlerror() };
     if text.is_null() {
         return "no reason given".to_owned();
     }
-    // SAFETY: not null, so a string with its end, which is this thread's until the next such call.
+    // SAFETY: a non-null result is a NUL-terminated string, valid until this thread's next `dlerror` call.
     unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned()
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has to be done with memory by hand; the only crate with `unsafe`.
-//!
-//! Decides: how a message gets into one of libqb's rings and out of it ([`Ring`]), which allocator a program has
-//! ([`Allocator`]), how the kernel is asked what only ioctl(2) and its like can ask ([`device`], [`process`]), and PAM who somebody is
-//! ([`authenticate`]); and speaks with GnuTLS ([`TlsSession`]). Given: names, open files. Leaves to others: all that is safe.
+//! Safe wrappers for all of the project's `unsafe` code: libqb's shared-memory rings ([`Ring`]), GnuTLS
+//! ([`TlsSession`]), PAM ([`authenticate`]), the global allocator ([`Allocator`]), ioctls ([`device`]) and process
+//! attributes ([`process`]).
 
 mod allocator;
 pub mod device;

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether somebody is who they say they are, by the system's own rules (PAM).
+//! Password authentication through PAM. Prompts without echo receive the password, and those with echo the user
+//! name.
 //!
-//! Decides: what is answered to modules that ask: the password where nothing is to be seen of the answer, the name elsewhere.
-//! Given: a service, a name, a password. Leaves to others: what a user may do.
-//!
-//! The library is loaded when somebody logs in: programs that nobody logs in to do not need it, and building does not need
-//! its headers. Types and values are those of pam_start(3), pam_conv(3) and Linux-PAM's `_pam_types.h`.
+//! The library is loaded at login, so other programs do not need it, and the build does not need its headers. Types
+//! and constants follow pam_start(3), pam_conv(3) and Linux-PAM's `_pam_types.h`.
 
 use nix::libc;
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
@@ -16,7 +14,7 @@ const PROMPT_ECHO_OFF: c_int = 1;
 const PROMPT_ECHO_ON: c_int = 2;
 /// `PAM_MAX_NUM_MSG`.
 const MESSAGES_MAX: usize = 32;
-/// An empty password is none, whatever a module says (`PAM_DISALLOW_NULL_AUTHTOK`).
+/// `PAM_DISALLOW_NULL_AUTHTOK`: rejects empty passwords regardless of module settings.
 const NO_EMPTY_PASSWORD: c_int = 1;
 
 #[repr(C)]
@@ -43,18 +41,18 @@ type Start =
     unsafe extern "C" fn(*const c_char, *const c_char, *const Conversation, *mut *mut c_void) -> c_int;
 type Step = unsafe extern "C" fn(*mut c_void, c_int) -> c_int;
 
-/// What a module may ask for.
+/// The responses to PAM's prompts.
 struct Answers {
     user: CString,
     password: CString,
 }
 
-/// Why nobody was let in.
+/// An authentication failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PamError {
-    /// This machine has no PAM that we could use; why.
+    /// The named library or symbol cannot be loaded.
     Missing(&'static str),
-    /// The system says no: `PAM_AUTH_ERR` and its like.
+    /// PAM returned this error code, such as `PAM_AUTH_ERR`.
     Refused(i32),
 }
 
@@ -62,10 +60,10 @@ impl std::fmt::Display for PamError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             PamError::Missing(what) => {
-                write!(f, "nobody can log in: {what} is missing (Debian's package libpam0g)")
+                write!(f, "cannot authenticate users: {what} is missing (Debian package libpam0g)")
             }
             PamError::Refused(code) => {
-                write!(f, "the system does not accept this name and password ({code})")
+                write!(f, "authentication failed (PAM error {code})")
             }
         }
     }
@@ -73,7 +71,7 @@ impl std::fmt::Display for PamError {
 
 impl std::error::Error for PamError {}
 
-/// Asks PAM. It takes as long as PAM wants to: some seconds after a wrong password.
+/// Checks a user's password and account. Blocks, typically for several seconds after a wrong password.
 pub fn authenticate(service: &CStr, user: &str, password: &str) -> Result<(), PamError> {
     let text = |text: &str| CString::new(text).map_err(|_| PamError::Refused(BUFFER_ERROR));
     let answers = Answers { user: text(user)?, password: text(password)? };
@@ -87,7 +85,7 @@ pub fn authenticate(service: &CStr, user: &str, password: &str) -> Result<(), Pa
     let start: Start = unsafe { std::mem::transmute::<*mut c_void, Start>(start) };
     let step = |name: &'static CStr, missing| {
         let found = symbol(library, name).ok_or(PamError::Missing(missing))?;
-        // SAFETY: only called with the names of functions that have this type: a handle and a number in, a number out.
+        // SAFETY: called only for functions with this signature, which take a handle and an int and return an int.
         Ok(unsafe { std::mem::transmute::<*mut c_void, Step>(found) })
     };
     let authenticate = step(c"pam_authenticate", "pam_authenticate")?;
@@ -96,7 +94,8 @@ pub fn authenticate(service: &CStr, user: &str, password: &str) -> Result<(), Pa
 
     let conversation = Conversation { converse, data: (&raw const answers).cast_mut().cast() };
     let mut handle = std::ptr::null_mut();
-    // SAFETY: all four point to what outlives the call; the conversation and its data outlive the handle, which ends below.
+    // SAFETY: all four pointers are valid for the call; the conversation and its data outlive the handle, which is
+    // released below.
     let mut code =
         unsafe { start(service.as_ptr(), answers.user.as_ptr(), &raw const conversation, &raw mut handle) };
     if code != SUCCESS {
@@ -104,7 +103,7 @@ pub fn authenticate(service: &CStr, user: &str, password: &str) -> Result<(), Pa
     }
     for check in [authenticate, account] {
         if code == SUCCESS {
-            // SAFETY: the handle is that of `start`, which succeeded, and has not ended.
+            // SAFETY: the handle comes from a successful `start`, and has not been released.
             code = unsafe { check(handle, NO_EMPTY_PASSWORD) };
         }
     }
@@ -119,7 +118,7 @@ fn symbol(library: *mut c_void, name: &CStr) -> Option<*mut c_void> {
     (!found.is_null()).then_some(found)
 }
 
-/// Answers the modules' questions. The caller frees what it gets, so all of it is the C library's memory.
+/// The PAM conversation callback. PAM frees the responses, so they come from the C allocator.
 extern "C" fn converse(
     count: c_int,
     messages: *mut *const Message,
@@ -130,16 +129,17 @@ extern "C" fn converse(
     if count == 0 || count > MESSAGES_MAX || messages.is_null() || responses.is_null() || data.is_null() {
         return BUFFER_ERROR;
     }
-    // SAFETY: `authenticate` gave this pointer to what it holds until the conversation is over, and nobody changes it.
+    // SAFETY: `authenticate` keeps the `Answers` alive and unmodified for the whole conversation.
     let answers = unsafe { &*data.cast::<Answers>() };
-    // SAFETY: allocates; what comes is checked.
+    // SAFETY: `calloc` has no preconditions; the result is checked below.
     let memory = unsafe { libc::calloc(count, size_of::<Response>()) }.cast::<Response>();
     if memory.is_null() {
         return BUFFER_ERROR;
     }
-    // SAFETY: Linux-PAM gives an array of as many pointers as it says, see pam_conv(3); nobody changes it while we look.
+    // SAFETY: Linux-PAM passes an array of `count` pointers (pam_conv(3)), which is not modified during the call.
     let messages = unsafe { std::slice::from_raw_parts(messages, count) };
-    // SAFETY: as many were allocated, aligned and zeroed, which is a response without an answer; they are ours alone.
+    // SAFETY: `count` aligned elements were just allocated and are not aliased; all zeros is a valid, empty
+    // response.
     let places = unsafe { std::slice::from_raw_parts_mut(memory, count) };
     for (message, place) in messages.iter().zip(places) {
         // SAFETY: each of them points to a message that lives until we return.
@@ -147,13 +147,13 @@ extern "C" fn converse(
         let answer = match style {
             PROMPT_ECHO_OFF => &answers.password,
             PROMPT_ECHO_ON => &answers.user,
-            // Modules that only tell something get no answer.
+            // Informational messages get no response.
             _ => continue,
         };
-        // SAFETY: the text ends with a NUL; a copy that could not be made is null, which is no answer.
+        // SAFETY: the string is NUL-terminated; a failed copy is null, which means no response.
         place.text = unsafe { libc::strdup(answer.as_ptr()) };
     }
-    // SAFETY: not null, and the caller's place for the answer.
+    // SAFETY: `responses` is the caller's non-null out-pointer.
     unsafe { responses.write(memory) };
     SUCCESS
 }
@@ -171,12 +171,12 @@ mod tests {
         let mut responses = std::ptr::null_mut();
         let data = (&raw const answers).cast_mut().cast();
         assert_eq!(converse(3, pointers.as_mut_ptr(), &raw mut responses, data), SUCCESS);
-        // SAFETY: the function has written three.
+        // SAFETY: the callback has allocated three responses.
         let written = unsafe { std::slice::from_raw_parts(responses, 3) };
         let said: Vec<Option<CString>> = written
             .iter()
             .map(|response| {
-                // SAFETY: if not null, it is a copy of a text of ours.
+                // SAFETY: a non-null text is a NUL-terminated copy from strdup(3).
                 (!response.text.is_null()).then(|| unsafe { CStr::from_ptr(response.text) }.to_owned())
             })
             .collect();

@@ -21,7 +21,7 @@ const IO_REALTIME: c_int = (1 << 13) | 1;
 /// Gives the calling thread the highest priority it can get: `SCHED_RR`, or else the lowest nice value, and the real-time I/O
 /// class. Returns each step that the kernel refused, with the reason.
 pub fn maximize_priority() -> Vec<(&'static str, io::Error)> {
-    // SAFETY: takes and returns plain numbers.
+    // SAFETY: the call takes no pointers.
     raise_priority(unsafe { libc::sched_get_priority_max(libc::SCHED_RR) })
 }
 
@@ -31,7 +31,7 @@ fn raise_priority(realtime_priority: c_int) -> Vec<(&'static str, io::Error)> {
         refused.push(("scheduling policy SCHED_RR", error));
         refused.extend(set_nice(NICE_MIN).err().map(|error| ("nice value -20", error)));
     }
-    // SAFETY: takes plain numbers only.
+    // SAFETY: the call takes no pointers.
     if unsafe { libc::syscall(libc::SYS_ioprio_set, IO_OF_THREAD, 0, IO_REALTIME) } != 0 {
         refused.push(("the real-time I/O class", io::Error::last_os_error()));
     }
@@ -40,9 +40,9 @@ fn raise_priority(realtime_priority: c_int) -> Vec<(&'static str, io::Error)> {
 
 /// Returns whether the calling thread has policy `SCHED_OTHER` and nice value 0.
 pub fn has_default_priority() -> bool {
-    // SAFETY: takes and returns plain numbers.
+    // SAFETY: the call takes no pointers.
     let policy = unsafe { libc::sched_getscheduler(0) };
-    // SAFETY: takes and returns plain numbers.
+    // SAFETY: the call takes no pointers.
     let nice = unsafe { libc::getpriority(libc::PRIO_PROCESS, 0) };
     policy == libc::SCHED_OTHER && nice == 0
 }
@@ -60,7 +60,7 @@ fn set_policy(policy: c_int, priority: c_int) -> io::Result<()> {
 }
 
 fn set_nice(value: c_int) -> io::Result<()> {
-    // SAFETY: takes plain numbers only.
+    // SAFETY: the call takes no pointers.
     check(unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, value) })
 }
 

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One end of libqb's ring buffers in shared memory, by which C programs (Corosync, Pacemaker's daemons) talk to their
-//! clients unless told otherwise.
+//! The client end of libqb's shared-memory ring buffers, the default transport of Corosync and Pacemaker's daemons.
+//! The caller handles the handshake and the wake-up bytes.
 //!
-//! Decides: how a message gets into a ring and out of it. Given: the name that the handshake told. Leaves to others: the
-//! handshake, the bytes that wake the other end, what messages mean.
-//!
-//! A ring is two files: a header (positions, paths, a semaphore, a word for flow control) and the data. What is checked
-//! and counted while the other end does the same has to be mapped: that is the header alone (`ring_header`). Data is read and written through the file, which is the very same memory, so that nothing another process does
-//! to it can hurt this one. The layout is libqb's `lib/ringbuffer.c` and `lib/ringbuffer_int.h`; it has been the same since 1.0.
+//! A ring is two files: a header (positions, paths, a semaphore and a flow control word) and the data. Only the
+//! header is mapped (`ring_header`), because both ends access it concurrently. The data goes through file I/O on
+//! the same pages, so that the peer cannot crash this process by changing that file. The layout follows libqb's
+//! `lib/ringbuffer.c` and `lib/ringbuffer_int.h`, unchanged since 1.0.
 
 use crate::ring_header::Header;
 use std::fs::{File, OpenOptions};
@@ -17,19 +15,19 @@ use std::path::{Path, PathBuf};
 
 /// Bytes of a word; positions count words.
 const WORD: usize = 4;
-/// A chunk starts with its length and with this, when it is complete.
+/// The magic number that follows the length of a complete chunk.
 const COMPLETE: u32 = 0xA1A1_A1A1;
-/// The same place after the chunk was read.
+/// The magic number of a chunk that has been read.
 const CONSUMED: u32 = 0xD0D0_D0D0;
 /// Words before a chunk's data.
 const CHUNK_HEADER: usize = 2;
-/// Words that stay free behind a chunk: the next one's header, and one that keeps a full ring from looking empty.
+/// Words kept free after a chunk: the next header, and one word to distinguish a full ring from an empty one.
 const MARGIN: usize = 3;
-/// The largest ring that is believed, in words. Nobody asks for more than a few MiB.
+/// The largest ring that is accepted, in words. Real ones have a few MiB at most.
 const WORDS_MAX: usize = (64 << 20) / WORD;
 
-/// A ring, opened by somebody who did not make it. Either written to or read from, never by two at a time: nothing would
-/// break but the messages.
+/// A ring created by a server. Use it only for reading or only for writing, from one thread at a time: concurrent
+/// use is memory-safe, but corrupts messages.
 #[derive(Debug)]
 pub struct Ring {
     header: Header,
@@ -38,7 +36,7 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// Opens the ring of this name: an absolute path, or one below `/dev/shm`; without the endings of its two files.
+    /// Opens a ring. `name` is absolute or relative to `/dev/shm`, without the `-header` and `-data` suffixes.
     pub fn open(name: &str) -> io::Result<Ring> {
         let base = Path::new("/dev/shm").join(name);
         let file = |ending: &str| open(&with_ending(&base, ending));
@@ -47,23 +45,23 @@ impl Ring {
         let words = header.words();
         let bytes = usize::try_from(data.metadata()?.len()).unwrap_or(usize::MAX);
         if words <= CHUNK_HEADER + MARGIN || words > WORDS_MAX || bytes < words * WORD {
-            return Err(invalid("a ring buffer of impossible size"));
+            return Err(invalid("invalid ring buffer size"));
         }
         header.add_user();
         Ok(Ring { header, data, words })
     }
 
-    /// Whether the one who made it still holds it.
+    /// Whether the server still has the ring open.
     pub fn is_shared(&self) -> bool {
         self.header.users() >= 2
     }
 
-    /// What the reader of this ring says of how much it can take: 0 anything, more the less. Only request rings have it.
+    /// The reader's flow control level: 0 for none, higher for more backpressure. Only request rings have one.
     pub fn flow_control(&self) -> i32 {
         self.header.flow_control()
     }
 
-    /// Puts a message in. An error of the kind [`io::ErrorKind::WouldBlock`] means that there is no room now.
+    /// Appends a message. Fails with [`io::ErrorKind::WouldBlock`] if the ring is too full.
     pub fn write(&self, message: &[u8]) -> io::Result<()> {
         let length = u32::try_from(message.len()).map_err(|_| invalid("the message is too large"))?;
         let needed = message.len().div_ceil(WORD) + MARGIN;
@@ -72,7 +70,7 @@ impl Ring {
         }
         let (write, read) = (self.position(self.header.written())?, self.position(self.header.read())?);
         let free = match (read + self.words - write) % self.words {
-            // Both at one place: all is free, or nothing.
+            // Equal positions mean that the ring is either empty or full.
             0 if self.header.waiting() == 0 => self.words,
             0 => 0,
             between => between - 1,
@@ -80,7 +78,7 @@ impl Ring {
         if free < needed {
             return Err(io::Error::from(io::ErrorKind::WouldBlock));
         }
-        // The reader does not look before it is told by the semaphore, so the chunk can be written as complete at once.
+        // The reader waits on the semaphore, so the chunk can be marked complete in the same write.
         let mut chunk = Vec::with_capacity((CHUNK_HEADER * WORD) + message.len());
         chunk.extend_from_slice(&length.to_ne_bytes());
         chunk.extend_from_slice(&COMPLETE.to_ne_bytes());
@@ -90,7 +88,7 @@ impl Ring {
         self.header.post()
     }
 
-    /// Takes the next message out, if there is one.
+    /// Removes and returns the next message; `None` if the ring is empty.
     pub fn read(&self) -> io::Result<Option<Vec<u8>>> {
         if !self.header.take()? {
             return Ok(None);
@@ -103,7 +101,7 @@ impl Ring {
         });
         let length = length as usize;
         if mark != COMPLETE || length.div_ceil(WORD) + CHUNK_HEADER > self.words {
-            return Err(invalid("the ring buffer is damaged"));
+            return Err(invalid("the ring buffer is corrupt"));
         }
         let mut message = vec![0; length];
         self.get((read + CHUNK_HEADER) % self.words, &mut message)?;
@@ -111,7 +109,7 @@ impl Ring {
         if let Some(mark) = end.get_mut(WORD..) {
             mark.copy_from_slice(&CONSUMED.to_ne_bytes());
         }
-        // Before the position moves on: behind it the writer may write.
+        // Mark the chunk before advancing the position, which lets the writer reuse the space.
         self.put(read, &end)?;
         self.header.set_read(self.after(read, length));
         Ok(Some(message))
@@ -119,7 +117,7 @@ impl Ring {
 
     fn position(&self, word: u32) -> io::Result<usize> {
         let word = word as usize;
-        if word < self.words { Ok(word) } else { Err(invalid("the ring buffer's positions are damaged")) }
+        if word < self.words { Ok(word) } else { Err(invalid("the ring buffer's positions are corrupt")) }
     }
 
     fn after(&self, chunk: usize, length: usize) -> u32 {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The part of a ring buffer that both ends change while the other looks at it: mapped memory, touched by atomic operations
-//! and the C library's semaphores only.
+//! The mapped header of a ring buffer, which both ends modify concurrently. All access uses atomics or POSIX
+//! semaphores.
 //!
-//! On processors with weak memory ordering, the semaphore publishes a chunk's data to the reader, and the release store of the
-//! read position publishes free space to the writer.
+//! On processors with weak memory ordering, the semaphore publishes a chunk's data to the reader, and the release
+//! store of the read position publishes free space to the writer.
 //!
-//! What a mapping cannot be protected from: a file that is cut while it is mapped ends whoever touches it (SIGBUS). These
-//! files belong to the server, whom we believe, and C clients live with the same.
+//! Truncating the file while it is mapped causes SIGBUS. The file belongs to a trusted server, and libqb's clients
+//! have the same risk.
 
 use nix::libc::{self, sem_t};
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
@@ -17,14 +17,14 @@ use std::num::NonZeroUsize;
 use std::ptr::NonNull;
 use std::sync::atomic::{AtomicI32, AtomicU32, Ordering};
 
-// Places in the header, in bytes. Two paths of 4096 bytes are between the first three and the rest.
+// Field offsets in bytes. Two paths of 4096 bytes follow the first three fields.
 const WRITTEN: usize = 0;
 const READ: usize = 4;
 const WORDS: usize = 8;
 const USERS: usize = 8204;
 const SEMAPHORE: usize = 8208;
 const FLOW_CONTROL: usize = SEMAPHORE + size_of::<sem_t>();
-/// What every header has; request rings have a word more.
+/// The minimum header size. Request rings have one more word.
 const HEADER_BYTES: usize = FLOW_CONTROL;
 
 // The offsets hold for 64-bit processors only.
@@ -40,7 +40,7 @@ pub struct Header {
 // SAFETY: the mapping belongs to this value alone, is not bound to the thread that made it, and all access to it is by
 // atomic operations and by semaphore functions that may be called from any thread.
 unsafe impl Send for Header {}
-// SAFETY: the same, several threads at a time: that is what atomics and semaphores are for.
+// SAFETY: as for `Send`; atomics and semaphores also allow concurrent access.
 unsafe impl Sync for Header {}
 
 impl Header {
@@ -51,18 +51,18 @@ impl Header {
         let bytes =
             NonZeroUsize::new(bytes).filter(|bytes| bytes.get() >= HEADER_BYTES).ok_or_else(too_short)?;
         let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
-        // SAFETY: a new mapping at a place of the kernel's choice, so nothing else is replaced; no reference into it is
-        // ever made but to atomics and the semaphore, for which changes by others are expected.
+        // SAFETY: the kernel picks the address, so no mapping is replaced; only atomics and the semaphore are
+        // referenced, and those allow external modification.
         let start = unsafe { mmap(None, bytes, access, MapFlags::MAP_SHARED, file, 0) }?;
         Ok(Header { start, bytes })
     }
 
-    /// How long the ring is.
+    /// The ring's capacity in words.
     pub fn words(&self) -> usize {
         self.number(WORDS).load(Ordering::Relaxed) as usize
     }
 
-    /// Where the next chunk is written.
+    /// The write position, in words.
     pub fn written(&self) -> u32 {
         self.number(WRITTEN).load(Ordering::Acquire)
     }
@@ -72,7 +72,7 @@ impl Header {
         self.number(WRITTEN).store(word, Ordering::Release);
     }
 
-    /// Where the next chunk is read.
+    /// The read position, in words.
     pub fn read(&self) -> u32 {
         self.number(READ).load(Ordering::Acquire)
     }
@@ -82,22 +82,20 @@ impl Header {
         self.number(READ).store(word, Ordering::Release);
     }
 
-    /// How many have it open.
+    /// The ring's reference count.
     pub fn users(&self) -> i32 {
         self.signed(USERS).load(Ordering::Relaxed)
     }
 
-    /// One more has it open.
     pub fn add_user(&self) {
         self.signed(USERS).fetch_add(1, Ordering::AcqRel);
     }
 
-    /// One less has it open.
     pub fn remove_user(&self) {
         self.signed(USERS).fetch_sub(1, Ordering::AcqRel);
     }
 
-    /// The word behind the header, of rings that have one.
+    /// The flow control word; 0 if the ring has none.
     pub fn flow_control(&self) -> i32 {
         if self.bytes.get() < FLOW_CONTROL + size_of::<i32>() {
             return 0;
@@ -105,7 +103,7 @@ impl Header {
         self.signed(FLOW_CONTROL).load(Ordering::Acquire)
     }
 
-    /// How many chunks are in it.
+    /// The number of unread chunks.
     pub fn waiting(&self) -> i32 {
         let mut value = 0;
         // SAFETY: see `semaphore`; `value` outlives the call.
@@ -113,7 +111,7 @@ impl Header {
         if result == 0 { value } else { 0 }
     }
 
-    /// One more chunk is in it.
+    /// Signals a new chunk to the reader.
     pub fn post(&self) -> io::Result<()> {
         // SAFETY: see `semaphore`.
         let result = unsafe { libc::sem_post(self.semaphore()) };
@@ -136,8 +134,8 @@ impl Header {
         }
     }
 
-    /// The semaphore, for the C library: it was made by the ring's owner (`sem_init`, shared between processes) before the
-    /// ring's name was told, is at a multiple of 8 bytes of a page, and within the mapping, which lives as long as `self`.
+    /// Returns a valid semaphore pointer. The ring's owner initialized it as process-shared (`sem_init`) before
+    /// publishing the ring's name. It is 8-byte aligned and inside the mapping, which lives as long as `self`.
     fn semaphore(&self) -> *mut sem_t {
         self.place(SEMAPHORE).cast()
     }
@@ -149,7 +147,7 @@ impl Header {
     }
 
     fn signed(&self, offset: usize) -> &AtomicI32 {
-        // SAFETY: as in `number`; whoever asks for the word behind the header has checked that it is there.
+        // SAFETY: as in `number`; `flow_control` checks that its word is inside the mapping.
         unsafe { AtomicI32::from_ptr(self.place(offset).cast()) }
     }
 
@@ -160,7 +158,7 @@ impl Header {
 
 impl Drop for Header {
     fn drop(&mut self) {
-        // SAFETY: the very mapping that `map` made; nothing borrows from `self` any more.
+        // SAFETY: this is the mapping that `map` created, and no borrow of `self` remains.
         let _ = unsafe { munmap(self.start, self.bytes.get()) };
     }
 }

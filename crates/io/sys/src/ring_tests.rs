@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A ring laid out by hand as its owner would, and two who have it open.
+//! Tests a reader and a writer on a ring laid out as libqb would create it.
 
 use super::*;
 use std::os::unix::fs::FileExt;
 
-/// Makes the two files; a semaphore of zeros is one without a chunk, in a memory that processes share.
+/// Creates the two files. A zeroed semaphore means an empty ring.
 fn ring(folder: &Path, words: u32) -> String {
     let name = folder.join("qb-request-test").to_string_lossy().into_owned();
     let header = File::create(format!("{name}-header")).unwrap();
     header.set_len(8252).unwrap();
     header.write_all_at(&words.to_ne_bytes(), 8).unwrap();
     header.write_all_at(&1i32.to_ne_bytes(), 8204).unwrap();
-    // Glibc's word that says whether waking has to reach other processes.
+    // glibc's flag for a process-shared semaphore.
     header.write_all_at(&128i32.to_ne_bytes(), 8216).unwrap();
     File::create(format!("{name}-data")).unwrap().set_len(u64::from(words) * 4).unwrap();
     name
@@ -62,7 +62,7 @@ fn damage_is_an_error() {
     near.write(b"text").unwrap();
     let data = OpenOptions::new().write(true).open(format!("{name}-data")).unwrap();
     data.write_all_at(&u32::MAX.to_ne_bytes(), 0).unwrap();
-    assert!(far.read().unwrap_err().to_string().contains("damaged"));
+    assert!(far.read().unwrap_err().to_string().contains("corrupt"));
     let header = OpenOptions::new().write(true).open(format!("{name}-header")).unwrap();
     header.write_all_at(&5000u32.to_ne_bytes(), 0).unwrap();
     assert!(near.write(b"text").is_err());

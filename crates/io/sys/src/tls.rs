@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! TLS as GnuTLS speaks it: with a key that both sides have (of any length, which no other library takes), with
-//! certificates, or between strangers.
+//! TLS through GnuTLS: with pre-shared keys of any length (which other libraries limit), with certificates, or
+//! anonymous.
 //!
-//! A session reads and writes no socket. It is given what has come from the other side, and gives what is to go there. Leaves to
-//! others: moving the bytes, and waiting.
+//! A session does no socket I/O. The caller feeds it received bytes, and sends its output.
 
 use crate::gnutls::{Datum, Gnutls, Handle, gnutls};
 use nix::libc::{c_char, c_int, c_uint, c_void};
@@ -14,7 +13,7 @@ use std::path::Path;
 use std::ptr::{NonNull, null, null_mut};
 use std::sync::Arc;
 
-// Of gnutls.h.
+// Constants from gnutls.h.
 const SERVER: c_uint = 1;
 const CLIENT: c_uint = 1 << 1;
 const NONBLOCK: c_uint = 1 << 3;
@@ -25,15 +24,15 @@ const KEY_IS_RAW: c_int = 0;
 const PEM: c_int = 1;
 const REQUIRED: c_int = 2;
 const FINISH_WRITING: c_int = 1;
-/// Prime numbers of 2048 bits.
+/// `GNUTLS_SEC_PARAM_MEDIUM`: 2048-bit primes.
 const MEDIUM: c_int = 35;
 const AGAIN: c_int = -28;
 const INTERRUPTED: c_int = -52;
 const REHANDSHAKE: c_int = -37;
-/// The other side is gone without having said so.
+/// The peer closed the connection without a `close_notify`.
 const PREMATURE_END: c_int = -110;
 
-/// What is wrong, for people.
+/// A human-readable TLS error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TlsError(pub String);
 
@@ -45,46 +44,44 @@ impl fmt::Display for TlsError {
 
 impl std::error::Error for TlsError {}
 
-/// Which end of a connection this is.
+/// The local role in a TLS connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsSide {
-    /// It was connected to.
     Server,
-    /// It has connected.
     Client,
 }
 
-/// Files by which both sides know each other, all in PEM form.
+/// The PEM files for mutual certificate authentication.
 #[derive(Clone, Copy, Debug)]
 pub struct CertificateFiles<'a> {
-    /// Who signs certificates.
+    /// The CA certificate.
     pub authority: &'a Path,
-    /// This side's certificate.
+    /// The local certificate.
     pub certificate: &'a Path,
-    /// Its private key.
+    /// The local certificate's private key.
     pub key: &'a Path,
-    /// Certificates that are no longer to be taken.
+    /// The certificate revocation list.
     pub revoked: Option<&'a Path>,
 }
 
-/// How two sides know each other.
+/// The method of peer authentication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TlsTrust {
-    /// By their certificates.
+    /// X.509 certificates on both sides.
     Certificates,
-    /// By a key that both have.
+    /// A pre-shared key.
     SharedKey,
-    /// Not at all: nobody can listen, but anybody can be at the other end.
+    /// Anonymous: encrypted, but not authenticated.
     None,
 }
 
-/// By what this side knows the other.
+/// GnuTLS credentials, which sessions can share.
 pub struct TlsCredentials {
     gnutls: &'static Gnutls,
     side: TlsSide,
     kind: c_int,
     handle: Handle,
-    /// The names that a server knows, each with its key.
+    /// A server's PSK identities and their keys.
     expected: Vec<(CString, Vec<u8>)>,
 }
 
@@ -100,7 +97,7 @@ impl fmt::Debug for TlsCredentials {
 }
 
 impl TlsCredentials {
-    /// A key that both sides have, and the name it goes by.
+    /// Creates credentials from a PSK identity and its key.
     pub fn shared_key(side: TlsSide, name: &str, key: &[u8]) -> Result<TlsCredentials, TlsError> {
         match side {
             TlsSide::Client => TlsCredentials::own_key(name, key),
@@ -108,7 +105,7 @@ impl TlsCredentials {
         }
     }
 
-    /// A client's key.
+    /// Creates a client's PSK credentials.
     fn own_key(name: &str, key: &[u8]) -> Result<TlsCredentials, TlsError> {
         let gnutls = gnutls().map_err(TlsError)?;
         let (name, size) = (text(name)?, key_size(key)?);
@@ -126,7 +123,7 @@ impl TlsCredentials {
         Ok(credentials)
     }
 
-    /// For a server whose clients have different names and keys.
+    /// Creates a server's credentials from several PSK identities and their keys.
     pub fn known_keys<'a>(
         keys: impl IntoIterator<Item = (&'a str, &'a [u8])>,
     ) -> Result<TlsCredentials, TlsError> {
@@ -142,14 +139,14 @@ impl TlsCredentials {
             expected: known.collect::<Result<_, TlsError>>()?,
             handle: allocate(gnutls, gnutls.new_psk_server)?,
         };
-        // SAFETY: a function that lives as long as the program.
+        // SAFETY: the handle is valid, and the callback is a static function.
         unsafe { (gnutls.set_psk_server)(credentials.handle, find_key) };
-        // SAFETY: plain numbers.
+        // SAFETY: the handle is valid, and the other argument is an integer.
         check(gnutls, unsafe { (gnutls.set_psk_primes)(credentials.handle, MEDIUM) })?;
         Ok(credentials)
     }
 
-    /// Nothing: the sides are strangers, and only those between them are kept from listening.
+    /// Creates anonymous credentials, which protect only against passive eavesdropping.
     pub fn anonymous(side: TlsSide) -> Result<TlsCredentials, TlsError> {
         let gnutls = gnutls().map_err(TlsError)?;
         let is_server = side == TlsSide::Server;
@@ -157,13 +154,13 @@ impl TlsCredentials {
         let handle = allocate(gnutls, new)?;
         let credentials = TlsCredentials { gnutls, side, kind: BY_NOTHING, handle, expected: Vec::new() };
         if is_server {
-            // SAFETY: plain numbers.
+            // SAFETY: the handle is valid, and the other argument is an integer.
             check(gnutls, unsafe { (gnutls.set_anonymous_primes)(handle, MEDIUM) })?;
         }
         Ok(credentials)
     }
 
-    /// How the sides know each other by this.
+    /// The authentication method of these credentials.
     pub const fn trust(&self) -> TlsTrust {
         match self.kind {
             BY_CERTIFICATE => TlsTrust::Certificates,
@@ -172,7 +169,7 @@ impl TlsCredentials {
         }
     }
 
-    /// Certificates. Both sides show theirs.
+    /// Loads credentials for mutual certificate authentication.
     pub fn certificates(side: TlsSide, files: &CertificateFiles<'_>) -> Result<TlsCredentials, TlsError> {
         let gnutls = gnutls().map_err(TlsError)?;
         let handle = allocate(gnutls, gnutls.new_certificates)?;
@@ -182,11 +179,11 @@ impl TlsCredentials {
             check(gnutls, rc).map_err(|error| TlsError(format!("{what} {}: {error}", path.display())))
         };
         let authority = name(files.authority)?;
-        // SAFETY: strings with their ends, here and below; GnuTLS reads the files before it returns.
+        // SAFETY: the paths are NUL-terminated, here and below; GnuTLS reads the files before it returns.
         let rc = unsafe { (gnutls.set_trust)(handle, authority.as_ptr(), PEM) };
         about("certificate authority", files.authority, rc)?;
         if rc == 0 {
-            return Err(TlsError(format!("there is no certificate in {}", files.authority.display())));
+            return Err(TlsError(format!("no certificate found in {}", files.authority.display())));
         }
         if let Some(revoked) = files.revoked {
             let file = name(revoked)?;
@@ -198,7 +195,7 @@ impl TlsCredentials {
         // SAFETY: as above.
         let rc = unsafe { (gnutls.set_certificate)(handle, certificate.as_ptr(), key.as_ptr(), PEM) };
         about("certificate and key", files.certificate, rc)?;
-        // SAFETY: plain numbers.
+        // SAFETY: the handle is valid, and the other argument is an integer.
         check(gnutls, unsafe { (gnutls.set_primes)(handle, MEDIUM) })?;
         Ok(credentials)
     }
@@ -213,21 +210,21 @@ impl Drop for TlsCredentials {
             (_, TlsSide::Server) => self.gnutls.free_psk_server,
             (_, TlsSide::Client) => self.gnutls.free_psk_client,
         };
-        // SAFETY: made by the function that belongs to this one; sessions that use it keep it alive.
+        // SAFETY: `free` matches the function that allocated the handle; sessions keep their credentials alive.
         unsafe { free(self.handle) };
     }
 }
 
-/// What GnuTLS's functions for reading and writing find.
+/// The session state that GnuTLS's callbacks access.
 struct Bytes {
     incoming: VecDeque<u8>,
-    /// Nothing more will come.
+    /// Whether the peer has sent EOF.
     ended: bool,
     outgoing: Vec<u8>,
     credentials: Arc<TlsCredentials>,
 }
 
-/// One connection's encryption.
+/// A TLS session over in-memory buffers.
 pub struct TlsSession {
     gnutls: &'static Gnutls,
     handle: Handle,
@@ -236,7 +233,7 @@ pub struct TlsSession {
     introduced: bool,
 }
 
-// SAFETY: GnuTLS's sessions may be used by any thread, one at a time; all functions here want the session alone.
+// SAFETY: any thread may use a GnuTLS session, one at a time; all methods that use it take `&mut self`.
 unsafe impl Send for TlsSession {}
 
 impl fmt::Debug for TlsSession {
@@ -246,7 +243,8 @@ impl fmt::Debug for TlsSession {
 }
 
 impl TlsSession {
-    /// Begins one. `priorities` are in GnuTLS's own notation; `min_prime_bits`: what a client takes at least.
+    /// Creates a session. `priorities` is a GnuTLS priority string; `min_prime_bits` is the smallest Diffie-Hellman
+    /// prime that a client accepts.
     pub fn new(
         credentials: &Arc<TlsCredentials>,
         priorities: &str,
@@ -255,7 +253,7 @@ impl TlsSession {
         let gnutls = credentials.gnutls;
         let side = if credentials.side == TlsSide::Server { SERVER } else { CLIENT };
         let mut handle = null_mut();
-        // SAFETY: the place for the handle is there.
+        // SAFETY: `handle` is a valid out-pointer.
         check(gnutls, unsafe { (gnutls.init)(&mut handle, side | NONBLOCK) })?;
         let bytes = Box::new(Bytes {
             incoming: VecDeque::new(),
@@ -271,14 +269,14 @@ impl TlsSession {
         unsafe { (gnutls.set_own)(handle, own) };
         // SAFETY: as above.
         unsafe { (gnutls.set_transport)(handle, own) };
-        // SAFETY: functions that live as long as the program, here and below.
+        // SAFETY: the callbacks are static functions, here and below.
         unsafe { (gnutls.set_push)(handle, push) };
         // SAFETY: as above.
         unsafe { (gnutls.set_pull)(handle, pull) };
         // SAFETY: as above.
         unsafe { (gnutls.set_pull_timeout)(handle, pull_timeout) };
         let priorities = text(priorities)?;
-        // SAFETY: a string with its end; where it is wrong need not be told.
+        // SAFETY: the string is NUL-terminated; the error position may be null.
         let rc = unsafe { (gnutls.set_priorities)(handle, priorities.as_ptr(), null_mut()) };
         check(gnutls, rc).map_err(|error| {
             TlsError(format!("TLS priorities '{}': {error}", priorities.to_string_lossy()))
@@ -286,40 +284,41 @@ impl TlsSession {
         // SAFETY: the credentials live as long as `bytes`.
         check(gnutls, unsafe { (gnutls.set_credentials)(handle, credentials.kind, credentials.handle) })?;
         if let Some(bits) = min_prime_bits {
-            // SAFETY: plain numbers.
+            // SAFETY: the handle is valid, and the other argument is an integer.
             unsafe { (gnutls.set_prime_bits)(handle, bits) };
         }
         if credentials.kind == BY_CERTIFICATE {
             if credentials.side == TlsSide::Server {
-                // SAFETY: plain numbers.
+                // SAFETY: the handle is valid, and the other argument is an integer.
                 unsafe { (gnutls.demand_certificate)(handle, REQUIRED) };
             }
-            // SAFETY: no name is asked for, only a good certificate.
+            // SAFETY: a null host name is allowed, and verifies only the certificate.
             unsafe { (gnutls.verify_peer)(handle, null(), 0) };
         }
         Ok(session)
     }
 
     fn bytes(&mut self) -> &mut Bytes {
-        // SAFETY: made by a box, freed by `drop` alone; GnuTLS does not use it now, since none of its functions runs.
+        // SAFETY: the pointer comes from a `Box` that only `drop` frees; no GnuTLS function is running, so it is
+        // not aliased.
         unsafe { self.bytes.as_mut() }
     }
 
-    /// Takes in what has come from the other side; nothing at all is its end.
+    /// Feeds in bytes from the network. An empty slice means EOF.
     pub fn received(&mut self, bytes: &[u8]) {
         self.bytes().ended |= bytes.is_empty();
         self.bytes().incoming.extend(bytes);
     }
 
-    /// What is to go to the other side; whoever has sent a part takes that out.
+    /// The bytes to write to the network. The caller drains those that it has sent.
     pub fn outgoing(&mut self) -> &mut Vec<u8> {
         &mut self.bytes().outgoing
     }
 
-    /// Goes on with the introduction; says whether it is over.
+    /// Advances the handshake, and returns whether it is complete.
     pub fn shake_hands(&mut self) -> Result<bool, TlsError> {
         if self.introduced {
-            // GnuTLS would begin another one.
+            // Another call would start a new handshake.
             return Ok(true);
         }
         // SAFETY: a live session.
@@ -329,16 +328,16 @@ impl TlsSession {
                 self.introduced = true;
                 Ok(true)
             }
-            // SAFETY: a plain number.
+            // SAFETY: the call takes no pointers.
             rc if unsafe { (self.gnutls.is_fatal)(rc) } == 0 => Ok(false),
             rc => Err(TlsError(self.describe(rc))),
         }
     }
 
-    /// Encrypts.
+    /// Encrypts `text` into [`TlsSession::outgoing`].
     pub fn write(&mut self, mut text: &[u8]) -> Result<(), TlsError> {
         while !text.is_empty() {
-            // SAFETY: so many bytes are there; what is written is taken at once, whatever its size.
+            // SAFETY: the pointer and length come from one slice; `push` accepts any amount at once.
             let sent = unsafe { (self.gnutls.send)(self.handle, text.as_ptr().cast(), text.len()) };
             match usize::try_from(sent) {
                 Ok(sent) => text = text.get(sent..).unwrap_or_default(),
@@ -348,23 +347,23 @@ impl TlsSession {
         Ok(())
     }
 
-    /// Decrypts what has come: how much there was, `None` if more has to come first. Zero is the end.
+    /// Reads plaintext, and returns its length: zero at EOF, `None` if more input is needed.
     pub fn read(&mut self, into: &mut [u8]) -> Result<Option<usize>, TlsError> {
-        // SAFETY: so much room is there.
+        // SAFETY: the pointer and length come from one mutable slice.
         let read = unsafe { (self.gnutls.receive)(self.handle, into.as_mut_ptr().cast(), into.len()) };
         match c_int::try_from(read).unwrap_or(c_int::MAX) {
             read @ 0.. => Ok(Some(usize::try_from(read).unwrap_or(0))),
             AGAIN | INTERRUPTED | REHANDSHAKE => Ok(None),
             PREMATURE_END => Ok(Some(0)),
-            // SAFETY: a plain number.
+            // SAFETY: the call takes no pointers.
             rc if unsafe { (self.gnutls.is_fatal)(rc) } == 0 => Ok(None),
             rc => Err(TlsError(self.describe(rc))),
         }
     }
 
-    /// Says that nothing more will be written.
+    /// Queues a `close_notify` alert.
     pub fn finish(&mut self) {
-        // SAFETY: a live session. Who does not hear it sees the connection end.
+        // SAFETY: the session is live. On failure, the peer still sees the connection close.
         unsafe { (self.gnutls.bye)(self.handle, FINISH_WRITING) };
     }
 
@@ -375,9 +374,9 @@ impl TlsSession {
 
 impl Drop for TlsSession {
     fn drop(&mut self) {
-        // SAFETY: a live session, which nobody uses after this.
+        // SAFETY: the session is live, and is not used afterwards.
         unsafe { (self.gnutls.deinit)(self.handle) };
-        // SAFETY: made by a box; GnuTLS has forgotten it.
+        // SAFETY: the pointer comes from a `Box`, and GnuTLS no longer holds it.
         drop(unsafe { Box::from_raw(self.bytes.as_ptr()) });
     }
 }
@@ -386,7 +385,7 @@ impl Drop for TlsSession {
 pub fn has_system_tls_policy() -> bool {
     let Ok(gnutls) = gnutls() else { return false };
     let mut handle = null_mut();
-    // SAFETY: a place for the handle and a string with its end; the position of an error is optional.
+    // SAFETY: `handle` is a valid out-pointer and the string is NUL-terminated; the error position may be null.
     let is_defined = unsafe { (gnutls.new_priorities)(&mut handle, c"@SYSTEM".as_ptr(), null_mut()) } == 0;
     if is_defined {
         // SAFETY: allocated above, and used by nothing else.
@@ -396,7 +395,7 @@ pub fn has_system_tls_policy() -> bool {
 }
 
 fn text(text: &str) -> Result<CString, TlsError> {
-    CString::new(text).map_err(|_| TlsError(format!("'{}' has a zero byte in it", text.escape_debug())))
+    CString::new(text).map_err(|_| TlsError(format!("'{}' contains a NUL byte", text.escape_debug())))
 }
 
 fn key_size(key: &[u8]) -> Result<c_uint, TlsError> {
@@ -412,7 +411,7 @@ fn allocate(
     new: unsafe extern "C" fn(*mut Handle) -> c_int,
 ) -> Result<Handle, TlsError> {
     let mut handle = null_mut();
-    // SAFETY: the place for the handle is there.
+    // SAFETY: `handle` is a valid out-pointer.
     check(gnutls, unsafe { new(&mut handle) })?;
     Ok(handle)
 }
@@ -422,7 +421,7 @@ fn check(gnutls: &'static Gnutls, rc: c_int) -> Result<(), TlsError> {
 }
 
 fn error_text(gnutls: &'static Gnutls, rc: c_int) -> String {
-    // SAFETY: a plain number.
+    // SAFETY: the call takes no pointers.
     let text = unsafe { (gnutls.error_text)(rc) };
     if text.is_null() {
         return format!("TLS error {rc}");
@@ -431,33 +430,34 @@ fn error_text(gnutls: &'static Gnutls, rc: c_int) -> String {
     unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned()
 }
 
-// --- what GnuTLS calls ----------------------------------------------------------------------------------------------
+// --- GnuTLS callbacks ---
 
-/// The bytes of a session, from the pointer that GnuTLS was given.
+/// Recovers a session's state from the pointer registered with GnuTLS.
 ///
 /// # Safety
-/// The pointer is that of a live session's `Bytes`, and nobody else uses them: GnuTLS calls back only from inside its functions,
-/// for which [`TlsSession`] is borrowed, and one callback ends before the next begins.
+///
+/// `own` must point to a live session's `Bytes`, with no other reference to them. This holds in callbacks: they run
+/// one at a time, inside GnuTLS calls for which the [`TlsSession`] is mutably borrowed.
 unsafe fn bytes_of<'a>(own: *mut c_void) -> &'a mut Bytes {
-    // SAFETY: as the caller has promised.
+    // SAFETY: guaranteed by the caller.
     unsafe { &mut *own.cast::<Bytes>() }
 }
 
 unsafe extern "C" fn push(own: *mut c_void, data: *const c_void, size: usize) -> isize {
-    // SAFETY: GnuTLS hands back what it was given.
+    // SAFETY: GnuTLS passes the session's transport pointer.
     let bytes = unsafe { bytes_of(own) };
-    // SAFETY: GnuTLS has so much to say.
+    // SAFETY: GnuTLS passes `size` readable bytes.
     let data = unsafe { std::slice::from_raw_parts(data.cast::<u8>(), size) };
     bytes.outgoing.extend_from_slice(data);
     isize::try_from(size).unwrap_or(isize::MAX)
 }
 
 unsafe extern "C" fn pull(own: *mut c_void, into: *mut c_void, size: usize) -> isize {
-    // SAFETY: GnuTLS hands back what it was given.
+    // SAFETY: GnuTLS passes the session's transport pointer.
     let bytes = unsafe { bytes_of(own) };
     let count = size.min(bytes.incoming.len());
     if count == 0 && !bytes.ended {
-        // GnuTLS looks there for the reason.
+        // GnuTLS reads errno after a failed pull.
         nix::errno::Errno::EAGAIN.set();
         return -1;
     }
@@ -471,12 +471,12 @@ unsafe extern "C" fn pull(own: *mut c_void, into: *mut c_void, size: usize) -> i
 }
 
 unsafe extern "C" fn pull_timeout(own: *mut c_void, _ms: c_uint) -> c_int {
-    // SAFETY: GnuTLS hands back what it was given.
+    // SAFETY: GnuTLS passes the session's transport pointer.
     let bytes = unsafe { bytes_of(own) };
     c_int::from(!bytes.incoming.is_empty() || bytes.ended)
 }
 
-/// Gives a server the key that a client's name stands for.
+/// Looks up the key for a client's PSK identity.
 unsafe extern "C" fn find_key(session: Handle, name: *const c_char, key: *mut Datum) -> c_int {
     let Ok(gnutls) = gnutls() else { return -1 };
     // SAFETY: a live session.
@@ -486,21 +486,21 @@ unsafe extern "C" fn find_key(session: Handle, name: *const c_char, key: *mut Da
     if name.is_null() {
         return -1;
     }
-    // SAFETY: a string with its end.
+    // SAFETY: GnuTLS passes a NUL-terminated string.
     let name = unsafe { CStr::from_ptr(name) };
     let known = bytes.credentials.expected.iter().find(|(known, _)| known.as_c_str() == name);
     let Some((_, secret)) = known else { return -1 };
-    // SAFETY: the variable is there as long as the library.
+    // SAFETY: the variable lives as long as the library, which is never unloaded.
     let allocate = unsafe { *gnutls.allocate };
-    // SAFETY: a plain number.
+    // SAFETY: the call takes no pointers.
     let data = unsafe { allocate(secret.len()) }.cast::<u8>();
     if data.is_null() {
         return -1;
     }
-    // SAFETY: so much was just allocated.
+    // SAFETY: `secret.len()` bytes were just allocated.
     unsafe { data.copy_from_nonoverlapping(secret.as_ptr(), secret.len()) };
     let found = Datum { data, size: c_uint::try_from(secret.len()).unwrap_or(0) };
-    // SAFETY: GnuTLS gives a place for it, and frees the data.
+    // SAFETY: `key` is GnuTLS's out-pointer, and GnuTLS frees the data.
     unsafe { key.write(found) };
     0
 }

@@ -17,7 +17,7 @@ fn carry(from: &mut TlsSession, to: &mut TlsSession) {
     }
 }
 
-/// Lets two sessions introduce themselves: why that fails, if it does.
+/// Runs the handshake between two sessions.
 fn introduce(client: &mut TlsSession, server: &mut TlsSession) -> Result<(), TlsError> {
     for _ in 0..20 {
         let one = client.shake_hands();
@@ -33,7 +33,7 @@ fn introduce(client: &mut TlsSession, server: &mut TlsSession) -> Result<(), Tls
 
 #[test]
 fn who_has_the_key_is_heard() {
-    // As long as keys are by Pacemaker's manual.
+    // The key size from Pacemaker's manual.
     let key: Vec<u8> = (0..4096).map(|place| (place % 251) as u8).collect();
     for priorities in [PRIORITIES, "NORMAL:-VERS-TLS1.3:+DHE-PSK:+PSK"] {
         let mut client = session(TlsSide::Client, "lrmd", &key, priorities);
