@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The same client for programs that do one thing at a time: every call waits until it is done.
+//! A blocking wrapper around the async client, for command-line tools.
 
 use crate::{ClientOptions, ConnectError, RequestError};
 use messages::core::Credentials;
@@ -46,7 +46,7 @@ impl Client {
         self.runtime.block_on(self.client.send(message))
     }
 
-    /// Waits for the next event, but not longer than this (or the options' time for requests); `None` if none came.
+    /// Waits for the next event; `None` on timeout. The timeout defaults to that for requests.
     pub fn next_event(&mut self, timeout: Option<Duration>) -> Result<Option<Element>, RequestError> {
         let timeout = timeout.unwrap_or(self.request_timeout);
         let client = &mut self.client;

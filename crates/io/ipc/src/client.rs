@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A connection to a daemon, from the side of the one who asks: trees there and back, with the numbers of their requests.
+//! The async IPC client: sends XML requests to a daemon, and receives responses and events.
 
 use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
@@ -12,21 +12,20 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use xml::Element;
 
-/// What a server says.
+/// A message from the server.
 #[derive(Debug)]
 pub enum ClientEvent {
-    /// The response to the request of this number.
+    /// The response to a request.
     Response {
-        /// The request's number.
+        /// The request's ID.
         request: i32,
-        /// What it says.
         message: Element,
     },
-    /// Something it says on its own, or answers later.
+    /// A notification or an asynchronous reply.
     Event(Element),
 }
 
-/// A connection. Dropping it hangs up.
+/// A connection to a daemon, closed on drop.
 #[derive(Debug)]
 pub struct Client {
     name: String,
@@ -36,13 +35,13 @@ pub struct Client {
     next_number: i32,
     responses_in: Assembler,
     events_in: Assembler,
-    /// Received while something else was waited for.
+    /// Events received while waiting for a response.
     waiting: VecDeque<ClientEvent>,
 }
 
 impl Client {
-    /// Connects to the server of a name (`cib_rw`, `crmd`, …), checks that it is who may serve it, shakes hands, and finds
-    /// out how it frames its messages.
+    /// Connects to a server (`cib_rw`, `crmd`, …), checks its credentials, performs the handshake, and detects its
+    /// framing.
     pub async fn connect(name: &str, options: &ClientOptions) -> Result<Client, ConnectError> {
         let service = name;
         let name = format!("{}{name}", options.name_prefix);
@@ -75,18 +74,18 @@ impl Client {
         })
     }
 
-    /// Who serves, from the kernel.
+    /// The server's credentials, as reported by the kernel.
     pub fn server(&self) -> &Credentials {
         self.link.server()
     }
 
-    /// How the server frames its messages: the newer way since Pacemaker 3.0.1.
+    /// The server's framing, which changed in Pacemaker 3.0.1.
     pub fn dialect(&self) -> Dialect {
         self.dialect
     }
 
-    /// Sends a request and waits for its response (this long, or as the options say). Events that come meanwhile are
-    /// kept for [`Client::next_event`]; a late response to an earlier request is dropped.
+    /// Sends a request and waits for its response. A `timeout` of `None` uses the one in the options. Events that
+    /// arrive meanwhile are queued for [`Client::next_event`]; late responses to earlier requests are dropped.
     pub async fn request(
         &mut self,
         message: &Element,
@@ -108,14 +107,14 @@ impl Client {
         }
     }
 
-    /// Sends something that is not waited for: if there is an answer, it comes as an event.
+    /// Sends a request without waiting. Any reply arrives as an event.
     pub async fn send(&mut self, message: &Element) -> Result<(), RequestError> {
         let number = self.number();
         self.send_numbered(number, false, message).await
     }
 
-    /// Sends a message with a number of the caller's own (positive and growing), and says whether it is to be answered
-    /// by a [`ClientEvent::Response`] of that number. For those who have several requests on the way.
+    /// Sends a request with the caller's ID, which must be positive and increasing, so that several can be in
+    /// flight. With `wants_response`, the server sends a [`ClientEvent::Response`] with that ID.
     pub async fn send_numbered(
         &mut self,
         number: i32,
@@ -126,7 +125,7 @@ impl Client {
         self.transmit(number, wants_response, message, Instant::now() + timeout, timeout).await
     }
 
-    /// Waits for whatever the server says next. Nothing is lost if the future is dropped.
+    /// Waits for the next response or event. Cancel-safe.
     pub async fn next(&mut self) -> Result<ClientEvent, RequestError> {
         match self.waiting.pop_front() {
             Some(event) => Ok(event),
@@ -134,7 +133,7 @@ impl Client {
         }
     }
 
-    /// Waits for the next event; responses nobody waits for are dropped. Nothing is lost if the future is dropped.
+    /// Waits for the next event, discarding responses. Cancel-safe.
     pub async fn next_event(&mut self) -> Result<Element, RequestError> {
         loop {
             if let ClientEvent::Event(message) = self.next().await? {
@@ -167,7 +166,7 @@ impl Client {
                 Ok(sent) => sent?,
                 Err(_elapsed) => {
                     if index > 0 {
-                        // Half a message is said: what comes next would be taken for its rest.
+                        // After a partial send, the server would treat the next message as the remainder.
                         self.link.give_up();
                     }
                     return Err(RequestError::Timeout { name: self.name.clone(), timeout });
@@ -201,7 +200,7 @@ impl Client {
     }
 }
 
-/// Says who serves a name, if it may and answers, whatever transport it talks by; and hangs up.
+/// Checks that a trusted server responds at a name, with any transport. Returns its credentials and disconnects.
 pub async fn probe(name: &str, options: &ClientOptions) -> Result<Credentials, ConnectError> {
     let folders = options.sockets.folders(&options.name_prefix);
     crate::link::probe(folders, &format!("{}{name}", options.name_prefix), options.connect_timeout).await

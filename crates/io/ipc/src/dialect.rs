@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which of the two framings a server understands.
+//! Detects which of the two IPC framings a server uses.
 //!
-//! Our daemons understand both, and say so in the handshake. C's understand their own alone, do not say which, and take
-//! the other for nonsense. So they are first asked something harmless with a header that means the same in both layouts: a
-//! message without flags, of version 1. The answer comes in the server's own.
+//! Systole's daemons accept both, and announce that in the handshake. Pacemaker's accept only their own, and do not
+//! announce it. The client therefore sends a read-only probe whose header is valid in both layouts (version 1, no
+//! flags), and inspects the framing of the reply.
 
 use crate::frame::{Assembler, Dialect, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE, encode_for_any};
 use crate::link::{Heard, Link};
@@ -12,13 +12,13 @@ use std::time::Duration;
 use tokio::time::timeout;
 use xml::Element;
 
-/// What our daemons put into the handshake, where C has no use for it.
+/// The marker that Systole's daemons put into a handshake field that libqb does not use.
 pub const UNDERSTANDS_BOTH: &str = "systole";
 
-/// How long a C server may take to answer before the newer framing is taken for granted.
+/// The time to wait for a reply to the probe before assuming the newer framing.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Finds out which framing the server of a service understands.
+/// Returns the framing to use with a service's server.
 pub async fn find_out(service: &str, link: &mut Link) -> Result<Dialect, ConnectError> {
     let newest = Dialect::Multipart;
     if link.remark() == UNDERSTANDS_BOTH {
@@ -26,12 +26,14 @@ pub async fn find_out(service: &str, link: &mut Link) -> Result<Dialect, Connect
     }
     let invalid = |what| ConnectError::Protocol { name: service.to_owned(), what };
     let Some(question) = question(service) else { return Ok(newest) };
-    // The executor hears only those who want a response: a newer one, whom that cannot be told, stays silent.
+    // The executor replies only with `WANTS_RESPONSE`. A newer one cannot see that flag here, so the probe times
+    // out.
     let flags_if_older = if service == "lrmd" { WANTS_RESPONSE } else { 0 };
-    let datagram = encode_for_any(&question, flags_if_older).map_err(|_| invalid("it cannot be asked"))?;
+    let datagram =
+        encode_for_any(&question, flags_if_older).map_err(|_| invalid("cannot encode the framing probe"))?;
     match timeout(PATIENCE, ask(link, &datagram)).await {
         Ok(Ok(dialect)) => Ok(dialect),
-        Ok(Err(_)) => Err(invalid("it hung up on the first question")),
+        Ok(Err(_)) => Err(invalid("connection closed during the framing probe")),
         Err(_elapsed) => Ok(newest),
     }
 }
@@ -52,7 +54,7 @@ async fn ask(link: &mut Link, question: &[u8]) -> Result<Dialect, RequestError> 
     }
 }
 
-/// Something that changes nothing and is answered though nobody says that an answer is wanted.
+/// A read-only request that the service answers even without `WANTS_RESPONSE`; `None` if there is none.
 fn question(service: &str) -> Option<Element> {
     let controller_message = |task| {
         Element::new("message")
@@ -82,7 +84,7 @@ fn question(service: &str) -> Option<Element> {
             .with_attr("st_op", "st_fence_history")
             .with_attr("st_callid", "0")
             .with_attr("st_callopt", 0x100),
-        // It would have all its like answer a ping, but speaks of nodes for itself.
+        // The controller would relay a ping to all its peers, but answers `node-info` locally.
         "crmd" => controller_message("node-info"),
         "pacemakerd" => controller_message("ping"),
         "lrmd" => Element::new("lrmd_command")

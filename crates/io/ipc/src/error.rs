@@ -1,142 +1,88 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why there is no connection, no listener, no answer.
+//! IPC errors.
 
 use crate::FrameError;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// There is no connection.
+/// An error from connecting to a server.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// Nobody serves this name.
-    #[error("nobody serves IPC name '{name}' (is the daemon running?)")]
-    NotRunning {
-        /// The name.
-        name: String,
-    },
-    /// The server does not want us.
+    /// No server is listening.
+    #[error("IPC server '{name}' is not listening (is the daemon running?)")]
+    NotRunning { name: String },
+    /// The server rejected the client.
     #[error(
-        "the server of IPC name '{name}' refused us: {reason} (root, hacluster and members of haclient are served)"
+        "IPC server '{name}' refused the connection: {reason} (run as root, hacluster or a member of haclient)"
     )]
-    Refused {
-        /// The name.
-        name: String,
-        /// As the server says.
-        reason: io::Error,
-    },
-    /// We do not believe the server.
+    Refused { name: String, reason: io::Error },
+    /// The server runs as an untrusted user.
     #[error(
-        "IPC name '{name}' is served by process {pid} of user {uid} and group {gid}, who is neither root, hacluster, \
-         of group haclient nor ourselves"
+        "IPC server '{name}' is untrusted: process {pid} runs as user {uid} and group {gid} (expected root, \
+         hacluster, group haclient or the current user)"
     )]
-    Untrusted {
-        /// The name.
-        name: String,
-        /// The server's process.
-        pid: u32,
-        /// Its user.
-        uid: u32,
-        /// Its group.
-        gid: u32,
-    },
-    /// It wants to talk in a way we do not know yet.
+    Untrusted { name: String, pid: u32, uid: u32, gid: u32 },
+    /// The server chose an unsupported transport.
     #[error(
-        "the server of IPC name '{name}' talks by transport {transport} (1 is shared memory); only sockets (0) are \
-         supported: start it with PCMK_ipc_type=socket"
+        "IPC server '{name}' uses unsupported transport {transport} (0 is sockets, 1 is shared memory): \
+         start it with PCMK_ipc_type=socket"
     )]
     Transport {
-        /// The name.
         name: String,
         /// Libqb's number for the transport.
         transport: i32,
     },
-    /// It does not speak libqb's handshake.
-    #[error("the server of IPC name '{name}' gave an invalid handshake: {what}")]
-    Protocol {
-        /// The name.
-        name: String,
-        /// What is wrong.
-        what: &'static str,
-    },
-    /// It took too long.
-    #[error("the server of IPC name '{name}' did not answer within {timeout:?}")]
-    Timeout {
-        /// The name.
-        name: String,
-        /// How long we waited.
-        timeout: Duration,
-    },
+    /// The server's libqb handshake is invalid.
+    #[error("IPC server '{name}' sent an invalid handshake: {what}")]
+    Protocol { name: String, what: &'static str },
+    #[error("IPC server '{name}' did not respond within {timeout:?}")]
+    Timeout { name: String, timeout: Duration },
     /// The name is too long for a socket.
     #[error(
-        "IPC name '{0}' is longer than 107 bytes, with its folder if it has one (is SYSTOLE_IPC_PREFIX too long?)"
+        "IPC name '{0}' is longer than 107 bytes, including any directory (is SYSTOLE_IPC_PREFIX too long?)"
     )]
     NameTooLong(String),
-    /// The system refused.
-    #[error("cannot connect to IPC name '{name}': {source}")]
-    Io {
-        /// The name.
-        name: String,
-        /// The system's reason.
-        source: io::Error,
-    },
+    #[error("cannot connect to IPC server '{name}': {source}")]
+    Io { name: String, source: io::Error },
 }
 
-/// There is no listener.
+/// An error from starting a server.
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
     /// The name is too long for a socket.
     #[error(
-        "IPC name '{0}' is longer than 107 bytes, with its folder if it has one (is SYSTOLE_IPC_PREFIX too long?)"
+        "IPC name '{0}' is longer than 107 bytes, including any directory (is SYSTOLE_IPC_PREFIX too long?)"
     )]
     NameTooLong(String),
-    /// Its file cannot be made.
+    /// No socket directory is writable.
     #[error(
-        "cannot make a socket for IPC name '{name}': this user may write to none of {folders:?}, where sockets are because of \
-         /etc/libqb/force-filesystem-sockets (remove that, or let the user write there)"
+        "cannot create a socket for IPC name '{name}': none of {folders:?} is writable (grant this user write \
+         access, or remove /etc/libqb/force-filesystem-sockets)"
     )]
     Closed {
-        /// The name.
         name: String,
-        /// Where sockets are.
+        /// The socket directories that were tried.
         folders: Vec<PathBuf>,
     },
-    /// Somebody serves it already.
-    #[error("IPC name '{0}' is served already (is the daemon running twice?)")]
+    /// Another server is listening on the name.
+    #[error("IPC name '{0}' is already in use (is the daemon already running?)")]
     InUse(String),
-    /// The system refused.
     #[error("cannot listen on IPC name '{name}': {source}")]
-    Io {
-        /// The name.
-        name: String,
-        /// The system's reason.
-        source: io::Error,
-    },
+    Io { name: String, source: io::Error },
 }
 
-/// There is no answer.
+/// An error on an established connection.
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
-    /// The server hung up.
-    #[error("the server of IPC name '{0}' has hung up")]
+    /// The server closed the connection.
+    #[error("IPC server '{0}' closed the connection")]
     Disconnected(String),
-    /// It took too long.
-    #[error("the server of IPC name '{name}' did not answer within {timeout:?}")]
-    Timeout {
-        /// The name.
-        name: String,
-        /// How long we waited.
-        timeout: Duration,
-    },
-    /// What was to be sent, or came, is no message.
+    #[error("IPC server '{name}' did not respond within {timeout:?}")]
+    Timeout { name: String, timeout: Duration },
+    /// A message could not be encoded or decoded.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// The system refused.
-    #[error("cannot talk to the server of IPC name '{name}': {source}")]
-    Io {
-        /// The name.
-        name: String,
-        /// The system's reason.
-        source: io::Error,
-    },
+    #[error("cannot communicate with IPC server '{name}': {source}")]
+    Io { name: String, source: io::Error },
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemaker's framing: 40 bytes of header, then the text of a tree and a NUL; in two dialects.
+//! Pacemaker's IPC framing: a 40-byte header, then NUL-terminated XML.
 //!
-//! Up to 3.0.0 a message that is too large is compressed; since 3.0.1 it is sent in parts. Both headers are of the same
-//! length and call themselves version 1. A receiver tells them apart by where the version is; a sender has to know.
+//! Up to 3.0.0, large messages are compressed; since 3.0.1, they are split into parts. Both headers have the same
+//! length and claim version 1. A receiver distinguishes them by the offset of the version; a sender must know which
+//! to use.
 
 use crate::wire::{i32_at, put, u32_at};
 use bzip2::read::{BzDecoder, BzEncoder};
@@ -10,10 +11,10 @@ use model::CompatLevel;
 use std::io::Read;
 use xml::Element;
 
-/// The largest message we send or believe, in bytes of text. No CIB comes near; a peer that announces more is refused.
+/// The largest payload that is sent or accepted, far above any known CIB.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
-/// Bytes before the text.
+/// The size of the header in either framing.
 pub(crate) const HEADER_BYTES: usize = 40;
 
 /// The message is compressed.
@@ -24,10 +25,10 @@ pub(crate) const WANTS_RESPONSE: u32 = 0x200;
 pub(crate) const EVENT: u32 = 0x1_0000;
 /// The message is one of several parts.
 const MULTIPART: u32 = 0x8_0000;
-/// It is the last of them.
+/// The message is the last part.
 const LAST_PART: u32 = 0x10_0000;
 
-/// Which framing.
+/// A variant of the IPC framing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialect {
     /// Up to Pacemaker 3.0.0: large messages are compressed.
@@ -37,35 +38,29 @@ pub enum Dialect {
 }
 
 impl Dialect {
-    /// The one that a compatibility level's clients speak.
+    /// The framing that clients use at a compatibility level.
     pub fn of(compat: CompatLevel) -> Dialect {
         if compat.has_multipart_ipc() { Dialect::Multipart } else { Dialect::Compressed }
     }
 }
 
-/// Something is no message, or cannot be made one.
+/// An error from encoding or decoding a message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// Larger than anybody may send.
+    /// The payload exceeds the size limit.
     #[error("message of {bytes} bytes is too large (the limit is {max})")]
-    TooLarge {
-        /// Its text.
-        bytes: usize,
-        /// What is allowed.
-        max: usize,
-    },
-    /// Its header is not what it must be.
+    TooLarge { bytes: usize, max: usize },
     #[error("message has an invalid header: {0}")]
     Header(&'static str),
-    /// It cannot be decompressed.
-    #[error("message cannot be decompressed to the {0} bytes it announces")]
+    /// Decompression failed, or did not yield the declared size.
+    #[error("message does not decompress to its declared size of {0} bytes")]
     Compression(usize),
-    /// The text inside is no tree.
+    /// The payload is not well-formed XML.
     #[error("message is not XML: {0}")]
     Xml(#[from] xml::ParseError),
 }
 
-/// What a header says.
+/// A decoded header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Header {
     dialect: Dialect,
@@ -78,16 +73,16 @@ struct Header {
 
 impl Header {
     fn read(datagram: &[u8]) -> Result<(Header, &[u8]), FrameError> {
-        let short = FrameError::Header("it is too short");
+        let short = FrameError::Header("too short");
         let number = |offset| u32_at(datagram, offset).ok_or(short.clone());
         let body = datagram.get(HEADER_BYTES..).ok_or(short.clone())?;
         let byte = |offset: usize| datagram.get(offset).copied();
         let id = i32_at(datagram, 0).ok_or(short.clone())?;
         if id < 0 {
-            return Err(FrameError::Header("its number is reserved"));
+            return Err(FrameError::Header("reserved message ID"));
         }
         if usize::try_from(number(8)?).ok() != Some(datagram.len()) {
-            return Err(FrameError::Header("it announces another size than was sent"));
+            return Err(FrameError::Header("message size mismatch"));
         }
         let size = |offset| Ok::<usize, FrameError>(number(offset)? as usize);
         // The older layout first: there, the byte where the newer has its version belongs to the flags.
@@ -111,11 +106,11 @@ impl Header {
                 part: u16::from_ne_bytes(part),
             }
         } else {
-            return Err(FrameError::Header("it is of an unknown version (known is 1)"));
+            return Err(FrameError::Header("unsupported version (expected 1)"));
         };
         let announced = if header.compressed_bytes > 0 { header.compressed_bytes } else { header.text_bytes };
         if announced != body.len() || header.text_bytes == 0 {
-            return Err(FrameError::Header("it announces another length of text than was sent"));
+            return Err(FrameError::Header("payload size mismatch"));
         }
         Ok((header, body))
     }
@@ -148,7 +143,7 @@ impl Header {
     }
 }
 
-/// A message as datagrams of at most `size` bytes each (what was agreed in the handshake), in the order to be sent.
+/// Encodes a message as a sequence of datagrams of at most `size` bytes, the size negotiated in the handshake.
 pub(crate) fn encode(
     dialect: Dialect,
     id: i32,
@@ -171,8 +166,7 @@ pub(crate) fn encode(
     }
 }
 
-/// A message that either dialect's servers take for one of their own. It must be small. In the newer dialect it has no flags;
-/// in the older, a response can be wanted.
+/// Encodes a small message that is valid in both framings. Only the older one sees `flags_if_older`.
 pub(crate) fn encode_for_any(message: &Element, flags_if_older: u32) -> Result<Vec<u8>, FrameError> {
     let mut text = xml::write_compact(message).into_bytes();
     text.push(0);
@@ -194,7 +188,7 @@ pub(crate) fn encode_for_any(message: &Element, flags_if_older: u32) -> Result<V
 fn compressed(header: Header, text: &[u8], size: usize) -> Result<Vec<u8>, FrameError> {
     let mut body = Vec::new();
     let too_large = |bytes| FrameError::TooLarge { bytes, max: size };
-    // One byte more than fits, to notice that it does not.
+    // Read one extra byte to detect overflow.
     let room = size.saturating_sub(HEADER_BYTES);
     let encoder = BzEncoder::new(text, bzip2::Compression::new(4));
     encoder.take(room as u64 + 1).read_to_end(&mut body).map_err(|_| too_large(text.len()))?;
@@ -221,20 +215,17 @@ fn parts(header: Header, text: &[u8], size: usize) -> Result<Vec<Vec<u8>>, Frame
     Ok(datagrams)
 }
 
-/// A whole message that came.
+/// A complete received message.
 #[derive(Debug)]
 pub(crate) struct Received {
-    /// How its sender frames.
     pub dialect: Dialect,
-    /// Its number.
     pub id: i32,
-    /// Its flags.
     pub flags: u32,
-    /// What it says, or why that is unreadable.
+    /// The payload, or its parse error.
     pub message: Result<Element, FrameError>,
 }
 
-/// Makes messages of the datagrams of one channel.
+/// Reassembles messages from the datagrams of one channel.
 #[derive(Debug)]
 pub(crate) struct Assembler {
     max: usize,
@@ -249,17 +240,18 @@ struct Partial {
 }
 
 impl Assembler {
-    /// One that believes messages of at most `max` bytes of text.
+    /// Accepts payloads of at most `max` bytes.
     pub fn new(max: usize) -> Assembler {
         Assembler { max, partial: None }
     }
 
-    /// Bytes held of a message that is not complete yet.
+    /// The bytes buffered for an incomplete message.
     pub fn held_bytes(&self) -> usize {
         self.partial.as_ref().map_or(0, |partial| partial.text.len())
     }
 
-    /// Takes a datagram; a message if it is complete. After an error, the channel is out of step: hang up.
+    /// Adds a datagram, and returns the message once it is complete. After an error the channel is out of sync, and
+    /// must be closed.
     pub fn take(&mut self, datagram: &[u8]) -> Result<Option<Received>, FrameError> {
         let (header, body) = Header::read(datagram)?;
         let received = |text: &[u8]| Received {
@@ -272,7 +264,7 @@ impl Assembler {
             return Ok(self.take_part(header, body)?.map(|text| received(&text)));
         }
         if self.partial.take().is_some() {
-            return Err(FrameError::Header("the parts of the message before never ended"));
+            return Err(FrameError::Header("previous multipart message is incomplete"));
         }
         if header.text_bytes > self.max {
             return Err(FrameError::TooLarge { bytes: header.text_bytes, max: self.max });
@@ -288,7 +280,7 @@ impl Assembler {
         let mut partial = match self.partial.take() {
             None if header.part == 0 => Partial { id: header.id, next: 0, text: Vec::new() },
             Some(partial) if partial.id == header.id && partial.next == header.part => partial,
-            _ => return Err(FrameError::Header("its part is out of order")),
+            _ => return Err(FrameError::Header("part is out of order")),
         };
         let text = without_end(body)?;
         let bytes = partial.text.len() + text.len();
@@ -299,14 +291,14 @@ impl Assembler {
         if header.flags & LAST_PART != 0 {
             return Ok(Some(partial.text));
         }
-        partial.next = partial.next.checked_add(1).ok_or(FrameError::Header("it has too many parts"))?;
+        partial.next = partial.next.checked_add(1).ok_or(FrameError::Header("too many parts"))?;
         self.partial = Some(partial);
         Ok(None)
     }
 }
 
 fn without_end(text: &[u8]) -> Result<&[u8], FrameError> {
-    text.strip_suffix(&[0]).ok_or(FrameError::Header("its text has no NUL at the end"))
+    text.strip_suffix(&[0]).ok_or(FrameError::Header("payload is not NUL-terminated"))
 }
 
 fn decompress(body: &[u8], text_bytes: usize) -> Result<Vec<u8>, FrameError> {
@@ -391,9 +383,9 @@ mod tests {
             assembler.take(&datagram).unwrap_err().to_string()
         };
         assert!(bad(0, &(-1i32).to_ne_bytes()).contains("reserved"));
-        assert!(bad(8, &1u32.to_ne_bytes()).contains("another size"));
-        assert!(bad(24, &9u32.to_ne_bytes()).contains("another length"));
-        assert!(bad(32, &[2]).contains("unknown version"));
+        assert!(bad(8, &1u32.to_ne_bytes()).contains("message size mismatch"));
+        assert!(bad(24, &9u32.to_ne_bytes()).contains("payload size mismatch"));
+        assert!(bad(32, &[2]).contains("unsupported version"));
         assert!(bad(good.len() - 1, b"x").contains("NUL"));
         assert!(assembler.take(&good[..39]).is_err());
         assert!(assembler.take(&[]).is_err());

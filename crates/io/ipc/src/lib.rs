@@ -1,13 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Local connections between daemons and tools: libqb's transports and Pacemaker's framing, server and client.
+//! Local IPC between daemons and tools: libqb's transports and both of Pacemaker's framings, as server and client.
+//! This crate also authenticates peers, and limits the memory that a client can tie up.
 //!
-//! Decides: how bytes become messages and back, in both of Pacemaker's dialects; who may connect and who is believed;
-//! how much a stranger may make us hold. Given: names, options, trees. Leaves to others: what messages mean (`messages`)
-//! and what is done about them (the daemons' cores).
+//! Servers use the socket transport. Clients use the one that the server chooses, which is shared memory
+//! (`sys::Ring`) for Pacemaker's daemons and Corosync. The socket transport's control file is read and written
+//! rather than mapped, so that a peer cannot crash the process by truncating it. Its message counters are not
+//! updated: they are optional hints for libqb servers.
 //!
-//! Our servers talk by sockets; clients talk as the server says, to C's daemons and Corosync by rings in shared memory
-//! (`sys::Ring`). The control file of the socket transport is read and written, not mapped, so that a peer who truncates it
-//! cannot end us. Its counters of messages on the way are left alone: they are hints for C servers, which work without.
+//! ```no_run
+//! use ipc::ClientOptions;
+//! use ipc::blocking::Client;
+//! use messages::cib::{self, Command, Reply, option};
+//!
+//! // Query the node list from the local CIB manager.
+//! let mut client = Client::connect("cib_ro", &ClientOptions::from_environment())?;
+//! client.request(&cib::register("example", 1), None)?;
+//! let query = Command::new("cib_query", 2, option::SYNC).section("nodes");
+//! let reply = Reply::from_xml(&client.request(&query.to_xml(), None)?)?;
+//! assert!(reply.rc.is_ok());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod address;
 pub mod blocking;

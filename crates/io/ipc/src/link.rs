@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A libqb connection from the side of the one who connects: whole messages there and back, whatever they mean.
+//! The client side of a libqb connection, which carries opaque messages.
 //!
-//! Before a byte is said, the server's credentials are checked: a name is anybody's to take. The server chooses how it
-//! talks: by datagrams (our daemons), or by rings in shared memory (C programs, unless told otherwise).
+//! Any process can bind a name, so the server's credentials are checked before anything is sent. The server chooses
+//! the transport: datagram sockets (Systole's daemons) or shared-memory rings (libqb's default).
 
 use crate::address::{address, datagram_socket};
 use crate::datagram::{receive, receive_now};
@@ -25,42 +25,42 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixDatagram, UnixStream};
 use tokio::time::{Instant, sleep};
 
-/// How long to wait before trying again what a busy server could not take.
+/// The delay before retrying a busy server.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// The same for a ring without room, and the pause between looks for a response that no byte announces.
+/// The polling interval for a full ring, and for responses, which have no wake-up byte.
 const RING_PAUSE: Duration = Duration::from_millis(1);
-/// How long a response may stay out before nobody looks for it any more unasked.
+/// The time after which polling for an outstanding response stops.
 const DUE_MAX: Duration = Duration::from_secs(60);
-/// The largest message size a server may speak of: what Corosync's clients have, and some room.
+/// The largest message size that a server may negotiate: that of Corosync's clients, with headroom.
 const MESSAGE_SIZE_MAX: u32 = 4 << 20;
 
-/// What comes from a server.
+/// A raw message from the server.
 #[derive(Debug)]
 pub enum Heard {
     /// The next response.
     Response(Vec<u8>),
-    /// Something it says on its own, or answers later.
+    /// A notification or an asynchronous reply.
     Event(Vec<u8>),
 }
 
-/// A connection. Dropping it hangs up.
+/// A libqb client connection, closed on drop.
 #[derive(Debug)]
 pub struct Link {
     name: String,
     server: Credentials,
     message_size: usize,
     answer: SetupAnswer,
-    /// Open for life; its end is the connection's.
+    /// The handshake stream, which stays open. Its EOF signals the end of the connection.
     stream: UnixStream,
     channels: Channels,
-    /// Responses that are due (rings do not announce them), and since when the last of them.
+    /// The number of outstanding responses. Rings must be polled for them.
     due: usize,
     due_since: Instant,
-    /// The most that a ring's reader may say of its load and still be written to.
+    /// Sending blocks while the request ring's flow control value is between 1 and this.
     patience: i32,
-    /// Received while something else was waited for.
+    /// Messages received while sending, or while waiting for a response.
     waiting: VecDeque<Heard>,
-    /// The channels are out of step, or the server is gone.
+    /// Whether the channels are out of sync or the server has disconnected.
     broken: bool,
 }
 
@@ -70,27 +70,26 @@ enum Channels {
         /// Requests out, responses in.
         requests: UnixDatagram,
         events: UnixDatagram,
-        /// Only read, for the server's wish that we wait: its counters of messages on the way are hints that libqb works
-        /// without.
+        /// Read only for the server's flow control flag. The message counters in it are optional hints.
         control: File,
     },
     Rings {
         requests: Ring,
         responses: Ring,
         events: Ring,
-        /// Requests whose waking byte did not fit into the stream yet.
+        /// The number of requests whose wake-up byte has not fit into the stream yet.
         unannounced: AtomicUsize,
     },
 }
 
 impl Link {
-    /// Connects to the server of a name, checks that it is who may serve it, and shakes hands. `message_size` is what we wish
-    /// the largest message to be, in bytes.
+    /// Connects to a server, checks its credentials, and performs the handshake. `message_size` is the requested
+    /// maximum, in bytes.
     pub async fn connect(name: &str, message_size: u32, timeout: Duration) -> Result<Link, ConnectError> {
         Link::connect_in(Sockets::AsLibqb.folders(""), name, message_size, timeout).await
     }
 
-    /// The same, where the server is found by a file in one of these folders, if there are any.
+    /// Like [`Link::connect`], but looks for socket files in `folders`, or for an abstract socket if that is empty.
     pub(crate) async fn connect_in(
         folders: &[PathBuf],
         name: &str,
@@ -103,27 +102,28 @@ impl Link {
         }
     }
 
-    /// Who serves, from the kernel.
+    /// The server's credentials, as reported by the kernel.
     pub fn server(&self) -> &Credentials {
         &self.server
     }
 
-    /// The largest message that was agreed on, in bytes.
+    /// The negotiated maximum message size, in bytes.
     pub fn message_size(&self) -> usize {
         self.message_size
     }
 
-    /// What the server has put where sockets need no name: our own daemons say there how they frame.
+    /// The handshake field that the socket transport leaves unused, in which Systole's daemons announce their
+    /// framing.
     pub(crate) fn remark(&self) -> &str {
         &self.answer.event
     }
 
-    /// Has requests wait as long as the server is busy at all: what Corosync wants of those who send to a group.
+    /// Blocks sending at flow control level 2 as well as 1, as Corosync expects of CPG senders.
     pub fn be_patient(&mut self) {
         self.patience = 2;
     }
 
-    /// A response will come.
+    /// Records an outstanding response, so that [`Link::receive`] polls for it.
     pub fn expect_response(&mut self) {
         self.due += 1;
         self.due_since = Instant::now();
@@ -133,12 +133,12 @@ impl Link {
         self.due > 0 && self.due_since.elapsed() < DUE_MAX
     }
 
-    /// It has come, all of it.
+    /// Records that an outstanding response has been received completely.
     pub fn response_is_there(&mut self) {
         self.due = self.due.saturating_sub(1);
     }
 
-    /// Nothing that is said from now on would be understood.
+    /// Marks the connection as unusable.
     pub(crate) fn give_up(&mut self) {
         self.broken = true;
     }
@@ -147,8 +147,8 @@ impl Link {
         RequestError::Disconnected(self.name.clone())
     }
 
-    /// Sends a message when the server can take it, listening meanwhile: it may not take more from us before we take
-    /// something from it. Nothing is sent if the future is dropped before it is ready.
+    /// Sends a message once the server can accept it. Keeps receiving meanwhile, because the server may be blocked
+    /// on its own sends. Nothing is sent if the future is dropped early.
     pub async fn send(&mut self, message: &[u8]) -> Result<(), RequestError> {
         loop {
             if self.try_send(message)? {
@@ -165,7 +165,7 @@ impl Link {
         }
     }
 
-    /// Sends a message if the server can take it now.
+    /// Sends a message without blocking. Returns false if the server cannot accept it yet.
     pub fn try_send(&mut self, message: &[u8]) -> Result<bool, RequestError> {
         if self.broken {
             return Err(self.disconnected());
@@ -195,7 +195,7 @@ impl Link {
         }
     }
 
-    /// Waits for whatever the server says next. Nothing is lost if the future is dropped.
+    /// Waits for the next response or event. Cancel-safe.
     pub async fn receive(&mut self) -> Result<Heard, RequestError> {
         if let Some(heard) = self.waiting.pop_front() {
             return Ok(heard);
@@ -208,7 +208,7 @@ impl Link {
         self.take(heard)
     }
 
-    /// Asks and waits for the next response, for services that answer in order. What comes meanwhile is kept.
+    /// Sends a request and returns the next response, for services that respond in order. Events stay queued.
     pub async fn call(&mut self, request: &[u8]) -> Result<Vec<u8>, RequestError> {
         self.expect_response();
         self.send(request).await?;
@@ -246,7 +246,7 @@ impl Link {
     }
 }
 
-/// Says who serves a name, if it may and answers; and hangs up.
+/// Checks that a trusted server responds at a name. Returns its credentials and disconnects.
 pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result<Credentials, ConnectError> {
     let look = async {
         let mut stream = dial(folders, name).await?;
@@ -262,7 +262,8 @@ pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result
     result.unwrap_or_else(|_elapsed| Err(ConnectError::Timeout { name: name.to_owned(), timeout }))
 }
 
-/// The server has set the request channel's flow control. A control file that is gone or cut holds nobody off.
+/// Whether the server has set flow control on the request channel. False if the control file is unreadable or
+/// truncated.
 fn is_held_off(control: &File) -> bool {
     let mut word = [0; 4];
     control.read_exact_at(&mut word, 4).is_ok() && i32_at(&word, 0) == Some(1)
@@ -288,7 +289,7 @@ async fn room(channels: &Channels) -> io::Result<()> {
         Channels::Sockets { requests, control, .. } => {
             if !is_held_off(control) {
                 requests.writable().await?;
-                // Writable, but too little for a large message.
+                // The socket may be writable, yet lack space for a large message.
                 sleep(RING_PAUSE).await;
                 return Ok(());
             }
@@ -299,7 +300,7 @@ async fn room(channels: &Channels) -> io::Result<()> {
     Ok(())
 }
 
-/// Waits for what comes first; `None` if that is the end. Nothing is lost if the future is dropped.
+/// Waits for a response or event; `None` if the server has disconnected. Cancel-safe.
 async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Heard>> {
     match channels {
         Channels::Sockets { requests, events, .. } => {
@@ -308,7 +309,7 @@ async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Res
                 datagram = receive(requests) => Ok(Some(Heard::Response(datagram?.bytes))),
                 datagram = receive(events) => Ok(Some(Heard::Event(datagram?.bytes))),
                 () = hang_up(stream) => {
-                    // What was said before the hang-up is heard before it.
+                    // Deliver messages sent before the disconnect first.
                     if let Ok(datagram) = receive_now(requests.as_raw_fd()) {
                         return Ok(Some(Heard::Response(datagram.bytes)));
                     }
@@ -329,7 +330,8 @@ async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Res
                     return Ok(None);
                 }
                 announce(stream, unannounced)?;
-                // A byte announces an event. How many there are does not matter: all rings are looked at before the next wait.
+                // Each byte announces an event. The count is irrelevant, because all rings are checked before the
+                // next wait.
                 let mut announced = [0; 64];
                 match stream.try_read(&mut announced) {
                     Ok(0) => is_over = true,
@@ -348,7 +350,7 @@ async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Res
     }
 }
 
-/// Waits until the other end of the stream is closed, ignoring what comes by it.
+/// Waits until the peer closes the stream, discarding its data.
 pub(crate) async fn hang_up(stream: &UnixStream) {
     let mut ignored = [0; 64];
     loop {
@@ -377,7 +379,7 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
             return Err(refused(name, answer.error));
         }
         if !(4096..=MESSAGE_SIZE_MAX).contains(&answer.message_size) {
-            let what = "its message size is out of bounds";
+            let what = "message size is out of range";
             return Err(ConnectError::Protocol { name: name.to_owned(), what });
         }
         return Ok(Link {
@@ -401,7 +403,7 @@ fn refused(name: &str, error: i32) -> ConnectError {
     ConnectError::Refused { name: name.to_owned(), reason }
 }
 
-/// Connects the stream, waiting while the server has no room for more.
+/// Connects the stream, retrying while the server's listen backlog is full.
 async fn dial(folders: &[PathBuf], name: &str) -> Result<UnixStream, ConnectError> {
     let calls = called(name, folders).ok_or_else(|| ConnectError::NameTooLong(name.to_owned()))?;
     let mut left = calls.iter().peekable();
@@ -409,7 +411,7 @@ async fn dial(folders: &[PathBuf], name: &str) -> Result<UnixStream, ConnectErro
         match UnixStream::connect(call).await {
             Ok(stream) => return Ok(stream),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => sleep(RETRY_PAUSE).await,
-            // A file is left by a server that was killed, and gone after one that has ended.
+            // A killed server leaves a stale socket file; a cleanly stopped one leaves none.
             Err(error)
                 if [io::ErrorKind::ConnectionRefused, io::ErrorKind::NotFound].contains(&error.kind()) =>
             {
@@ -463,7 +465,7 @@ async fn shake_hands(
     SetupAnswer::from_bytes(&bytes).map_err(|what| ConnectError::Protocol { name: name.to_owned(), what })
 }
 
-/// Opens what the handshake named.
+/// Opens the channels named in the handshake.
 fn open(name: &str, answer: &SetupAnswer) -> Result<Channels, ConnectError> {
     let io = |source: io::Error| match source.kind() {
         io::ErrorKind::PermissionDenied => ConnectError::Refused { name: name.to_owned(), reason: source },
@@ -490,8 +492,8 @@ fn open_sockets(
     io: impl Fn(io::Error) -> ConnectError,
 ) -> Result<Channels, ConnectError> {
     if !answer.response.starts_with('/') {
-        // Libqb's begin with the path of their folder on Linux, and so are abstract.
-        let what = "the names of its sockets do not begin with a slash";
+        // On Linux, libqb's names start with their directory's path, which makes them abstract.
+        let what = "socket names do not start with a slash";
         return Err(ConnectError::Protocol { name: name.to_owned(), what });
     }
     let flags = nix::libc::O_NOFOLLOW | nix::libc::O_CLOEXEC | nix::libc::O_NONBLOCK;

@@ -1,29 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the environment and the caller say about connections: names, dialect, sizes, folders.
+//! Client and server options.
 
 use crate::{Dialect, Sockets};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The message size both sides speak of unless told otherwise, in bytes: small enough that a message of this size is
-/// one datagram under any kernel's default limits.
+/// The default maximum message size in bytes, which fits one datagram under any kernel's default limits.
 pub const MESSAGE_SIZE: u32 = 131_072;
 
-/// What a client wishes for, in bytes: C's servers of the older dialect cannot say more at once, and a CIB may be large.
+/// The message size that clients request, in bytes. Pacemaker servers with the older framing cannot exceed it, and
+/// a CIB may be large.
 pub const MESSAGE_SIZE_WISH: u32 = 1 << 20;
 
-/// How a client connects.
+/// Options for connecting to a server.
 #[derive(Clone, Debug)]
 pub struct ClientOptions {
-    /// Put before the server's name, so that several clusters of one machine do not meet. Empty: Pacemaker's own names.
+    /// A prefix for IPC names, which separates clusters on one machine. Empty for Pacemaker's standard names.
     pub name_prefix: String,
-    /// Where the server is found.
     pub sockets: Sockets,
-    /// The framing the server understands; `None` to find out.
+    /// The server's framing; `None` to detect it.
     pub dialect: Option<Dialect>,
-    /// How long connecting may take.
     pub connect_timeout: Duration,
-    /// How long a request waits for its response unless the caller says otherwise.
+    /// The default timeout for a response.
     pub request_timeout: Duration,
 }
 
@@ -41,7 +39,8 @@ impl Default for ClientOptions {
 }
 
 impl ClientOptions {
-    /// As the environment says: `SYSTOLE_IPC_PREFIX`, and `SYSTOLE_PROFILE`, which no server needs that can be asked.
+    /// Reads `SYSTOLE_IPC_PREFIX` and `SYSTOLE_PROFILE`. The latter fixes the framing, which only servers that
+    /// cannot be probed need.
     pub fn from_environment() -> ClientOptions {
         ClientOptions {
             name_prefix: std::env::var("SYSTOLE_IPC_PREFIX").unwrap_or_default(),
@@ -51,25 +50,24 @@ impl ClientOptions {
     }
 }
 
-/// How a server listens.
+/// Options for listening.
 #[derive(Clone, Debug)]
 pub struct ServerOptions {
-    /// Put before every name, as in [`ClientOptions::name_prefix`].
+    /// See [`ClientOptions::name_prefix`].
     pub name_prefix: String,
-    /// Where it is found.
     pub sockets: Sockets,
-    /// Where the folder of each connection is made.
+    /// The parent of the per-connection directories.
     pub directory: PathBuf,
-    /// Connections at the same time, for all names together.
+    /// The maximum number of concurrent connections, across all names.
     pub clients_max: usize,
-    /// Events that may wait for one client before it is hung up on.
+    /// The number of queued events above which a stalled client is evicted.
     pub backlog_max: usize,
-    /// How long a connecting client may take to introduce itself.
+    /// The time that a new client has for each step of the handshake.
     pub handshake_timeout: Duration,
 }
 
 impl Default for ServerOptions {
-    /// Pacemaker's names, folder and backlog.
+    /// Pacemaker's names, directory and backlog.
     fn default() -> ServerOptions {
         ServerOptions {
             name_prefix: String::new(),

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where servers are found: by abstract names, or by files.
+//! Chooses between abstract sockets and socket files for listening sockets.
 //!
-//! Abstract names belong to a network, files to a tree of files. Containers that have their host's network but their own files
-//! need files, or they would meet the host's daemons; libqb has a switch for that (`use_filesystem_sockets()` in its
-//! `lib/ipc_socket.c`), and whoever talks to its programs has to look at the same one. Only the sockets at which servers are
-//! called upon move: those of a connection have names that start with a slash, which are abstract in any case.
+//! Abstract names are scoped to a network namespace, so a container that shares the host's network needs files to
+//! avoid the host's daemons. libqb has a switch for this (`use_filesystem_sockets()` in its `lib/ipc_socket.c`),
+//! which its peers must follow. Per-connection sockets have names that start with a slash, and are always abstract.
 
 use crate::address::{NAME_BYTES, padded};
 use std::ffi::OsString;
@@ -12,28 +11,28 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// Sockets are files if this is there, whatever is in it.
+/// Socket files are used if this file exists, whatever it contains.
 const SWITCH: &str = "/etc/libqb/force-filesystem-sockets";
-/// And then they are in one of these: libqb's `SOCKETDIR`, which is the first unless it was built otherwise, as Debian has done it.
-/// There is no asking it, so we listen and look in both. Only root may make files in the first.
+/// The candidates for libqb's `SOCKETDIR`: the upstream default, which only root can write to, and Debian's. It
+/// cannot be queried, so both are used.
 const FOLDERS: [&str; 2] = ["/var/run", "/tmp"];
 
-/// Where servers are found.
+/// The kind and location of listening sockets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Sockets {
-    /// Where C's programs on this machine have them; but abstract if there is a prefix, since only we know such names.
+    /// Follow the host's libqb setting. Prefixed names, which only Systole uses, are always abstract.
     #[default]
     AsLibqb,
-    /// By abstract names.
+    /// Abstract sockets.
     Abstract,
-    /// By files in these folders.
+    /// Socket files in these directories.
     Files(Vec<PathBuf>),
 }
 
 impl Sockets {
-    /// The folders of files; none if names are abstract.
+    /// The socket directories; empty for abstract sockets.
     pub(crate) fn folders(&self, prefix: &str) -> &[PathBuf] {
-        // Looked up once, as libqb does: who has begun to listen one way is looked for that way.
+        // Read once, as in libqb, so that a process never switches between the two kinds.
         static OF_LIBQB: OnceLock<Vec<PathBuf>> = OnceLock::new();
         match self {
             Sockets::AsLibqb if prefix.is_empty() => {
@@ -46,12 +45,12 @@ impl Sockets {
 }
 
 fn chosen(switch: &Path, folders: &[&str]) -> Vec<PathBuf> {
-    // As libqb asks: a switch that cannot be looked at is none.
+    // As in libqb, the switch is off if `stat` fails.
     let is_set = switch.metadata().is_ok();
     folders.iter().filter(|_| is_set).map(PathBuf::from).collect()
 }
 
-/// What a stream may connect to for a server's name, best first; `None` if that is too long.
+/// The addresses to try for a server, in order; `None` if the name is too long.
 pub(crate) fn called(name: &str, folders: &[PathBuf]) -> Option<Vec<OsString>> {
     if folders.is_empty() {
         return padded(name).map(|name| vec![OsString::from_vec([&[0], name.as_slice()].concat())]);
@@ -59,9 +58,9 @@ pub(crate) fn called(name: &str, folders: &[PathBuf]) -> Option<Vec<OsString>> {
     folders.iter().map(|folder| file(name, folder).map(PathBuf::into_os_string)).collect()
 }
 
-/// The file of a server's name; `None` if its path is too long.
+/// The socket path for a name; `None` if it is too long.
 pub(crate) fn file(name: &str, folder: &Path) -> Option<PathBuf> {
-    // Not joined: a name that starts with a slash would leave the folder.
+    // `Path::join` would let a name that starts with a slash escape the directory.
     let mut path = folder.as_os_str().to_owned();
     path.push("/");
     path.push(name);
@@ -79,7 +78,7 @@ mod tests {
         assert!(chosen(&switch, &["/run"]).is_empty());
         std::fs::write(&switch, "").unwrap();
         assert_eq!(chosen(&switch, &["/run", "/tmp"]), [PathBuf::from("/run"), "/tmp".into()]);
-        // A link into nowhere is none.
+        // A dangling symlink does not count.
         std::fs::remove_file(&switch).unwrap();
         std::os::unix::fs::symlink("nowhere", &switch).unwrap();
         assert!(chosen(&switch, &["/run"]).is_empty());

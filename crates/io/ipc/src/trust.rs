@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who may connect, who is believed, who may do anything: by what the kernel and the system's databases say.
+//! Authorization of IPC clients and servers, based on kernel credentials and the user database.
 
 use messages::core::Credentials;
 use nix::unistd::{Gid, Group, Uid, User, geteuid, getgrouplist};
@@ -8,12 +8,12 @@ use std::sync::Arc;
 
 /// The user most daemons of a cluster run as.
 const CLUSTER_USER: &str = "hacluster";
-/// The group whose members may talk to them.
+/// The group whose members may connect to the daemons.
 const CLUSTER_GROUP: &str = "haclient";
-/// The name of users the system does not know.
+/// The name reported for a UID that has no user entry.
 const UNKNOWN_USER: &str = "#unprivileged";
 
-/// A process at the other end, as the kernel says.
+/// A peer process's credentials, as reported by the kernel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
     pub uid: u32,
@@ -21,7 +21,7 @@ pub struct Peer {
     pub pid: u32,
 }
 
-/// The ids that matter on this machine.
+/// The trusted user and group IDs on this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Trust {
     own_uid: u32,
@@ -30,7 +30,7 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// Looks them up. May block on the system's databases.
+    /// Looks up the IDs. May block on the user database.
     pub fn look_up() -> Trust {
         Trust {
             own_uid: geteuid().as_raw(),
@@ -39,17 +39,17 @@ impl Trust {
         }
     }
 
-    /// The user we run as.
+    /// This process's effective user ID.
     pub fn own_uid(&self) -> u32 {
         self.own_uid
     }
 
-    /// The group whose members may talk to daemons, if the machine has it.
+    /// The ID of haclient; `None` if the group does not exist.
     pub fn cluster_gid(&self) -> Option<u32> {
         self.cluster_gid
     }
 
-    /// Whether a server run by this peer may be believed.
+    /// Whether a server with these credentials is trusted.
     pub fn believes(&self, server: Peer) -> bool {
         self.is_privileged(server.uid) || Some(server.gid) == self.cluster_gid
     }
@@ -58,7 +58,7 @@ impl Trust {
         uid == 0 || uid == self.own_uid || Some(uid) == self.cluster_uid
     }
 
-    /// The client's credentials if it may connect. May block on the system's databases.
+    /// Returns the client's credentials, or `None` if it may not connect. May block on the user database.
     pub fn admit(&self, client: Peer) -> Option<Credentials> {
         let user = User::from_uid(Uid::from_raw(client.uid)).ok().flatten();
         let groups = user.as_ref().map(groups_of).unwrap_or_default();

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Libqb's bytes: message headers and the handshake, as C lays them out (host order, every field on 8 bytes).
+//! libqb's handshake structures in their C layout: native byte order and 8-byte alignment.
 
-/// The id of the handshake's request and answer.
+/// The message ID of the handshake request and response.
 const AUTHENTICATE: i32 = -1;
-/// Bytes of the handshake's request.
 pub const SETUP_REQUEST_BYTES: usize = 24;
-/// Bytes of the handshake's answer.
 pub const SETUP_ANSWER_BYTES: usize = 12_328;
-/// Bytes of each of the three names in the answer.
+/// The size of each of the three names in the response.
 const NAME_BYTES: usize = 4096;
-/// The transport of sockets.
+/// `QB_IPC_SOCKET`.
 pub const TRANSPORT_SOCKET: i32 = 0;
-/// The transport of rings in shared memory.
+/// `QB_IPC_SHM`.
 pub const TRANSPORT_SHARED_MEMORY: i32 = 1;
 
 /// Reads a number at an offset; `None` past the end.
@@ -31,7 +29,7 @@ pub fn put(bytes: &mut [u8], offset: usize, value: &[u8]) {
     }
 }
 
-/// The request that opens a connection, wishing for messages up to a size.
+/// Builds the handshake request, with the requested maximum message size.
 pub fn setup_request(message_size: u32) -> [u8; SETUP_REQUEST_BYTES] {
     let mut bytes = [0; SETUP_REQUEST_BYTES];
     put(&mut bytes, 0, &AUTHENTICATE.to_ne_bytes());
@@ -40,12 +38,12 @@ pub fn setup_request(message_size: u32) -> [u8; SETUP_REQUEST_BYTES] {
     bytes
 }
 
-/// Whether these bytes are such a request.
+/// Whether the bytes have the ID and size of a handshake request.
 pub fn is_setup_request(bytes: &[u8; SETUP_REQUEST_BYTES]) -> bool {
     i32_at(bytes, 0) == Some(AUTHENTICATE) && i32_at(bytes, 8) == Some(24)
 }
 
-/// What a server answers.
+/// The server's handshake response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SetupAnswer {
     /// Zero, or a negated `errno`.
@@ -54,16 +52,15 @@ pub struct SetupAnswer {
     pub transport: i32,
     /// Bytes of the largest message, with its header.
     pub message_size: u32,
-    /// For sockets, the path of the control file; for rings, the name of that for requests.
+    /// The path of the control file (sockets), or the name of the request ring.
     pub request: String,
-    /// For sockets, what the names of the datagram sockets start with.
+    /// The prefix of the datagram socket names, or the name of the response ring.
     pub response: String,
-    /// For sockets, nothing that C looks at.
+    /// The name of the event ring. libqb ignores it for sockets.
     pub event: String,
 }
 
 impl SetupAnswer {
-    /// A refusal.
     pub fn refusal(errno: i32) -> SetupAnswer {
         SetupAnswer {
             error: -errno,
@@ -75,7 +72,7 @@ impl SetupAnswer {
         }
     }
 
-    /// For the wire. Names are cut to what fits with their NUL.
+    /// Encodes the response. Names are truncated to fit with their NUL.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![0; SETUP_ANSWER_BYTES];
         put(&mut bytes, 0, &AUTHENTICATE.to_ne_bytes());
@@ -91,23 +88,23 @@ impl SetupAnswer {
         bytes
     }
 
-    /// From the wire; the error says what is wrong.
+    /// Decodes and validates a response.
     pub fn from_bytes(bytes: &[u8]) -> Result<SetupAnswer, &'static str> {
-        let number = |offset| i32_at(bytes, offset).ok_or("it is too short");
+        let number = |offset| i32_at(bytes, offset).ok_or("too short");
         if number(0)? != AUTHENTICATE {
-            return Err("it is of another kind");
+            return Err("unexpected message ID");
         }
         let error = number(16)?;
         if error != 0 {
             return Ok(SetupAnswer { error, ..SetupAnswer::refusal(0) });
         }
         if bytes.len() != SETUP_ANSWER_BYTES || number(8)? != 12_328 {
-            return Err("it has an unexpected size");
+            return Err("unexpected size");
         }
         Ok(SetupAnswer {
             error,
             transport: number(24)?,
-            message_size: u32_at(bytes, 28).ok_or("it is too short")?,
+            message_size: u32_at(bytes, 28).ok_or("too short")?,
             request: name_at(bytes, 40)?,
             response: name_at(bytes, 40 + NAME_BYTES)?,
             event: name_at(bytes, 40 + 2 * NAME_BYTES)?,
@@ -116,10 +113,10 @@ impl SetupAnswer {
 }
 
 fn name_at(bytes: &[u8], offset: usize) -> Result<String, &'static str> {
-    let field = bytes.get(offset..offset + NAME_BYTES).ok_or("it is too short")?;
-    let end = field.iter().position(|byte| *byte == 0).ok_or("a name in it has no end")?;
+    let field = bytes.get(offset..offset + NAME_BYTES).ok_or("too short")?;
+    let end = field.iter().position(|byte| *byte == 0).ok_or("a name is not NUL-terminated")?;
     let name = field.get(..end).unwrap_or_default();
-    String::from_utf8(name.to_vec()).map_err(|_| "a name in it is not UTF-8")
+    String::from_utf8(name.to_vec()).map_err(|_| "a name is not UTF-8")
 }
 
 #[cfg(test)]
@@ -175,11 +172,11 @@ mod tests {
 
     #[test]
     fn hostile_answers_are_refused() {
-        assert_eq!(SetupAnswer::from_bytes(&[]), Err("it is too short"));
-        assert_eq!(SetupAnswer::from_bytes(&[0; 64]), Err("it is of another kind"));
+        assert_eq!(SetupAnswer::from_bytes(&[]), Err("too short"));
+        assert_eq!(SetupAnswer::from_bytes(&[0; 64]), Err("unexpected message ID"));
         let mut endless = SetupAnswer::refusal(0).to_bytes();
         endless[40..40 + NAME_BYTES].fill(b'a');
-        assert_eq!(SetupAnswer::from_bytes(&endless), Err("a name in it has no end"));
+        assert_eq!(SetupAnswer::from_bytes(&endless), Err("a name is not NUL-terminated"));
         assert_eq!(SetupAnswer::from_bytes(&SetupAnswer::refusal(13).to_bytes()[..40]).unwrap().error, -13);
     }
 }

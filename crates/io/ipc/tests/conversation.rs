@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A client and a server talk, in both dialects, little and much.
+//! Tests client and server with small and large messages, in both framings.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 mod common;
@@ -173,7 +173,7 @@ async fn two_servers_of_a_name_do_not_meet() {
     let place = Place::new();
     let (_first, _happenings) = place.serve(place.server_options());
     let (mut second, _happenings) = ipc::Server::new(place.server_options());
-    assert!(second.listen("cib_rw").unwrap_err().to_string().contains("served already"));
+    assert!(second.listen("cib_rw").unwrap_err().to_string().contains("already in use"));
 }
 
 #[test]

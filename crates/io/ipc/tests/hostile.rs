@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Peers that do not keep to the protocol: nothing falls over, nothing grows without bound, the others are served.
+//! Tests protocol violations: the server must not crash or grow without bound, and must keep serving other clients.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 mod common;
@@ -52,7 +52,7 @@ impl Raw {
         Raw { stream, requests, control: name(40), _events: events }
     }
 
-    /// Whether the server has hung up.
+    /// Whether the server has closed the connection.
     fn is_cut(&mut self) -> bool {
         matches!(self.stream.read(&mut [0; 8]), Ok(0))
     }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Peers that only other processes can be: Debian's own `cibadmin` and executor (2.1.5, with C's libqb), and other users.
+//! Tests against other processes: Debian's `cibadmin` and executor (2.1.5, with libqb), and other users.
 //!
-//! Their socket names are fixed, so they run in a network namespace of their own, where such names live. Where that,
-//! Debian's programs or the right to become another user is missing, a test fails under `CI=true`, and says that it did
-//! nothing otherwise.
+//! Their abstract socket names are fixed, so they run in a separate network namespace. Without namespaces, Debian's
+//! programs or the right to change users, a test fails under `CI=true` and is reported as skipped otherwise.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use ipc::{ClientOptions, ConnectError, Server, ServerEvent, ServerOptions};
@@ -92,7 +91,7 @@ fn options(prefix: &str) -> ClientOptions {
     ClientOptions { name_prefix: prefix.to_owned(), ..ClientOptions::default() }
 }
 
-/// What another user gets when it connects: printed, for the one who started us.
+/// Connects as another user, and prints the result for the parent process.
 fn connect(prefix: &str) {
     match ipc::blocking::Client::connect("cib_rw", &options(prefix)) {
         Ok(mut client) => println!("{}", client.request(&Element::new("whoami"), None).unwrap().name()),
@@ -101,7 +100,7 @@ fn connect(prefix: &str) {
     }
 }
 
-/// Takes a daemon's name, as anybody can.
+/// Binds a daemon's name, as any user can.
 fn serve_as_a_stranger(prefix: &str) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let _guard = runtime.enter();
@@ -114,7 +113,7 @@ fn serve_as_a_stranger(prefix: &str) {
     let _ = std::io::stdin().lines().next();
 }
 
-/// Says something in the name of another user's connection.
+/// Sends a datagram to another user's connection.
 fn spoof(base: &str) {
     let mut name = format!("{base}-request").into_bytes();
     name.resize(107, 0);
@@ -131,7 +130,7 @@ fn spoof(base: &str) {
 }
 
 fn strangers_are_kept_out() {
-    // Where every user can run it.
+    // Use a location from which every user can run the binary.
     let folder = tempfile::tempdir().unwrap();
     std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let program = folder.path().join("peers");
@@ -171,7 +170,7 @@ fn strangers_are_kept_out() {
             assert!(matches!(happenings.recv().await, Some(ServerEvent::Gone { .. })));
         }
 
-        // In the name of somebody else's connection: not heard.
+        // A message injected into another user's connection is ignored.
         let mut client = ipc::Client::connect("cib_rw", &options(&prefix)).await.unwrap();
         assert!(matches!(happenings.recv().await, Some(ServerEvent::Connected { .. })));
         let entry = std::fs::read_dir(folder.path().join("qb")).unwrap().next().unwrap().unwrap();
@@ -181,7 +180,7 @@ fn strangers_are_kept_out() {
         let Some(ServerEvent::Message { message, .. }) = happenings.recv().await else { panic!() };
         assert_eq!(message.name(), "genuine");
 
-        // A stranger's server: not believed.
+        // A server run by an untrusted user is rejected.
         let mut command = as_user(NOBODY, &["serve", &prefix]);
         command.env("TMPDIR", "/tmp").stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut stranger = command.spawn().unwrap();
@@ -306,9 +305,9 @@ async fn serve(options: ServerOptions, ready: &std::sync::mpsc::Sender<()>) {
     }
 }
 
-/// Our client talks to C's server, by sockets and by shared memory, and finds out how.
+/// Systole's client detects the framing of Pacemaker's server, over sockets and shared memory.
 fn debians_executor_serves_us() {
-    // What it writes is gone with the namespace.
+    // The executor's files disappear with the namespace.
     for folder in ["/run", "/var/log", "/var/lib/pacemaker", "/dev/shm"] {
         assert!(Command::new("mount").args(["-t", "tmpfs", "none", folder]).status().unwrap().success());
     }
@@ -341,7 +340,7 @@ fn debians_executor_serves_us() {
     }
 }
 
-/// A process that ends with what needs it.
+/// A child process that is killed on drop.
 struct Ending(std::process::Child);
 
 impl Drop for Ending {

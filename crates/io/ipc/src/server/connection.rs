@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One client, as long as it is connected: its requests in, responses and events out, each with a queue and a limit.
+//! The task that serves one client, with bounded queues for its requests, responses and events.
 
 use super::{ServerEvent, Shared};
 use crate::Dialect;
@@ -22,36 +22,28 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use xml::Element;
 
-/// The largest request we take, in bytes of text.
+/// The maximum size of a request's payload.
 const REQUEST_BYTES_MAX: usize = 64 << 20;
-/// Bytes that requests which are not complete yet may hold, of all clients together.
+/// Limits the memory held by incomplete requests, across all clients.
 const ASSEMBLING_BYTES_MAX: usize = 256 << 20;
-/// Responses a client may leave unread before no more is read from it.
+/// The number of queued responses at which the server stops reading from a client.
 const RESPONSES_MAX: usize = 1000;
-/// A client with too many events waiting is hung up on if it has taken none for this long.
+/// A client over the event backlog limit is evicted if it has read no event for this long.
 const EVICTION_PATIENCE: Duration = Duration::from_secs(1);
-/// And at this many times the limit in any case.
+/// A client is always evicted at this multiple of the backlog limit.
 const EVICTION_FACTOR: usize = 20;
 
-/// How long a client that is hung up on may take to listen to the last words.
+/// The time that a client has to read its queued messages when the server closes the connection.
 const FINISH_PATIENCE: Duration = Duration::from_secs(5);
 
-/// What a connection is told to do.
+/// A request from the daemon to a connection's task.
 #[derive(Debug)]
 pub enum Command {
-    /// Answer a request.
-    Respond {
-        /// Its number.
-        request: i32,
-        /// With what.
-        message: Element,
-    },
-    /// Say something on our own.
-    Event {
-        /// What.
-        message: Element,
-    },
-    /// Hang up after what was said before.
+    /// Send the response to a request.
+    Respond { request: i32, message: Element },
+    /// Send an event.
+    Event { message: Element },
+    /// Close the connection after flushing its queues.
     Finish,
 }
 
@@ -66,11 +58,11 @@ pub struct Channels {
     pub client_responses: String,
     /// The name of the socket that events go to.
     pub client_events: String,
-    /// Whose datagrams are taken.
+    /// The only user whose datagrams are accepted.
     pub client_uid: u32,
 }
 
-/// Messages on their way out by one socket. Only the first is in bytes, the others are shared trees.
+/// The send queue of one socket. Only the first message is serialized; the others stay shared trees.
 #[derive(Debug, Default)]
 struct Queue {
     messages: VecDeque<(i32, Element)>,
@@ -86,7 +78,7 @@ impl Queue {
         self.messages.len()
     }
 
-    /// Sends as much as the client takes now; says whether it took any.
+    /// Sends until the socket would block. Returns whether anything was sent.
     fn flush(&mut self, socket: &UnixDatagram, dialect: Dialect, flags: u32) -> io::Result<bool> {
         let mut any = false;
         loop {
@@ -103,7 +95,7 @@ impl Queue {
                 Ok(datagrams) => self.datagrams = datagrams.into(),
                 Err(error) => {
                     tracing::error!("Could not send a message to a client: {error}");
-                    // Somebody waits: better an answer that says so than none.
+                    // The client is waiting, so send an error instead of nothing.
                     let ack = ack("ipc", ExitCode::PROTOCOL);
                     let refusal = frame::encode(dialect, number, flags, &ack, MESSAGE_SIZE as usize);
                     self.datagrams = refusal.unwrap_or_default().into();
@@ -113,21 +105,20 @@ impl Queue {
     }
 }
 
-/// Why a connection ends.
+/// The reason for closing a connection.
 enum End {
-    /// The client hung up.
+    /// The client disconnected.
     HungUp,
-    /// We were told to.
+    /// The daemon requested the close.
     Finished,
-    /// It does not take its events.
+    /// The client's event backlog grew too large.
     Evicted,
-    /// It does not keep to the protocol.
+    /// The client violated the protocol.
     Protocol(FrameError),
-    /// The system says so.
     Io(io::Error),
 }
 
-/// One client.
+/// The server side of a client connection.
 #[derive(Debug)]
 pub struct Connection {
     shared: Arc<Shared>,
@@ -137,7 +128,8 @@ pub struct Connection {
     commands: mpsc::UnboundedReceiver<Command>,
     assembler: Assembler,
     held_bytes: usize,
-    /// How the client frames; known with its first request. Nothing can be sent before: its sockets may not be there.
+    /// The client's framing, known from its first request. Nothing can be sent earlier, because its sockets may not
+    /// exist yet.
     dialect: Option<Dialect>,
     responses: Queue,
     events: Queue,
@@ -145,12 +137,12 @@ pub struct Connection {
     events_moved: Instant,
     finishing: bool,
     finish_at: Instant,
-    /// The client is gone; what it said before is still to be heard.
+    /// Whether the client has disconnected. Its pending requests must still be delivered.
     hung_up: bool,
 }
 
 impl Connection {
-    /// A connection that has shaken hands.
+    /// Wraps a connection whose handshake is complete.
     pub fn new(
         shared: Arc<Shared>,
         client: ClientId,
@@ -177,16 +169,16 @@ impl Connection {
         }
     }
 
-    /// Serves it to its end, and tells of that.
+    /// Serves the client until the connection closes, then reports [`ServerEvent::Gone`].
     pub async fn run(mut self) {
         let client = self.client;
         match self.serve().await {
             End::HungUp | End::Finished => {}
             End::Evicted => {
-                tracing::warn!("Hung up on client {}: it left {} events waiting", client.0, self.events.len())
+                tracing::warn!("Evicting client {}: backlog of {} unread events", client.0, self.events.len())
             }
-            End::Protocol(error) => tracing::warn!("Hung up on client {}: {error}", client.0),
-            End::Io(error) => tracing::debug!("Client {} is gone: {error}", client.0),
+            End::Protocol(error) => tracing::warn!("Disconnecting client {}: {error}", client.0),
+            End::Io(error) => tracing::debug!("Lost connection to client {}: {error}", client.0),
         }
         let shared = Arc::clone(&self.shared);
         drop(self);
@@ -203,7 +195,7 @@ impl Connection {
                 return self.hear_last_words(&happenings, spoken).await;
             }
             if let Err(error) = self.flush() {
-                tracing::debug!("Client {} takes nothing any more: {error}", self.client.0);
+                tracing::debug!("Cannot send to client {}: {error}", self.client.0);
                 self.hung_up = true;
                 continue;
             }
@@ -231,13 +223,13 @@ impl Connection {
                 }
                 permit = happenings.reserve(), if spoken.is_some() => match (permit, spoken.take()) {
                     (Ok(permit), Some(event)) => permit.send(event),
-                    // The daemon ends: it still has the last word.
+                    // The daemon is exiting, but its queued messages are still sent.
                     _ => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
                 datagram = receive(&self.channels.requests), if may_read => match datagram {
                     Ok(datagram) if datagram.uid != Some(self.channels.client_uid) => {
-                        tracing::warn!("Ignored a message to client {}'s socket by another user", self.client.0);
+                        tracing::warn!("Ignoring a message from another user on client {}'s socket", self.client.0);
                     }
                     Ok(datagram) => match self.take(&datagram.bytes) {
                         Ok(event) => spoken = event,
@@ -249,7 +241,7 @@ impl Connection {
         }
     }
 
-    /// Tells what the client has said before it hung up.
+    /// Delivers the requests that the client sent before it disconnected.
     async fn hear_last_words(
         &mut self,
         happenings: &mpsc::Sender<ServerEvent>,
@@ -274,7 +266,7 @@ impl Connection {
         }
     }
 
-    /// Ends when all is said; or, for one who does not listen, soon.
+    /// Closes the connection once the queues are flushed, or after [`FINISH_PATIENCE`].
     fn finish(&mut self) {
         if !self.finishing {
             self.finishing = true;
@@ -322,7 +314,7 @@ impl Connection {
         }
         let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
         if self.dialect.is_none() && !self.hung_up {
-            // Its sockets may be gone already; its hang-up follows then.
+            // The client's sockets may be gone already, in which case it is disconnecting.
             self.hung_up |= self.meet().is_err();
         }
         self.dialect = Some(dialect);
@@ -332,7 +324,7 @@ impl Connection {
                 Ok(Some(ServerEvent::Message { client: self.client, request: id, wants_response, message }))
             }
             Err(error) => {
-                tracing::warn!("Refused a message of client {}: {error}", self.client.0);
+                tracing::warn!("Rejecting a message from client {}: {error}", self.client.0);
                 if wants_response {
                     self.responses.messages.push_back((id, ack("ipc", ExitCode::PROTOCOL)));
                 }
@@ -341,7 +333,8 @@ impl Connection {
         }
     }
 
-    /// Connects our sockets to the client's. It has said something, so it has bound them; a stranger cannot have.
+    /// Connects the server's sockets to the client's. The client bound them before its first request, so no other
+    /// user can hold the names.
     fn meet(&self) -> io::Result<()> {
         use std::os::fd::AsFd;
         let connect = |socket: &UnixDatagram, name: &str| {
@@ -352,7 +345,7 @@ impl Connection {
         connect(&self.channels.events, &self.channels.client_events)
     }
 
-    /// Accounts for what is held of an incomplete message.
+    /// Updates the shared count of bytes held by incomplete requests.
     fn hold(&mut self, bytes: usize) {
         self.shared.assembling.fetch_add(bytes, Ordering::Relaxed);
         self.shared.assembling.fetch_sub(self.held_bytes, Ordering::Relaxed);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The socket at which a server is called upon. If it is a file, one that nobody listens on any more makes room for it, and it
-//! is gone when its server is.
+//! A server's listening sockets. A socket file replaces a stale one, and is removed when the server stops.
 
 use crate::address::address;
 use crate::sockets::file;
@@ -12,15 +11,15 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
-/// The file of a socket. Removed when dropped, unless another server has taken its place.
+/// A socket file. Removed on drop, unless another server has replaced it.
 #[derive(Debug)]
 pub struct Entrance {
     path: PathBuf,
-    /// Its device and number.
+    /// The device and inode numbers.
     identity: (u64, u64),
 }
 
-/// Listens on a name: on an abstract one, or by a file in each folder where that is allowed.
+/// Listens on a socket file in each writable directory, or on an abstract socket if `folders` is empty.
 pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Option<Entrance>)>> {
     if folders.is_empty() {
         return Ok(vec![(UnixListener::bind_addr(&address(name)?)?, None)]);
@@ -30,7 +29,7 @@ pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Op
     for folder in folders {
         match open_file(name, folder) {
             Ok((listener, entrance)) => opened.push((listener, Some(entrance))),
-            // Daemons that are not root's may not write everywhere; clients look in all folders.
+            // Non-root daemons cannot write to every directory; clients search all of them.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => refusal = Some(error),
             Err(error) => return Err(error),
         }
@@ -47,13 +46,13 @@ fn open_file(name: &str, folder: &Path) -> io::Result<(UnixListener, Entrance)> 
     let listener = UnixListener::bind(&path)?;
     let identity = identity(&path)?;
     let entrance = Entrance { path, identity };
-    // Everybody may call; who is let in is decided by who it is.
+    // Any user may connect; the handshake checks credentials.
     fs::set_permissions(&entrance.path, Permissions::from_mode(0o777))?;
     Ok((listener, entrance))
 }
 
-/// Removes a socket that nobody listens on. (Libqb removes any, so that a daemon that is started twice takes the clients of the
-/// first one; with abstract names it cannot do so, and here neither can we.)
+/// Removes a stale socket file. libqb also removes a live one, which lets a second daemon take over the name; this
+/// fails instead, as with abstract sockets.
 fn make_room(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -70,7 +69,7 @@ fn make_room(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether somebody listens. Does not wait for one who is too busy to answer.
+/// Whether a server is listening. Does not block on a full backlog.
 fn is_served(path: &Path) -> io::Result<bool> {
     let flags = SockFlag::SOCK_NONBLOCK | SockFlag::SOCK_CLOEXEC;
     let caller = socket(AddressFamily::Unix, SockType::Stream, flags, None)?;
@@ -106,7 +105,7 @@ mod tests {
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o777);
         let again = open("cib_rw", &[place.path().to_owned()]).unwrap_err();
         assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
-        // Killed, it leaves its file.
+        // A killed server leaves its file.
         drop(listener);
         std::mem::forget(entrance);
         assert!(path.exists());

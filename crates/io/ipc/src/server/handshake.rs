@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! From an accepted stream to a connection: who is it, may it, what is it answered.
+//! The server side of the libqb handshake: checks credentials and limits, then sets up the channels.
 
 use super::connection::{Channels, Connection};
 use super::rendezvous::Rendezvous;
@@ -18,13 +18,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixDatagram, UnixStream};
 use tokio::sync::{mpsc, oneshot};
 
-/// Takes a stream through the handshake, and lets it be a connection if all is well.
+/// Performs the handshake on an accepted stream, and starts the connection's task on success.
 pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static str) {
     let Some((peer, credentials)) = identify(&shared, &stream).await else {
         return refuse(&shared, stream, EACCES).await;
     };
     let Some(seat) = Seat::to_be_served(&shared) else {
-        tracing::warn!("Refused a connection to {name}: there are {} already", shared.options.clients_max);
+        tracing::warn!("Refused a connection to {name}: limit of {} reached", shared.options.clients_max);
         return refuse(&shared, stream, EAGAIN).await;
     };
     let patience = shared.options.handshake_timeout;
@@ -61,7 +61,7 @@ async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Cr
     let credentials = tokio::task::spawn_blocking(move || trust.admit(peer)).await.ok().flatten();
     if credentials.is_none() {
         tracing::warn!(
-            "Refused process {pid} of user {} and group {}: neither privileged nor of group haclient",
+            "Refused process {pid} of user {} and group {}: not privileged and not in group haclient",
             peer.uid,
             peer.gid
         );
@@ -92,7 +92,7 @@ fn open(shared: &Arc<Shared>, name: &str, peer: Peer) -> io::Result<(Rendezvous,
     let rendezvous = Rendezvous::make(&shared.options.directory, name, peer, shared.trust)?;
     let base = &rendezvous.base;
     let requests = datagram_socket(&format!("{base}-request"), MESSAGE_SIZE)?;
-    // Its name can be seen by everybody, so whose datagrams come has to be looked at.
+    // Any user can see the socket's name, so each datagram's sender must be checked.
     nix::sys::socket::setsockopt(&requests, nix::sys::socket::sockopt::PassCred, &true)?;
     let events = datagram_socket(&format!("{base}-event-tx"), MESSAGE_SIZE)?;
     let channels = Channels {
@@ -126,7 +126,7 @@ async fn start(
         }
     });
     shared.lock().insert(client, Handle { commands, task: task.abort_handle() });
-    // The daemon knows the client before anything of it can come.
+    // The daemon must receive `Connected` before any message from the client.
     if shared.happenings.send(ServerEvent::Connected { client, channel: name, credentials }).await.is_ok() {
         let _ = go.send(());
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The side that is asked: listens on names, admits who may, and turns what comes into one stream of happenings.
+//! The IPC server: listens on names, authenticates clients, and merges their activity into one event stream.
 //!
-//! Every connection is a task of its own that holds its own queues ([`connection`]). What clients say goes through one
-//! bounded channel: while the daemon is busy, clients wait; they cannot make us hold more.
+//! Each connection is a task with its own queues ([`connection`]). All requests pass through one bounded channel,
+//! so a busy daemon applies backpressure instead of buffering.
 
 mod connection;
 mod entrance;
@@ -24,52 +24,46 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::AbortHandle;
 use xml::Element;
 
-/// Happenings that may wait for the daemon before clients have to.
+/// The events queued for the daemon before clients are blocked.
 const HAPPENINGS_MAX: usize = 256;
 
-/// Users that are looked up in the system's databases at the same time.
+/// The maximum number of concurrent user database lookups.
 const LOOK_UPS_MAX: usize = 4;
-/// Connections that are told why they are refused, at the same time. More are just hung up on.
+/// The maximum number of rejected connections that are being sent an error. Further ones are closed silently.
 const REFUSALS_MAX: usize = 32;
 
-/// What happens to a server.
+/// Client activity on a [`Server`].
 #[derive(Debug)]
 pub enum ServerEvent {
-    /// A client that may do so has connected.
+    /// An authorized client has connected.
     Connected {
-        /// It, from now on.
         client: ClientId,
-        /// The name it connected to.
+        /// The IPC name that the client used.
         channel: &'static str,
-        /// Who it is, from the kernel.
+        /// The client's identity, as reported by the kernel.
         credentials: Credentials,
     },
-    /// It says something.
+    /// A client has sent a request.
     Message {
-        /// Which client.
         client: ClientId,
-        /// Its number for the request.
+        /// The client's request ID.
         request: i32,
-        /// It waits for a response of that number.
+        /// Whether the client waits for a response with this ID.
         wants_response: bool,
-        /// What it says.
         message: Element,
     },
-    /// It is gone. Nothing of it follows.
-    Gone {
-        /// Which client.
-        client: ClientId,
-    },
+    /// A client has disconnected. This is its last event.
+    Gone { client: ClientId },
 }
 
-/// Listens on any number of names. Dropping it hangs up on everybody.
+/// An IPC server for any number of names. Dropping it closes all connections.
 #[derive(Debug)]
 pub struct Server {
     shared: Arc<Shared>,
     listeners: Vec<(AbortHandle, Option<Entrance>)>,
 }
 
-/// What all connections have in common.
+/// The state shared by all connections.
 #[derive(Debug)]
 struct Shared {
     options: ServerOptions,
@@ -77,13 +71,13 @@ struct Shared {
     happenings: mpsc::Sender<ServerEvent>,
     connections: Mutex<BTreeMap<ClientId, Handle>>,
     next_client: AtomicU64,
-    /// Connections there are, with those that are still shaking hands.
+    /// The number of connections, including those still in the handshake.
     connected: AtomicUsize,
     /// Connections that are being refused.
     refusing: AtomicUsize,
-    /// Users that are being looked up: strangers must not make us start a thread for each.
+    /// Limits user lookups, so that untrusted clients cannot each cost a thread.
     look_ups: Semaphore,
-    /// Bytes held of messages that are not complete yet, of all clients.
+    /// The bytes held by incomplete requests, across all clients.
     assembling: AtomicUsize,
 }
 
@@ -94,8 +88,8 @@ struct Handle {
 }
 
 impl Server {
-    /// A server without a name yet, and where it tells what happens. Looks up the cluster's user and group, so may
-    /// block a moment.
+    /// Creates a server that is not listening yet, and the receiver of its events. May block while looking up the
+    /// cluster user and group.
     pub fn new(options: ServerOptions) -> (Server, mpsc::Receiver<ServerEvent>) {
         let (happenings, receiver) = mpsc::channel(HAPPENINGS_MAX);
         let shared = Shared {
@@ -112,7 +106,7 @@ impl Server {
         (Server { shared: Arc::new(shared), listeners: Vec::new() }, receiver)
     }
 
-    /// Listens on a name, too. Must be called inside a Tokio runtime.
+    /// Starts listening on an additional name. Must be called inside a Tokio runtime.
     pub fn listen(&mut self, name: &'static str) -> Result<(), ListenError> {
         let full = format!("{}{name}", self.shared.options.name_prefix);
         let io = |source: io::Error| match source.kind() {
@@ -137,17 +131,17 @@ impl Server {
         Ok(())
     }
 
-    /// Answers a request.
+    /// Queues the response to a request.
     pub fn respond(&self, client: ClientId, request: i32, message: Element) {
         self.command(client, Command::Respond { request, message });
     }
 
-    /// Says something on our own.
+    /// Queues an event for a client.
     pub fn event(&self, client: ClientId, message: Element) {
         self.command(client, Command::Event { message });
     }
 
-    /// Hangs up on a client, after what was said to it before.
+    /// Closes a client's connection after flushing its queues.
     pub fn disconnect(&self, client: ClientId) {
         self.command(client, Command::Finish);
     }
@@ -155,13 +149,12 @@ impl Server {
     fn command(&self, client: ClientId, command: Command) {
         let connections = self.shared.connections.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(handle) = connections.get(&client) {
-            // A connection that just ended tells so by itself.
+            // A connection that has just closed reports that itself.
             let _ = handle.commands.send(command);
         }
     }
 
-    /// Admits nobody any more and hangs up on everybody, after what was said to them before; but does not wait longer
-    /// than this for those who do not listen.
+    /// Stops listening and closes all connections, waiting at most `patience` for their queues to flush.
     pub async fn close(mut self, patience: Duration) {
         self.stop_listening();
         let clients: Vec<ClientId> = self.shared.lock().keys().copied().collect();
@@ -205,7 +198,7 @@ async fn accept(shared: Arc<Shared>, listener: UnixListener, name: &'static str)
                 tokio::spawn(handshake::admit(Arc::clone(&shared), stream, name));
             }
             Err(error) => {
-                // Out of descriptors or memory: those who are connected go on, the others wait.
+                // Out of descriptors or memory: keep serving existing clients, and retry later.
                 tracing::warn!("Could not accept a connection to {name}: {error}");
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
@@ -213,7 +206,7 @@ async fn accept(shared: Arc<Shared>, listener: UnixListener, name: &'static str)
     }
 }
 
-/// One of the connections there may be at the same time.
+/// A slot under a connection limit, released on drop.
 #[derive(Debug)]
 struct Seat {
     shared: Arc<Shared>,
@@ -221,18 +214,18 @@ struct Seat {
 }
 
 impl Seat {
-    /// For a connection that is to be served.
+    /// Reserves a slot for serving a client; `None` at the limit.
     fn to_be_served(shared: &Arc<Shared>) -> Option<Seat> {
         Seat::take(shared, shared.options.clients_max, |shared| &shared.connected)
     }
 
-    /// For one that is to be refused.
+    /// Reserves a slot for sending a rejection; `None` at the limit.
     fn to_be_refused(shared: &Arc<Shared>) -> Option<Seat> {
         Seat::take(shared, REFUSALS_MAX, |shared| &shared.refusing)
     }
 
     fn take(shared: &Arc<Shared>, max: usize, of: fn(&Shared) -> &AtomicUsize) -> Option<Seat> {
-        // Dropped, it counts down again.
+        // Dropping the guard undoes the increment, also at the limit.
         let seat = Seat { shared: Arc::clone(shared), of };
         (of(shared).fetch_add(1, Ordering::Relaxed) < max).then_some(seat)
     }

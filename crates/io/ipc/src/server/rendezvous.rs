@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The folder of one connection, with the control file libqb's clients map; and the names of its sockets.
+//! The per-connection directory with the control file that libqb clients map, and the connection's socket names.
 //!
-//! The names of the sockets need not be below the folder, only start with a slash: so a long path is no obstacle.
+//! Socket names need only start with a slash, not lie in the directory, so the length of its path does not matter.
 
 use crate::address::NAME_BYTES;
 use crate::trust::{Peer, Trust};
@@ -11,11 +11,10 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Three pairs of 32-bit numbers: messages on the way and flow control, for requests, responses and events.
+/// Three pairs of 32-bit integers: the message count and flow control flag for requests, responses and events.
 const CONTROL_BYTES: [u8; 24] = [0; 24];
 
-/// Makes the folder that the folders of connections are made in, if it is not there; and clears away what servers of our
-/// user left there that could not clean up after themselves.
+/// Creates the parent of the connection directories, and removes those left by this user's dead servers.
 pub fn prepare(directory: &Path) -> io::Result<()> {
     if !directory.is_dir() {
         DirBuilder::new().recursive(true).mode(0o755).create(directory)?;
@@ -29,21 +28,21 @@ pub fn prepare(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The server's process, of a folder's name.
+/// Extracts the server's PID from a directory name.
 fn server_of(name: &str) -> Option<i32> {
     name.strip_prefix("qb-")?.split('-').next()?.parse().ok()
 }
 
-/// Whether nothing runs as this process. One that nobody has asked for its end yet (a zombie) runs no more.
+/// Whether a process does not exist or is a zombie.
 fn is_dead(pid: i32) -> bool {
     match fs::read_to_string(format!("/proc/{pid}/stat")) {
-        // The name, in parentheses, may have anything in it.
+        // The name, in parentheses, may contain any character.
         Ok(stat) => stat.rsplit(") ").next().is_some_and(|rest| rest.starts_with(['Z', 'X'])),
         Err(error) => error.kind() == io::ErrorKind::NotFound,
     }
 }
 
-/// Removes a folder with nothing but a control file in it.
+/// Removes a directory that contains only a control file.
 fn clear(folder: &Path) {
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         if entry.file_name().to_string_lossy().starts_with("qb-control-") {
@@ -53,18 +52,18 @@ fn clear(folder: &Path) {
     let _ = fs::remove_dir(folder);
 }
 
-/// The folder of one connection. Removed when dropped.
+/// The directory of one connection, removed on drop.
 #[derive(Debug)]
 pub struct Rendezvous {
     directory: PathBuf,
     /// The path of the control file.
     pub control: PathBuf,
-    /// What the names of the datagram sockets start with.
+    /// The prefix of the datagram socket names.
     pub base: String,
 }
 
 impl Rendezvous {
-    /// Makes it, so that this client may open what is in it and strangers may not.
+    /// Creates the directory and control file, accessible to the client but not to untrusted users.
     pub fn make(below: &Path, name: &str, client: Peer, trust: Trust) -> io::Result<Rendezvous> {
         let template = below.join(format!("qb-{}-{}-XXXXXX", std::process::id(), client.pid));
         let directory = mkdtemp(&template)?;
@@ -79,7 +78,7 @@ impl Rendezvous {
         OpenOptions::new().write(true).create_new(true).mode(0o660).open(&rendezvous.control)?;
         fs::set_permissions(&rendezvous.control, Permissions::from_mode(0o660))?;
         fs::write(&rendezvous.control, CONTROL_BYTES)?;
-        // Root and we ourselves may open it anyway. A server that cannot give it to the group cannot serve the group.
+        // Root and the server's user have access anyway. Group members cannot be served unless the chown succeeds.
         if let Some(gid) = trust.cluster_gid().filter(|_| client.uid != 0 && client.uid != trust.own_uid()) {
             for path in [&rendezvous.directory, &rendezvous.control] {
                 chown(path, None, Some(Gid::from_raw(gid)))?;
@@ -89,7 +88,7 @@ impl Rendezvous {
     }
 }
 
-/// `/qb-SERVER-CLIENT-RANDOM/qb-NAME`, whatever the folder is below.
+/// Returns `/qb-SERVER-CLIENT-RANDOM/qb-NAME`, regardless of the parent directory.
 fn base_name(directory: &Path, name: &str) -> String {
     let own = directory.file_name().unwrap_or_default().to_string_lossy();
     format!("/{own}/qb-{name}")
@@ -97,7 +96,7 @@ fn base_name(directory: &Path, name: &str) -> String {
 
 impl Drop for Rendezvous {
     fn drop(&mut self) {
-        // Libqb's clients remove both, too: whoever is first.
+        // libqb clients also remove both, and may be first.
         let _ = fs::remove_file(&self.control);
         let _ = fs::remove_dir(&self.directory);
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A server that echoes, under a name of its own.
+//! An echo server with a unique IPC name.
 #![allow(dead_code, clippy::unwrap_used)]
 
 use ipc::{Client, ClientOptions, Dialect, Server, ServerEvent, ServerOptions, Sockets};
@@ -51,13 +51,13 @@ impl Place {
         Client::connect("cib_rw", &self.client_options(dialect)).await.unwrap()
     }
 
-    /// What is left in the folder of connections.
+    /// Counts the remaining connection directories.
     pub fn left(&self) -> usize {
         std::fs::read_dir(self.folder.path().join("qb")).unwrap().count()
     }
 }
 
-/// Answers every request with its message, in `<echo>`; what is not waited for, as an event.
+/// Echoes each request in `<echo>`: as the response if the client waits for one, otherwise as an event.
 pub async fn echo(server: Server, mut happenings: Receiver<ServerEvent>) {
     while let Some(event) = happenings.recv().await {
         if let ServerEvent::Message { client, request, wants_response, message } = event {
