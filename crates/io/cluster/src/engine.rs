@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The trait all engines have, and the choice of one by its address.
+//! The [`Cluster`] trait, its events and errors, and the choice of engine.
 
 use crate::{corosync, local};
 use messages::core::{ClusterNode, Membership};
@@ -10,15 +10,14 @@ use std::pin::Pin;
 use std::str::FromStr;
 use xml::Element;
 
-/// Something that is there later.
+/// A boxed future, which keeps [`Cluster`] usable as a trait object.
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// What the cluster layer tells.
+/// An event from the cluster layer.
 #[derive(Debug)]
 pub enum ClusterEvent {
-    /// The group has been joined, as this node. The first event, once.
+    /// The daemon has joined its group. Sent once, as the first event.
     Joined {
-        /// This node.
         local: ClusterNode,
     },
     /// The cluster has a name. At most once, before the first membership.
@@ -28,132 +27,91 @@ pub enum ClusterEvent {
     },
     /// A new ring is forming. Quorum is unknown and no message is delivered until the next membership.
     QuorumUnknown,
-    /// Who is there.
     Membership(Membership),
-    /// Somebody (perhaps this node) said something to this node or to all.
+    /// A message for this node or for all, possibly from the local node.
     Message {
-        /// Who, as the engine knows it.
+        /// The sender, according to the engine.
         from: ClusterNode,
-        /// What.
         message: Element,
     },
-    /// This node cannot be in the cluster as that is configured; nothing follows.
+    /// The cluster layer's configuration prevents this node from joining. No event follows.
     Misconfigured {
-        /// What is to be mended, for people.
+        /// The problem, worded for the administrator.
         reason: String,
     },
-    /// The cluster layer is gone; nothing follows.
+    /// The connection to the cluster layer is lost. No event follows.
     Lost {
-        /// Why, for people.
         reason: String,
     },
 }
 
 /// Membership of one daemon in its group. Dropping it leaves the group.
 pub trait Cluster: Send {
-    /// Waits for the next event. Nothing is lost if the future is dropped.
+    /// Waits for the next event. Cancel-safe.
     fn next(&mut self) -> Pending<'_, ClusterEvent>;
 
-    /// Says something to one node (by name), or to all, this one included. Does not wait.
+    /// Queues a message for the named node, or for all nodes including the local one. Does not block.
     fn send(&mut self, to: Option<&str>, message: &Element) -> Result<(), SendError>;
 
-    /// Waits until everything said is on its way.
+    /// Waits until all queued messages have been sent.
     fn flush(&mut self) -> Pending<'_, ()>;
 }
 
-/// It cannot be said.
+/// An error from sending a cluster message.
 #[derive(Debug, thiserror::Error)]
 pub enum SendError {
-    /// The cluster layer is gone.
-    #[error("the cluster layer is gone")]
+    #[error("connection to the cluster layer lost")]
     Lost,
-    /// Too much waits for the cluster layer already.
-    #[error("{bytes} bytes wait for the cluster layer already")]
-    Congested {
-        /// How much.
-        bytes: usize,
-    },
-    /// It is too much.
+    /// The send queue is full.
+    #[error("cluster send queue is full ({bytes} bytes)")]
+    Congested { bytes: usize },
     #[error("message of {bytes} bytes is too large for the cluster (the limit is {max})")]
-    TooLarge {
-        /// Its text.
-        bytes: usize,
-        /// What is allowed.
-        max: usize,
-    },
+    TooLarge { bytes: usize, max: usize },
 }
 
-/// The group cannot be joined.
+/// An error from joining a group.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// Nobody is there.
+    /// Connecting to the hub's socket failed.
     #[error("the cluster layer at {path} cannot be reached: {source}")]
-    Unreachable {
-        /// Its socket.
-        path: PathBuf,
-        /// The system's reason.
-        source: io::Error,
-    },
-    /// It is run by a stranger.
-    #[error("the cluster layer at {path} is run by user {uid}, who is neither root nor ourselves")]
-    Untrusted {
-        /// Its socket.
-        path: PathBuf,
-        /// Who runs it.
-        uid: u32,
-    },
-    /// It does not want us.
-    #[error("the cluster layer at {path} refused us: {reason}")]
-    Refused {
-        /// Its socket.
-        path: PathBuf,
-        /// As it says.
-        reason: String,
-    },
-    /// It does not speak our language.
-    #[error("the cluster layer at {path} said something unexpected")]
-    Protocol {
-        /// Its socket.
-        path: PathBuf,
-    },
-    /// Corosync does not run, or not yet.
+    Unreachable { path: PathBuf, source: io::Error },
+    /// The hub runs as an untrusted user.
+    #[error("the cluster layer at {path} runs as untrusted user {uid} (expected root or the current user)")]
+    Untrusted { path: PathBuf, uid: u32 },
+    /// The hub rejected the node.
+    #[error("the cluster layer at {path} refused the connection: {reason}")]
+    Refused { path: PathBuf, reason: String },
+    /// The hub violated the protocol.
+    #[error("the cluster layer at {path} sent an unexpected message")]
+    Protocol { path: PathBuf },
+    /// Corosync is not running, or is still starting.
     #[error("Corosync cannot be reached (is it running? systemctl status corosync)")]
     CorosyncNotThere,
-    /// Somebody else runs what calls itself Corosync.
-    #[error("Corosync is run by user {uid}, not by root: it is not believed")]
-    CorosyncUntrusted {
-        /// Who runs it.
-        uid: u32,
-    },
-    /// As Corosync is configured, this node cannot be in the cluster.
+    /// The process behind Corosync's socket does not run as root.
+    #[error("Corosync runs as untrusted user {uid} (expected root)")]
+    CorosyncUntrusted { uid: u32 },
+    /// Corosync's configuration prevents this node from joining.
     #[error("{reason}")]
     Misconfigured {
-        /// What is to be mended.
+        /// The problem, worded for the administrator.
         reason: String,
     },
-    /// Corosync is there, but something is wrong with it.
+    /// Any other Corosync failure.
     #[error("Corosync: {reason}")]
-    Corosync {
-        /// What.
-        reason: String,
-    },
-    /// It took too long.
-    #[error("the cluster layer at {path} did not answer in time")]
-    Timeout {
-        /// Its socket.
-        path: PathBuf,
-    },
+    Corosync { reason: String },
+    #[error("timed out waiting for the cluster layer at {path}")]
+    Timeout { path: PathBuf },
 }
 
 impl JoinError {
-    /// Whether it is worth trying again: the layer may only not be up yet.
+    /// Whether a retry may succeed, because the cluster layer may still be starting.
     pub fn is_temporary(&self) -> bool {
         use JoinError::{CorosyncNotThere, Timeout, Unreachable};
         matches!(self, Unreachable { .. } | Timeout { .. } | CorosyncNotThere)
     }
 }
 
-/// Where the cluster layer is, and of which kind.
+/// The engine to use, as set in `SYSTOLE_CLUSTER`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Address {
     /// `corosync`, or nothing: this machine's Corosync.
@@ -163,7 +121,7 @@ pub enum Address {
     Local(PathBuf),
 }
 
-/// The text is no address.
+/// The text is not a cluster address.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "'{0}' is not a cluster address (expected 'corosync', or local:PATH with the socket of a running 'systole local-hub'; \

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a daemon has seen of each node since it joined: makes of "who is there now" whether a node was lost or never seen,
-//! and tells a process from the one that took its place.
+//! Tracks each node's history since the daemon joined, to distinguish lost nodes from those never seen, and a
+//! restarted process from its predecessor.
 
 use messages::core::{ClusterNode, Incarnation, Member, Presence};
 use std::collections::BTreeMap;
 
-/// The memory of one daemon's place in its group.
+/// One daemon's record of the nodes and processes that it has seen.
 #[derive(Clone, Debug, Default)]
 pub struct Sightings {
     nodes: BTreeMap<u32, Seen>,
@@ -14,14 +14,14 @@ pub struct Sightings {
 #[derive(Clone, Copy, Debug, Default)]
 struct Seen {
     as_member: bool,
-    /// The process that is in the group, as the engine numbers it.
+    /// The engine's ID for the node's process in the group.
     process: Option<u32>,
-    /// How many there have been.
+    /// The number of processes seen so far.
     lives: u64,
 }
 
 impl Sightings {
-    /// Takes down how a node is now, and says what that means.
+    /// Records a node's current state, and returns it with its presence and incarnation.
     pub fn note(&mut self, node: ClusterNode, is_member: bool, process: Option<u32>) -> Member {
         let seen = self.nodes.entry(node.id).or_default();
         seen.as_member |= is_member;

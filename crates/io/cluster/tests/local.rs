@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Daemons of three nodes meet at a hub: order, membership, quorum, kill, cut, heal; and who may come in.
+//! Tests a hub with three nodes: ordering, membership, quorum, kill, cut, heal and access control.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use cluster::local::{Hub, HubOptions};
@@ -32,7 +32,7 @@ async fn event(daemon: &mut Box<dyn Cluster>) -> ClusterEvent {
     tokio::time::timeout(Duration::from_secs(10), daemon.next()).await.unwrap()
 }
 
-/// Peers' names and quorum, of the next membership that says this many peers.
+/// Waits for a membership with this many peers, and returns their names and the quorum state.
 async fn until_peers(daemon: &mut Box<dyn Cluster>, count: usize) -> (Vec<String>, bool) {
     loop {
         if let ClusterEvent::Membership(membership) = event(daemon).await {
@@ -159,7 +159,7 @@ async fn a_node_is_lost_with_its_last_daemon() {
 async fn who_may_not_come_in_is_told_why() {
     let lab = Lab::start(&["a"]);
     let refused = lab.join("x", "crmd").await.err().unwrap();
-    assert!(refused.to_string().contains("node 'x' is not known") && !refused.is_temporary(), "{refused}");
+    assert!(refused.to_string().contains("unknown node 'x'") && !refused.is_temporary(), "{refused}");
     let nowhere = cluster::join(&Address::Local("/nonexistent/hub".into()), "a", "crmd").await.err().unwrap();
     assert!(nowhere.is_temporary());
     let twice = Hub::start(&HubOptions::new(lab.folder.path().join("hub"), &["a"])).unwrap_err();

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The thread that talks with Corosync: joins the group, takes in what happens there, says what is to be said when the ring
-//! takes it.
+//! The Corosync I/O thread: joins the group, receives its events, and sends queued messages with flow control.
 //!
-//! Corosync drops what is sent when its own queues are full, and only writes so into its log. So no more is on its way than
-//! it has room for, and since what is said comes back in its order, a gap is noticed: what was dropped is said again.
+//! Corosync drops messages when its queues are full, and reports that only in its log. The engine therefore limits
+//! the bytes in flight. Its own messages are delivered back in order, so it detects gaps and retransmits.
 
 use super::envelope::{Envelope, Party, seal};
 use super::map::Map;
@@ -21,50 +20,50 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The group of those who act for the whole cluster, and have to know whether they may.
+/// The controllers' group, which requires a quorum provider.
 const DECIDING_GROUP: &str = "crmd";
-/// The pause before what the ring could not take is tried again.
+/// The delay before a blocked send is retried.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
-/// Bytes that may be on their way at the same time; one message may be larger.
+/// The maximum bytes in flight. A single message may exceed it.
 const ON_THE_WAY_MAX: usize = 512 << 10;
 
-/// What the daemon wants.
+/// A request from the daemon to the engine thread.
 #[derive(Debug)]
 pub enum Order {
-    /// Say this to a node, or to all.
+    /// Send a message to one node, or to all.
     Say { to: Option<String>, text: String },
-    /// Tell when all that was said has been heard here.
+    /// Signal when all queued messages have been delivered back to this node.
     Flush(oneshot::Sender<()>),
 }
 
-/// Something in its envelope.
+/// An encoded message, with its envelope.
 #[derive(Debug)]
 struct Letter {
     number: u32,
     bytes: Vec<u8>,
-    /// How much of it was sent, in pieces.
+    /// The bytes sent so far, if the message is fragmented.
     sent: usize,
 }
 
-/// A group, joined.
+/// The connections and state of one group membership.
 pub struct Engine {
     group: Link,
     quorum: Link,
     map: Map,
     local: ClusterNode,
     tracker: Tracker,
-    /// When the wait for the current ring's quorum is logged; `None` once it has been.
+    /// The time at which to log the wait for the current ring's quorum; `None` once it is logged.
     quorum_late_at: Option<Instant>,
     assembly: Assembly,
     events: mpsc::Sender<ClusterEvent>,
     orders: mpsc::UnboundedReceiver<Order>,
-    /// Bytes of text that the daemon has said and that are not in `to_send` yet.
+    /// Bytes of text that the daemon has queued, and that are not in `to_send` yet.
     unsent: Arc<AtomicUsize>,
     next_number: u32,
     to_send: VecDeque<Letter>,
-    /// A piece of the first letter is sent, and its answer is due.
+    /// Whether a fragment of the first queued message awaits its response.
     piece_is_out: bool,
-    /// Sent and not come back yet.
+    /// Messages sent, but not yet delivered back.
     on_the_way: VecDeque<Letter>,
     flushes: Vec<oneshot::Sender<()>>,
 }
@@ -102,8 +101,8 @@ impl Engine {
         let name = match tracker.name_of(id).cloned().map_or_else(|| tracker.learn(id, node), Ok) {
             Ok(name) => name,
             Err(other) => {
-                let reason = "has no name in /etc/corosync/corosync.conf, and its own";
-                return refused(format!("this node (id {id}) {reason}, '{node}', is that of node {other}"));
+                let reason = "has no name in /etc/corosync/corosync.conf, and its default name";
+                return refused(format!("this node (id {id}) {reason}, '{node}', is in use by node {other}"));
             }
         };
         let mut quorum = connect("quorum", CONNECT_TIMEOUT).await?;
@@ -126,7 +125,7 @@ impl Engine {
         let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
         let error = Packet::new(&answer).error().unwrap_or_default();
         if error != packet::OK {
-            let reason = format!("it does not let us join group '{group_name}' (error {error})");
+            let reason = format!("cannot join group '{group_name}' (error {error})");
             return Err(JoinError::Corosync { reason });
         }
         let local = ClusterNode { id, name };
@@ -193,12 +192,12 @@ impl Engine {
                 break reason;
             }
         };
-        // Who reads Pacemaker's logs looks for these words.
+        // Pacemaker's wording, which administrators search logs for.
         let reason = format!("Connection to the CPG API failed: Library error ({reason})");
         let _ = self.events.send(ClusterEvent::Lost { reason }).await;
     }
 
-    // --- what is to be said -------------------------------------------------------------------------------------
+    // --- sending ---
 
     fn order(&mut self, order: Order) -> Result<(), String> {
         match order {
@@ -237,9 +236,9 @@ impl Engine {
         on_the_way == 0 || on_the_way + next <= ON_THE_WAY_MAX
     }
 
-    /// The largest message that can be sent in one piece, and the largest piece of one that cannot.
+    /// The maximum sizes of an unfragmented message and of a fragment, in bytes.
     fn size_limits(&self) -> (usize, usize) {
-        // What Corosync's own library leaves free for headers.
+        // The space that Corosync's client library reserves for headers.
         const FREE: usize = 1024;
         let size_max = self.group.message_size() - FREE;
         (size_max, size_max - packet::PIECE_HEADER)
@@ -291,16 +290,14 @@ impl Engine {
             Some(packet::TRY_AGAIN) => {}
             Some(packet::INTERRUPTED) => letter.sent = 0,
             error => {
-                return Err(format!(
-                    "Corosync does not take a message (error {})",
-                    error.unwrap_or_default()
-                ));
+                return Err(format!("Corosync rejected a message (error {})", error.unwrap_or_default()));
             }
         }
         Ok(())
     }
 
-    /// Something of ours has come back: what was sent before it and has not, was dropped.
+    /// Handles the delivery of a local message. Earlier messages that are still in flight were dropped, and are
+    /// queued again.
     fn came_back(&mut self, number: u32) {
         if !self.on_the_way.iter().any(|letter| letter.number == number) {
             return;
@@ -313,7 +310,10 @@ impl Engine {
             dropped.push(letter);
         }
         if !dropped.is_empty() {
-            tracing::warn!("Corosync had no room for {} messages: sent again", dropped.len());
+            tracing::warn!(
+                "Corosync dropped {} messages because its queues were full; resending",
+                dropped.len()
+            );
         }
         for letter in dropped.into_iter().rev() {
             self.to_send.push_front(letter);
@@ -321,7 +321,7 @@ impl Engine {
         self.settle_flushes();
     }
 
-    // --- what happens -------------------------------------------------------------------------------------------
+    // --- receiving ---
 
     async fn event(&mut self, bytes: &[u8]) -> Result<(), String> {
         match Packet::new(bytes).group_event() {
@@ -346,7 +346,7 @@ impl Engine {
                     Ok(Some(whole)) => self.message((node, pid), &whole).await,
                     Ok(None) => Ok(()),
                     Err(what) => {
-                        tracing::warn!("Ignored a cluster message of node {node}: {what}");
+                        tracing::warn!("Ignoring cluster message from node {node}: {what}");
                         Ok(())
                     }
                 }
@@ -377,7 +377,7 @@ impl Engine {
 
     async fn message(&mut self, (node, pid): (u32, u32), data: &[u8]) -> Result<(), String> {
         let ignored = |what: &str| {
-            tracing::warn!("Ignored a cluster message of node {node}: {what}");
+            tracing::warn!("Ignoring cluster message from node {node}: {what}");
             Ok(())
         };
         let envelope = match Envelope::read(data) {
@@ -388,14 +388,14 @@ impl Engine {
             self.came_back(envelope.number);
         }
         if envelope.from.id != 0 && envelope.from.id != node {
-            return ignored("it says that another node has sent it");
+            return ignored("sender ID does not match");
         }
         let known = self.tracker.name_of(node).cloned();
         let name = match self.tracker.learn(node, envelope.from.name) {
-            Ok(name) if name.is_empty() => return ignored("its node has no name"),
+            Ok(name) if name.is_empty() => return ignored("sender has no name"),
             Ok(name) => name,
             Err(other) => {
-                let what = format!("its node calls itself '{}', as node {other} does", envelope.from.name);
+                let what = format!("sender name '{}' is in use by node {other}", envelope.from.name);
                 return ignored(&what);
             }
         };
@@ -414,7 +414,7 @@ impl Engine {
                 let from = ClusterNode { id: node, name };
                 self.deliver(ClusterEvent::Message { from, message }).await
             }
-            Err(error) => ignored(&format!("it is not XML: {error}")),
+            Err(error) => ignored(&format!("invalid XML: {error}")),
         }
     }
 
@@ -435,7 +435,8 @@ impl Engine {
         if self.tracker.is_forming() {
             return Ok(());
         }
-        // The list comes by another connection: a node must not appear under a name from before the reload that let it in.
+        // The node list arrives on another connection. A node that a reload has admitted must not appear under a
+        // stale name.
         if self.map.take_changes().await.map_err(|error| error.to_string())? {
             self.read_list().await?;
         }
@@ -446,12 +447,10 @@ impl Engine {
     }
 
     async fn deliver(&mut self, event: ClusterEvent) -> Result<(), String> {
-        self.events.send(event).await.map_err(|_| "the daemon has left".to_owned())
+        self.events.send(event).await.map_err(|_| "the daemon has left the group".to_owned())
     }
 }
 
 fn misunderstood(service: &str) -> JoinError {
-    JoinError::Corosync {
-        reason: format!("its service '{service}' gave an answer that cannot be understood"),
-    }
+    JoinError::Corosync { reason: format!("invalid response from service '{service}'") }
 }

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemaker's envelope around what its daemons say in a group: whom it is for, who sends it, how long it is, whether it is
-//! compressed. 592 bytes before the text, the same in every release since 1.1.
+//! Pacemaker's header for CPG messages: destination, sender, length and compression. It has 592 bytes in every
+//! release since 1.1.
 //!
-//! Whoever sends is what Corosync says, not the envelope: only a node's name may be learnt from it.
+//! The sender's identity comes from Corosync; only the node name may be taken from the header.
 
 use bzip2::read::{BzDecoder, BzEncoder};
 use std::io::Read;
 
-/// Bytes before the text.
+/// The header size in bytes.
 const HEADER: usize = 592;
-/// Texts from this size on are compressed, as C does.
+/// Payloads of at least this many bytes are compressed, as in Pacemaker.
 const COMPRESS_FROM: usize = 131_072;
-/// The largest text that is sent or believed. A CIB of that size is beyond all we know of.
+/// The largest payload that is sent or accepted, far above any known CIB.
 pub const TEXT_BYTES_MAX: usize = 256 << 20;
 
-// Places of fields: the whole, whom it is for, who sends.
+// Field offsets in the header.
 const SIZE: usize = 8;
 const ERROR: usize = 16;
 const NUMBER: usize = 24;
@@ -23,7 +23,7 @@ const HOST: usize = 32;
 const SENDER: usize = 308;
 const TEXT_BYTES: usize = 584;
 const COMPRESSED_BYTES: usize = 588;
-// Within whom and who.
+// Field offsets within `HOST` and `SENDER`.
 const PID: usize = 4;
 const NAME_LENGTH: usize = 16;
 const NAME: usize = 20;
@@ -32,16 +32,16 @@ const NAME_MAX: usize = 256;
 /// Longer node names are truncated in an envelope.
 pub const NAME_BYTES_MAX: usize = NAME_MAX - 1;
 
-/// A node, as envelopes name it.
+/// The sender or destination in an envelope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Party<'a> {
-    /// Zero: not said.
+    /// Zero if unspecified.
     pub id: u32,
-    /// Empty: not said.
+    /// Empty if unspecified.
     pub name: &'a str,
 }
 
-/// Puts a text into an envelope; `to` is empty for all. `None` if it is too large.
+/// Encodes a message; an empty `to` means all nodes. Returns `None` if the text is too large.
 pub fn seal(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Vec<u8>> {
     let text_bytes = text.len() + 1;
     if text_bytes > TEXT_BYTES_MAX {
@@ -50,7 +50,7 @@ pub fn seal(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Ve
     let mut bytes = vec![0; HEADER];
     if text_bytes >= COMPRESS_FROM {
         let whole = text.as_bytes().chain(&[0][..]);
-        // Compression of what is in memory does not fail.
+        // In-memory compression does not fail.
         BzEncoder::new(whole, bzip2::Compression::new(4)).read_to_end(&mut bytes).ok()?;
         let compressed = u32::try_from(bytes.len() - HEADER).ok()?;
         put(&mut bytes, IS_COMPRESSED, &1u32.to_ne_bytes());
@@ -75,14 +75,13 @@ pub fn seal(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Ve
     Some(bytes)
 }
 
-/// An envelope that came, its text still folded.
+/// A received message, whose payload may still be compressed.
 #[derive(Clone, Copy, Debug)]
 pub struct Envelope<'a> {
-    /// The sender's number for it.
+    /// The sender's sequence number.
     pub number: u32,
-    /// For whom.
     pub to: Party<'a>,
-    /// From whom, as it says.
+    /// The claimed sender.
     pub from: Party<'a>,
     is_compressed: bool,
     text_bytes: usize,
@@ -90,21 +89,21 @@ pub struct Envelope<'a> {
 }
 
 impl<'a> Envelope<'a> {
-    /// Reads what is on it; the error says what is wrong.
+    /// Parses and validates the header.
     pub fn read(bytes: &'a [u8]) -> Result<Envelope<'a>, &'static str> {
-        let body = bytes.get(HEADER..).ok_or("it is too short")?;
-        let number = |at| u32_at(bytes, at).ok_or("it is too short");
+        let body = bytes.get(HEADER..).ok_or("header is truncated")?;
+        let number = |at| u32_at(bytes, at).ok_or("header is truncated");
         if usize::try_from(number(SIZE)?).ok() != Some(bytes.len()) {
-            return Err("it announces another size than was sent");
+            return Err("message size does not match the header");
         }
         let is_compressed = number(IS_COMPRESSED)? != 0;
         let text_bytes = number(TEXT_BYTES)? as usize;
         let announced = if is_compressed { number(COMPRESSED_BYTES)? as usize } else { text_bytes };
         if announced != body.len() || text_bytes == 0 {
-            return Err("it announces another length of text than was sent");
+            return Err("payload size does not match the header");
         }
         if text_bytes > TEXT_BYTES_MAX {
-            return Err("its text is too large");
+            return Err("payload is too large");
         }
         let party = |at| Ok(Party { id: number(at)?, name: name_at(bytes, at + NAME)? });
         Ok(Envelope {
@@ -117,7 +116,7 @@ impl<'a> Envelope<'a> {
         })
     }
 
-    /// Whether this node is meant.
+    /// Whether the message is addressed to this node or to all.
     pub fn is_for(&self, id: u32, name: &str) -> bool {
         // The ID decides where there is one: the name may be truncated, or from before a rename.
         if self.to.id != 0 {
@@ -126,29 +125,29 @@ impl<'a> Envelope<'a> {
         self.to.name.is_empty() || self.to.name.eq_ignore_ascii_case(name)
     }
 
-    /// What it says, without the NUL at its end.
+    /// Returns the decompressed payload, without its terminating NUL.
     pub fn text(&self) -> Result<Vec<u8>, &'static str> {
         let mut text = Vec::new();
         if self.is_compressed {
             let limit = self.text_bytes as u64 + 1;
             let read = BzDecoder::new(self.body).take(limit).read_to_end(&mut text);
             if read.ok() != Some(self.text_bytes) {
-                return Err("it cannot be decompressed to the size it announces");
+                return Err("payload does not decompress to the declared size");
             }
         } else {
             text.extend_from_slice(self.body);
         }
         if text.pop() != Some(0) {
-            return Err("its text has no NUL at the end");
+            return Err("payload is not NUL-terminated");
         }
         Ok(text)
     }
 }
 
 fn name_at(bytes: &[u8], at: usize) -> Result<&str, &'static str> {
-    let field = bytes.get(at..at + NAME_MAX).ok_or("it is too short")?;
-    let end = field.iter().position(|byte| *byte == 0).ok_or("a name on it has no end")?;
-    std::str::from_utf8(field.get(..end).unwrap_or_default()).map_err(|_| "a name on it is not UTF-8")
+    let field = bytes.get(at..at + NAME_MAX).ok_or("header is truncated")?;
+    let end = field.iter().position(|byte| *byte == 0).ok_or("node name is not NUL-terminated")?;
+    std::str::from_utf8(field.get(..end).unwrap_or_default()).map_err(|_| "node name is not UTF-8")
 }
 
 fn u32_at(bytes: &[u8], at: usize) -> Option<u32> {
@@ -187,10 +186,10 @@ mod tests {
             put(&mut bytes, at, value);
             Envelope::read(&bytes).and_then(|envelope| envelope.text()).unwrap_err()
         };
-        assert!(lie(SIZE, &9u32.to_ne_bytes()).contains("another size"));
-        assert!(lie(TEXT_BYTES, &9u32.to_ne_bytes()).contains("another length"));
-        assert!(lie(good.len() - 1, b"x").contains("NUL"));
-        assert!(lie(SENDER + NAME, &[b'a'; 256]).contains("no end"));
+        assert!(lie(SIZE, &9u32.to_ne_bytes()).contains("message size does not match"));
+        assert!(lie(TEXT_BYTES, &9u32.to_ne_bytes()).contains("payload size does not match"));
+        assert!(lie(good.len() - 1, b"x").contains("payload is not NUL-terminated"));
+        assert!(lie(SENDER + NAME, &[b'a'; 256]).contains("name is not NUL-terminated"));
         assert!(lie(SENDER + NAME, &[0xff]).contains("UTF-8"));
         let compressed = |text_bytes: u32| {
             let mut bytes = good.clone();
@@ -199,7 +198,7 @@ mod tests {
             put(&mut bytes, TEXT_BYTES, &text_bytes.to_ne_bytes());
             Envelope::read(&bytes).and_then(|envelope| envelope.text()).unwrap_err()
         };
-        assert!(compressed(1000).contains("decompressed"));
+        assert!(compressed(1000).contains("does not decompress"));
         assert!(compressed(u32::MAX).contains("too large"));
         for cut in 0..good.len() {
             assert!(Envelope::read(&good[..cut]).is_err());

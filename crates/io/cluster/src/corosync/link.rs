@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemon's side of the engine: what is said goes to its thread, what happens comes from there.
+//! The daemon's handle to the Corosync engine, which exchanges messages and events with the I/O thread.
 
 use super::engine::{self, Order};
 use super::envelope::TEXT_BYTES_MAX;
@@ -9,17 +9,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// Events that may wait for a busy daemon before the group is no longer read.
+/// The events queued for a busy daemon before the engine stops reading from the group.
 const EVENTS_MAX: usize = 65_536;
-/// Bytes of text that may wait for the ring. A ring that takes so long to form that this is reached has bigger problems.
+/// Limits the bytes queued for sending. Only a ring that fails to form should reach this.
 const WAITING_BYTES_MAX: usize = 512 << 20;
 
-/// Membership in a group by way of Corosync.
+/// Membership in a Corosync process group.
 #[derive(Debug)]
 pub struct Group {
     events: mpsc::Receiver<ClusterEvent>,
     orders: mpsc::UnboundedSender<Order>,
-    /// Bytes of text that are said and not on their way yet.
+    /// Bytes of text that the engine thread has not picked up yet.
     waiting: Arc<AtomicUsize>,
 }
 
@@ -32,7 +32,7 @@ impl Group {
         let waiting = Arc::new(AtomicUsize::new(0));
         let (node, group, counter) = (node.to_owned(), group.to_owned(), Arc::clone(&waiting));
         let failed = |error: std::io::Error| JoinError::Corosync {
-            reason: format!("cannot start its thread: {error}"),
+            reason: format!("cannot start the I/O thread: {error}"),
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let run = move || {
@@ -58,7 +58,7 @@ impl Group {
 impl Cluster for Group {
     fn next(&mut self) -> Pending<'_, ClusterEvent> {
         Box::pin(async {
-            let lost = || ClusterEvent::Lost { reason: "Corosync is gone".to_owned() };
+            let lost = || ClusterEvent::Lost { reason: "connection to Corosync lost".to_owned() };
             self.events.recv().await.unwrap_or_else(lost)
         })
     }

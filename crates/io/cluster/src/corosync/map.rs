@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Corosync's configuration map: what corosync.conf says, and what the running Corosync adds to it.
+//! A client for Corosync's configuration map (cmap): the contents of corosync.conf, and runtime keys.
 
 use super::names::Listed;
 use super::packet::{self, Packet};
@@ -8,7 +8,7 @@ use crate::JoinError;
 use ipc::Link;
 use std::time::Duration;
 
-/// Keys that are looked at for the list of nodes; more are nonsense.
+/// Limits the keys that are read from the node list.
 const KEYS_MAX: usize = 100_000;
 
 /// The prefix of the node list's keys.
@@ -18,7 +18,6 @@ const LIST: &str = "nodelist.node.";
 pub struct Map(Link);
 
 impl Map {
-    /// Connects.
     pub async fn open() -> Result<Map, JoinError> {
         super::connect("cmap", CONNECT_TIMEOUT).await.map(Map)
     }
@@ -27,14 +26,14 @@ impl Map {
         call(&mut self.0, request).await
     }
 
-    /// A value, if there is one, as text.
+    /// Reads a value as text; `None` if the key is missing or unreadable.
     pub async fn get(&mut self, key: &str) -> Result<Option<String>, JoinError> {
         let answer = self.ask(&packet::value(key)).await?;
         let packet = Packet::new(&answer);
         Ok(if packet.error() == Some(packet::OK) { packet.value() } else { None })
     }
 
-    /// Sets a value of one byte; the error is Corosync's number.
+    /// Sets a `u8` value. The inner error is Corosync's error code.
     pub async fn set_byte(&mut self, key: &str, value: u8) -> Result<Result<(), i32>, JoinError> {
         let answer = self.ask(&packet::set_byte(key, value)).await?;
         Ok(match Packet::new(&answer).error() {

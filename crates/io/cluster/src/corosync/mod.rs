@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The engine for whole machines: Corosync, by the very IPC that its own client libraries speak.
+//! The Corosync engine, which implements the IPC protocol of Corosync's client libraries.
 //!
-//! Each daemon is in one closed process group (`cpg`) with its like on other nodes, in Pacemaker's groups and envelopes, so
-//! that C daemons are peers. Names come from the configuration map (`cmap`), quorum from its own service. What decides is
-//! pure (`tracker` with `view` and `names`, `envelope`, `packet`); `engine` does the talking, in a thread of its own: a daemon that is
-//! busy for a while must not hold up the ring.
+//! Each daemon joins one closed process group (CPG), using Pacemaker's group names and message header, so that
+//! Pacemaker daemons can be its peers. Node names come from cmap, and quorum from the quorum service. `tracker`,
+//! `view`, `names`, `envelope` and `packet` are pure; `engine` does the I/O on its own thread, so that a busy
+//! daemon does not stall the ring.
 
 mod engine;
 mod envelope;
@@ -30,16 +30,16 @@ use ipc::{ConnectError, Link, RequestError};
 use packet::Packet;
 use std::time::Duration;
 
-/// How long connecting to one of Corosync's services may take.
+/// The timeout for connecting to a Corosync service.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before a request that Corosync deferred is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// What its own clients ask for, in bytes: the largest message comes in one piece.
+/// The IPC buffer size that Corosync's own clients request, in bytes. It fits the largest unfragmented message.
 const MESSAGE_SIZE: u32 = 1 << 20;
-/// For services that say little.
+/// The buffer size for services other than CPG.
 const SMALL_MESSAGE_SIZE: u32 = 128 << 10;
 
-/// Connects to a service, which root has to run.
+/// Connects to a service. Fails unless it runs as root.
 async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
     let size = if service == "cpg" { MESSAGE_SIZE } else { SMALL_MESSAGE_SIZE };
     let link = Link::connect(service, size, timeout).await.map_err(|error| match error {

@@ -17,7 +17,6 @@ use std::sync::Arc;
 /// A node of the list in corosync.conf.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Listed {
-    /// Its number.
     pub id: u32,
     /// `name`.
     pub name: Option<String>,
@@ -34,7 +33,7 @@ impl Listed {
     }
 }
 
-/// All names that are known.
+/// The node list, and the name in effect for each node.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     /// The node list, sorted by ID.
@@ -43,7 +42,7 @@ pub struct Names {
     nodes: BTreeMap<u32, Arc<str>>,
 }
 
-/// A node to which the list gives another one's name.
+/// A node whose name in the list duplicates another node's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Double {
     /// The ID of the node.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What Corosync and its clients say to each other, as bytes: requests made, answers and events read.
+//! Encodes Corosync's IPC requests, and decodes its responses and events.
 //!
-//! The layout is that of Corosync's `include/corosync/ipc_{cpg,quorum,cmap,cfg}.h` (3.1): native byte order, each field
-//! on a multiple of 8 bytes. A field must be written in its own width: on a big-endian processor a wider one reads as zero.
-//! Lengths in received packets are checked.
+//! The layout is that of Corosync's `include/corosync/ipc_{cpg,quorum,cmap,cfg}.h` (3.1): native byte order, each
+//! field on a multiple of 8 bytes. A field must be written in its own width: on a big-endian processor a wider one
+//! reads as zero. Lengths in received packets are checked.
 
-/// Corosync's word for "done".
+/// `CS_OK`.
 pub const OK: i32 = 1;
 /// The ring is forming, or queues are full.
 pub const TRY_AGAIN: i32 = 6;
@@ -15,22 +15,22 @@ pub const INVALID_PARAMETER: i32 = 7;
 pub const BUSY: i32 = 10;
 /// An iteration has no more keys.
 pub const NO_SECTIONS: i32 = 27;
-/// The ring changed in the middle of a message of several parts.
+/// The ring changed in the middle of a fragmented message.
 pub const INTERRUPTED: i32 = 16;
-/// Bytes before the data of a piece of a message.
+/// The header size of a message fragment, in bytes.
 pub const PIECE_HEADER: usize = 56;
 
 /// Bytes of a group's name in a message, with its length.
 const GROUP_BYTES: usize = 136;
 /// Bytes of a key of the configuration map, with its length.
 const KEY_BYTES: usize = 264;
-/// Bytes of the headers of requests and of answers.
+/// The header sizes of requests and responses, in bytes.
 const REQUEST_HEADER: usize = 16;
 const ANSWER_HEADER: usize = 24;
-/// "All see messages in the same order."
+/// `CPG_TYPE_AGREED`: all members receive messages in the same order.
 const AGREED: u32 = 2;
 
-/// Which part of a message a piece is.
+/// The position of a fragment in its message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
     First,
@@ -92,24 +92,24 @@ impl Request {
     }
 }
 
-/// Join a group, and be told who is in the ring, too.
+/// Joins a group, and requests the initial ring membership.
 pub fn join(group: &str, pid: u32) -> Vec<u8> {
     const TELL_THE_RING: u32 = 1;
     Request::new(0, REQUEST_HEADER).group(group).u32(pid).u32(TELL_THE_RING).done()
 }
 
-/// This node's number.
+/// Requests the local node ID.
 pub fn local_node() -> Vec<u8> {
     Request::new(4, REQUEST_HEADER).done()
 }
 
-/// Say something to the group in one piece. There is no answer.
+/// Multicasts an unfragmented message. There is no response.
 pub fn message(data: &[u8]) -> Vec<u8> {
     let length = u32::try_from(data.len()).unwrap_or(u32::MAX);
     Request::new(2, ANSWER_HEADER).u32(AGREED).u32(length).data(data).done()
 }
 
-/// Say a part of something that has `whole` bytes. Each part is answered.
+/// Multicasts a fragment of a message of `whole` bytes. Each fragment gets a response.
 pub fn piece(data: &[u8], whole: usize, part: Part) -> Vec<u8> {
     let [whole, length] = [whole, data.len()].map(|size| u32::try_from(size).unwrap_or(u32::MAX));
     let part = match part {
@@ -120,40 +120,40 @@ pub fn piece(data: &[u8], whole: usize, part: Part) -> Vec<u8> {
     Request::new(12, ANSWER_HEADER).u32(AGREED).u32(whole).u32(length).u32(part).data(data).done()
 }
 
-/// Whether there is a quorum provider.
+/// Queries whether a quorum provider is configured.
 pub fn quorum_type() -> Vec<u8> {
     Request::new(3, REQUEST_HEADER).done()
 }
 
-/// Tell how quorum is, now and whenever it changes.
+/// Subscribes to the current quorum state and its changes.
 pub fn track_quorum() -> Vec<u8> {
     const CHANGES: u32 = 2;
     Request::new(1, REQUEST_HEADER).u32(CHANGES).done()
 }
 
-/// A value of the configuration map.
+/// Reads a cmap value.
 pub fn value(key: &str) -> Vec<u8> {
     const VALUE_BYTES_MAX: u64 = 1024;
     Request::new(2, REQUEST_HEADER).key(key).u64(VALUE_BYTES_MAX).done()
 }
 
-/// Set a value of one byte in the configuration map.
+/// Sets a `u8` cmap value.
 pub fn set_byte(key: &str, value: u8) -> Vec<u8> {
     const UINT8: u8 = 2;
     Request::new(0, REQUEST_HEADER).key(key).u64(1).field(&[UINT8]).data(&[value]).done()
 }
 
-/// Go through the keys that start so.
+/// Starts an iteration over the keys with this prefix.
 pub fn keys(prefix: &str) -> Vec<u8> {
     Request::new(4, REQUEST_HEADER).key(prefix).done()
 }
 
-/// The next key.
+/// Advances a key iteration.
 pub fn next_key(iteration: u64) -> Vec<u8> {
     Request::new(5, REQUEST_HEADER).u64(iteration).done()
 }
 
-/// Enough of them.
+/// Ends a key iteration.
 pub fn end_of_keys(iteration: u64) -> Vec<u8> {
     Request::new(6, REQUEST_HEADER).u64(iteration).done()
 }
@@ -170,17 +170,18 @@ pub fn track_shutdown() -> Vec<u8> {
     Request::new(10, REQUEST_HEADER).field(&[0]).done()
 }
 
-/// Whether it may be.
+/// Approves or vetoes a shutdown request.
 pub fn answer_to_shutdown(may: bool) -> Vec<u8> {
     Request::new(4, REQUEST_HEADER).u32(u32::from(may)).done()
 }
 
-/// Shut down, and ask nobody: `req_lib_cfg_tryshutdown` with `CFG_SHUTDOWN_FLAG_IMMEDIATE` in Corosync's `ipc_cfg.h`.
+/// Shuts Corosync down without consulting its clients: `req_lib_cfg_tryshutdown` with `CFG_SHUTDOWN_FLAG_IMMEDIATE`
+/// in Corosync's `ipc_cfg.h`.
 pub fn shut_down_now() -> Vec<u8> {
     Request::new(3, REQUEST_HEADER).u32(2).done()
 }
 
-/// Bytes that came.
+/// A received response or event.
 #[derive(Clone, Copy, Debug)]
 pub struct Packet<'a>(&'a [u8]);
 
@@ -189,12 +190,12 @@ impl<'a> Packet<'a> {
         Packet(bytes)
     }
 
-    /// What it is.
+    /// The message type.
     pub fn id(self) -> Option<i32> {
         self.u32(0).map(u32::cast_signed)
     }
 
-    /// How a request went. Events have nothing there.
+    /// The result code of a response. Meaningless for events.
     pub fn error(self) -> Option<i32> {
         self.u32(16).map(u32::cast_signed)
     }
@@ -230,7 +231,7 @@ impl<'a> Packet<'a> {
         self.u64(ANSWER_HEADER)
     }
 
-    /// The key in the answer to [`next_key`].
+    /// The key in the response to [`next_key`].
     pub fn key(self) -> Option<&'a str> {
         let length = usize::from(u16::from_ne_bytes(self.0.get(24..26)?.try_into().ok()?));
         std::str::from_utf8(self.rest(32, length.min(KEY_BYTES - 8))?)
@@ -238,7 +239,7 @@ impl<'a> Packet<'a> {
             .map(|key| key.trim_end_matches('\0'))
     }
 
-    /// The value in the answer to [`value`], as text.
+    /// The value in the response to [`value`], as text.
     pub fn value(self) -> Option<String> {
         let length = usize::try_from(self.u64(24)?).ok()?;
         let value = self.rest(40, length)?;
@@ -257,7 +258,7 @@ impl<'a> Packet<'a> {
         })
     }
 
-    /// An event of a group; `None` for what is not understood.
+    /// Parses a CPG event; `None` if it is unknown or malformed.
     pub fn group_event(self) -> Option<GroupEvent<'a>> {
         const PROCESS_BYTES: usize = 24;
         let after_name = ANSWER_HEADER + GROUP_BYTES;
@@ -278,7 +279,7 @@ impl<'a> Packet<'a> {
                     };
                     (0..count).map(process).collect()
                 };
-                // In this order, though the counts are in another.
+                // The lists are in a different order than their counts.
                 GroupEvent::Processes {
                     members: list(0, members)?,
                     left: list(members, left)?,
@@ -312,13 +313,13 @@ impl<'a> Packet<'a> {
         })
     }
 
-    /// Whether there is quorum, and in which ring.
+    /// Parses a quorum notification into the ring number and whether it is quorate.
     pub fn quorum_event(self) -> Option<(u64, bool)> {
         (self.id()? == 3).then_some(())?;
         Some((self.u64(32)?, self.u32(24)? != 0))
     }
 
-    /// Corosync asks whether it may be shut down.
+    /// Whether this is Corosync's request for permission to shut down.
     pub fn asks_for_shutdown(self) -> bool {
         self.id() == Some(10)
     }
@@ -327,24 +328,22 @@ impl<'a> Packet<'a> {
 /// A process in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Process {
-    /// The ID of its node.
     pub node: u32,
-    /// The member's process ID.
     pub pid: u32,
-    /// Why it came or went.
+    /// The `cpg_reason_t` for joining or leaving.
     pub reason: u32,
 }
 
-/// What happens in a group, in the same order everywhere.
+/// A CPG event. All members receive these in the same order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupEvent<'a> {
-    /// Who is in it, after some came or went.
+    /// The group's membership has changed.
     Processes { members: Vec<Process>, left: Vec<Process>, joined: Vec<Process> },
-    /// Which nodes there are: after each change, and once at the beginning.
+    /// The ring's nodes, reported on joining and after each change.
     Ring { ring: u64, nodes: Vec<u32> },
-    /// Somebody says something.
+    /// An unfragmented message.
     Message { node: u32, pid: u32, data: &'a [u8] },
-    /// Somebody says a part of something.
+    /// A fragment of a message of `whole` bytes.
     Piece { node: u32, pid: u32, whole: usize, part: Part, data: &'a [u8] },
 }
 

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Messages that are too large for Corosync to carry at once: cut up by us, put together from what others cut up.
+//! Reassembles messages that were too large for Corosync to carry unfragmented.
 
 use super::envelope::TEXT_BYTES_MAX;
 use super::packet::Part;
 use std::collections::BTreeMap;
 
-/// The largest whole, envelope included.
+/// The largest reassembled message in bytes, including its envelope.
 const WHOLE_MAX: usize = TEXT_BYTES_MAX + 4096;
 
-/// What has come of each sender's message.
+/// The incomplete message of each sender, by node ID and PID.
 #[derive(Debug, Default)]
 pub struct Assembly {
     senders: BTreeMap<(u32, u32), (usize, Vec<u8>)>,
 }
 
 impl Assembly {
-    /// Takes a piece; the whole if it was the last. The error says what is wrong with it.
+    /// Adds a fragment, and returns the message once it is complete. Fails if the size is excessive or
+    /// inconsistent.
     pub fn take(
         &mut self,
         sender: (u32, u32),
@@ -25,18 +26,18 @@ impl Assembly {
     ) -> Result<Option<Vec<u8>>, &'static str> {
         if part == Part::First {
             if whole > WHOLE_MAX {
-                return Err("it is too large");
+                return Err("message is too large");
             }
-            // A sender who was interrupted starts again.
+            // An interrupted sender restarts from the first fragment.
             self.senders.insert(sender, (whole, Vec::new()));
         }
         let Some((announced, text)) = self.senders.get_mut(&sender) else {
-            // It began before this daemon came.
+            // The message began before this daemon joined.
             return Ok(None);
         };
         if *announced != whole || text.len() + data.len() > whole {
             self.senders.remove(&sender);
-            return Err("its pieces are more than it announced");
+            return Err("fragments exceed the declared size");
         }
         text.extend_from_slice(data);
         if part != Part::Last {
@@ -44,11 +45,11 @@ impl Assembly {
         }
         match self.senders.remove(&sender) {
             Some((whole, text)) if text.len() == whole => Ok(Some(text)),
-            _ => Err("its pieces are less than it announced"),
+            _ => Err("fragments fall short of the declared size"),
         }
     }
 
-    /// Forgets what a process that is gone had begun.
+    /// Discards the incomplete message of a process that has left.
     pub fn forget(&mut self, sender: (u32, u32)) {
         self.senders.remove(&sender);
     }

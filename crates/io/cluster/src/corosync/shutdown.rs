@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Corosync asks before it shuts down. A cluster manager that runs says no: it has to be stopped first, in good order.
+//! Corosync's shutdown requests. A running cluster manager vetoes them, because it must be stopped cleanly first.
 
 use super::packet::{self, Packet};
 use super::{CONNECT_TIMEOUT, Map, call, error_of};
 use crate::JoinError;
 use ipc::{Heard, Link};
 
-/// A connection by which Corosync asks.
+/// A connection to Corosync's `cfg` service.
 pub struct Shutdown(Link);
 
 impl Shutdown {
@@ -23,16 +23,16 @@ impl Shutdown {
         Ok(Shutdown(link))
     }
 
-    /// Has Corosync end, whoever would object.
+    /// Shuts Corosync down, without allowing a veto.
     pub async fn order() -> Result<(), JoinError> {
         let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
         match Packet::new(&call(&mut link, &packet::shut_down_now()).await?).error() {
             Some(packet::OK) => Ok(()),
-            error => Err(refused("it refuses", error)),
+            error => Err(refused("shutdown request rejected", error)),
         }
     }
 
-    /// Waits until Corosync asks. An error means that it is gone. Nothing is lost if the future is dropped.
+    /// Waits for a shutdown request. An error means that the connection is lost. Cancel-safe.
     pub async fn asked(&mut self) -> Result<(), JoinError> {
         loop {
             if let Heard::Event(bytes) = self.0.receive().await.map_err(error_of)?
@@ -43,7 +43,7 @@ impl Shutdown {
         }
     }
 
-    /// Answers.
+    /// Approves or vetoes the shutdown.
     pub async fn answer(&mut self, may: bool) -> Result<(), JoinError> {
         call(&mut self.0, &packet::answer_to_shutdown(may)).await.map(drop)
     }
@@ -55,7 +55,7 @@ fn is_subscribed(error: Option<i32>) -> Result<bool, JoinError> {
     match error {
         Some(packet::OK) => Ok(true),
         Some(packet::INVALID_PARAMETER) => Ok(false),
-        error => Err(refused("it does not ask before its shutdown", error)),
+        error => Err(refused("cannot subscribe to shutdown requests", error)),
     }
 }
 

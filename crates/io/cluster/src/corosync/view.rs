@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is there, made of what Corosync tells by two connections that know nothing of each other.
+//! Merges Corosync's CPG and quorum notifications, which arrive on independent connections, into memberships.
 //!
-//! Groups tell which processes and which nodes there are, in the order of messages. Quorum comes by itself. Both name the
-//! ring (the agreement on who is there) that they speak of: what a new ring brings is told when quorum is known in it, so
-//! that no daemon ever takes a minority for the majority it was before. While that is awaited, the group is not read.
+//! CPG reports processes and nodes in message order. Both sources name their ring. A new ring's membership is
+//! withheld until its quorum is known, so that a minority never acts on the previous ring's quorum. The group is
+//! not read in the meantime.
 //!
-//! The wait has no timeout. Corosync reports a ring to groups (`cpg_sync_activate`) before `votequorum` has synchronized, which a
-//! quorum device delays by up to its `sync_timeout`; `votequorum_sync_activate` then always reports quorum. No messages are
-//! delivered in between.
+//! The wait has no timeout. Corosync reports a ring to groups (`cpg_sync_activate`) before `votequorum` has
+//! synchronized, which a quorum device delays by up to its `sync_timeout`; `votequorum_sync_activate` then always
+//! reports quorum. No messages are delivered in between.
 
 use super::names::Names;
 use super::packet::Process;
@@ -21,12 +21,12 @@ pub const NODE_DOWN: u32 = 3;
 /// The reason of a process that has joined together with its node.
 pub const NODE_UP: u32 = 4;
 
-/// What is there at one place in the order of messages.
+/// The membership at one position in the message order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Scene {
     /// Nodes of the ring.
     nodes: BTreeSet<u32>,
-    /// Processes of the group, by their node.
+    /// The PIDs in the group, by node ID.
     processes: BTreeMap<u32, u32>,
 }
 
@@ -35,15 +35,15 @@ struct Scene {
 pub struct View {
     local: u32,
     now: Scene,
-    /// What was and is not told yet.
+    /// Snapshots that have not been reported yet.
     untold: Vec<Scene>,
     told: Option<(Scene, bool)>,
     /// The ring of the last membership that was reported.
     told_ring: Option<u64>,
-    /// A ring is new, and what it consists of comes next.
+    /// Whether the ring has changed, and its node list is still to come.
     ring_is_due: bool,
-    /// Its number grows with each, over restarts and in all parts of a cluster: whoever makes a ring takes the greatest number of
-    /// its members and adds to it, and each member keeps it on disk (Corosync's `totemsrp.c`, `memb_state_commit_token_create`
+    /// The ring number, which increases across restarts and partitions: a new ring's number exceeds those of all
+    /// its members, and each member stores it on disk (Corosync's `totemsrp.c`, `memb_state_commit_token_create`
     /// and `memb_ring_id_store`).
     ring: Option<u64>,
     quorum: Option<(u64, bool)>,
@@ -69,7 +69,7 @@ impl View {
         }
     }
 
-    /// Processes came or went.
+    /// Records a change of the group's processes.
     pub fn processes(&mut self, members: &[Process], left: &[Process], joined: &[Process]) {
         for process in left {
             if process.reason == NODE_DOWN {
@@ -83,13 +83,13 @@ impl View {
                 self.ring_is_due = true;
             }
         }
-        // Of two processes of a node, the one that has just come is the one to talk with.
+        // If a node has two processes, the one that has just joined wins.
         self.now.processes =
             members.iter().chain(joined).map(|process| (process.node, process.pid)).collect();
         self.untold.push(self.now.clone());
     }
 
-    /// A ring is complete.
+    /// Records a new ring.
     pub fn ring(&mut self, ring: u64, nodes: &[u32]) {
         self.now.nodes = nodes.iter().copied().collect();
         self.now.processes.retain(|node, _| nodes.contains(node));
@@ -98,7 +98,7 @@ impl View {
         self.untold.push(self.now.clone());
     }
 
-    /// Quorum is so in this ring.
+    /// Records the quorum of a ring.
     pub fn quorum(&mut self, ring: u64, quorate: bool) {
         self.quorum = Some((ring, quorate));
     }
@@ -114,7 +114,7 @@ impl View {
         self.ring
     }
 
-    /// Nothing more of the group is to be taken in until quorum is known.
+    /// Whether the current ring's quorum is unknown. The group must not be read until it is known.
     pub fn waits_for_quorum(&self) -> bool {
         !self.ring_is_due && self.ring.is_some_and(|ring| self.quorum.is_none_or(|(known, _)| known < ring))
     }
@@ -124,26 +124,26 @@ impl View {
         self.ring_is_due || self.waits_for_quorum()
     }
 
-    /// A name was learnt, or the list of nodes has changed.
+    /// Forces a new report, after a node name or the node list has changed.
     pub fn retell(&mut self) {
         self.told = None;
         self.untold.push(self.now.clone());
     }
 
-    /// What is to be told now, in order.
+    /// Returns the memberships that are ready to report, in order.
     pub fn tell(&mut self, names: &Names) -> Vec<Membership> {
         let is_in = self.now.processes.contains_key(&self.local) && self.now.nodes.contains(&self.local);
         if self.is_forming() || (self.told.is_none() && self.generation == 0 && !is_in) {
             return Vec::new();
         }
         let Some((known, quorate)) = self.quorum else { return Vec::new() };
-        // Quorum of a ring that is still to come counts only if it is bad news: with the nodes of the ring before, good news
-        // would be a lie.
+        // A later ring's loss of quorum applies at once. A gain does not, because it is not true of the current
+        // ring's nodes.
         let quorate = quorate && (Some(known) <= self.ring || self.was_quorate);
         self.was_quorate = quorate;
         let mut scenes = std::mem::take(&mut self.untold);
         if self.generation == 0 {
-            // How it came to be was before our time.
+            // Changes before the first report are irrelevant.
             scenes.clear();
         }
         scenes.push(self.now.clone());

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The control socket: lines in, lines out, for people (`socat - UNIX:PATH`) and tests.
+//! The hub's line-based control socket, for interactive use (`socat - UNIX:PATH`) and tests.
 //!
-//! | line | what it does |
+//! | command | effect |
 //! |---|---|
-//! | `list` | a line for every node: id, name, `up`, `gone` or `down`, `side=`, `groups=` |
-//! | `kill NODE` | cuts all its connections; it may come back at once |
-//! | `down NODE` | the same, and keeps it away |
-//! | `up NODE` | lets it come back |
-//! | `cut NODE[,NODE…]\|NODE[,NODE…]…` | makes sides that do not see each other |
-//! | `heal` | lets all nodes see each other |
+//! | `list` | prints a line per node: ID, name, `up`, `gone` or `down`, `side=`, `groups=` |
+//! | `kill NODE` | closes the node's connections; it may reconnect immediately |
+//! | `down NODE` | closes the node's connections, and refuses new ones |
+//! | `up NODE` | accepts the node's connections again |
+//! | `cut NODE[,NODE…]\|NODE[,NODE…]…` | partitions the network |
+//! | `heal` | merges all partitions |
 //!
-//! Every answer ends with a line `ok` or `error: …`.
+//! Every reply ends with a line `ok` or `error: …`.
 
 use super::hub::Shared;
 use super::order::Order;
@@ -21,7 +21,7 @@ use tokio::net::UnixStream;
 /// The longest line we read.
 const LINE_BYTES_MAX: u64 = 64 << 10;
 
-/// Serves one connection to its end.
+/// Serves a connection until it closes.
 pub async fn serve(shared: Arc<Shared>, mut stream: UnixStream) {
     let (read, mut write) = stream.split();
     let mut read = BufReader::new(read);
@@ -78,7 +78,7 @@ mod tests {
         assert_eq!(obey(&mut order, "heal"), "ok\n");
         assert_eq!(obey(&mut order, "down a"), "ok\n");
         assert!(obey(&mut order, "list").starts_with("1 a down side=0 groups=-\n"));
-        assert_eq!(obey(&mut order, "kill x"), "error: node 'x' is not known (known are: a, b, c)\n");
+        assert_eq!(obey(&mut order, "kill x"), "error: unknown node 'x' (known nodes: a, b, c)\n");
         assert!(obey(&mut order, "").starts_with("error: expected"));
         assert!(obey(&mut order, "cut a|a").starts_with("error: node 'a' cannot be"));
     }

@@ -1,42 +1,42 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The bytes between a hub and the daemons: a length, a kind, fields. Nobody else speaks it, so it is free to change.
+//! The wire format between the hub and the daemons. It is internal, and may change.
 //!
-//! A frame is a 32-bit length (of what follows), a byte for its kind, and its fields: numbers of 32 or 64 bits, texts
-//! with a 32-bit length before them, all little-endian.
+//! A frame is a 32-bit length of the remainder, a type byte, and fields: 32-bit or 64-bit integers, and strings
+//! with a 32-bit length prefix. All are little-endian.
 
 use messages::core::{ClusterNode, Member, Membership};
 use std::io;
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// What may be said at once, in bytes of text.
+/// The maximum payload size.
 pub const TEXT_BYTES_MAX: usize = 256 << 20;
-/// A frame with that and its fields.
+/// The maximum frame size, including the fields around the payload.
 const FRAME_BYTES_MAX: usize = TEXT_BYTES_MAX + 4096;
-/// Of this language; a hub and its daemons must have the same.
+/// The protocol version, which must match between hub and daemons.
 const VERSION: u32 = 1;
-/// Nodes a membership may have.
+/// The maximum number of nodes in a membership.
 const NODES_MAX: u32 = 4096;
 
-/// What is said to or by a hub.
+/// A message to or from the hub.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Frame {
-    /// Daemon: I am of this node, and want to be in this group.
+    /// From a daemon: join a group as this node.
     Hello { node: String, group: String },
-    /// Daemon: tell this to one node, or to all.
+    /// From a daemon: send a message to one node, or to all.
     Say { to: Option<String>, text: Arc<str> },
-    /// Hub: you are this node.
+    /// From the hub: the join is accepted.
     Welcome { local: ClusterNode },
-    /// Hub: you cannot come in.
+    /// From the hub: the join is rejected.
     Refused { reason: String },
-    /// Hub: these are there.
+    /// From the hub: a membership change.
     Membership(Membership),
-    /// Hub: somebody said this.
+    /// From the hub: a group member's message.
     Message { from: ClusterNode, text: Arc<str> },
 }
 
 impl Frame {
-    /// For the wire.
+    /// Encodes the frame, including its length prefix.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut out = Writer(vec![0; 4]);
         match self {
@@ -54,7 +54,7 @@ impl Frame {
         out.0
     }
 
-    /// From what followed the length.
+    /// Decodes the bytes after the length prefix; `None` if they are malformed.
     pub fn from_bytes(bytes: &[u8]) -> Option<Frame> {
         let mut input = Reader(bytes);
         let frame = match input.byte()? {
@@ -154,14 +154,14 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Reads frames from a stream, keeping what has come of the next one.
+/// Reads frames from a stream, buffering partial ones.
 #[derive(Debug, Default)]
 pub struct FrameReader {
     buffer: Vec<u8>,
 }
 
 impl FrameReader {
-    /// Waits for the next frame; `None` at the stream's end. Nothing is lost if the future is dropped.
+    /// Waits for the next frame; `None` at EOF. Cancel-safe.
     pub async fn next(&mut self, stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Frame>> {
         loop {
             if let Some(frame) = self.complete()? {
@@ -184,7 +184,7 @@ impl FrameReader {
             self.buffer.reserve((4 + length).saturating_sub(self.buffer.len()).min(1 << 20));
             return Ok(None);
         };
-        let frame = Frame::from_bytes(bytes).ok_or_else(|| invalid("a frame cannot be understood"))?;
+        let frame = Frame::from_bytes(bytes).ok_or_else(|| invalid("malformed frame"))?;
         self.buffer.drain(..4 + length);
         Ok(Some(frame))
     }

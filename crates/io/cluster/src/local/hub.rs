@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The hub's sockets: reads frames, asks [`Order`] what is to be done, and does it.
+//! The hub's socket I/O around the [`Order`] state machine.
 //!
-//! Everything that is decided happens under one lock, and is put on the way to the daemons under the same lock: so the
-//! order in which it was decided is the order in which all hear it.
+//! One lock covers both a state change and the queueing of its deliveries, so all daemons receive them in the same
+//! order.
 
 use super::control;
 use super::frame::{Frame, FrameReader};
@@ -20,28 +20,28 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-/// How long a daemon may take to say who it is.
+/// The time that a new connection has to send its hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-/// Bytes that may wait for a daemon before it is taken for dead.
+/// The send backlog at which a daemon is treated as dead.
 const BACKLOG_BYTES_MAX: usize = 512 << 20;
 
-/// What a hub is told.
+/// A hub's configuration.
 #[derive(Clone, Debug)]
 pub struct HubOptions {
-    /// The socket the daemons come to.
+    /// The socket that daemons connect to.
     pub socket: PathBuf,
-    /// The socket for people and tests, if wanted.
+    /// The control socket, if any.
     pub control: Option<PathBuf>,
-    /// The nodes' names; their ids are their places, from 1.
+    /// The node names. IDs are assigned in this order, from 1.
     pub nodes: Vec<String>,
-    /// Votes there are in all; the number of nodes unless said otherwise.
+    /// The total number of votes; `None` means one per node.
     pub expected_votes: Option<usize>,
     /// See [`QuorumRule::two_node`].
     pub two_node: bool,
 }
 
 impl HubOptions {
-    /// A hub at a socket for these nodes.
+    /// Creates options with the default quorum rule and no control socket.
     pub fn new(socket: impl Into<PathBuf>, nodes: &[&str]) -> HubOptions {
         HubOptions {
             socket: socket.into(),
@@ -56,23 +56,17 @@ impl HubOptions {
 /// The hub cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum HubError {
-    /// There is one already.
-    #[error("a hub is running at {0} already")]
+    /// Another hub is listening on the socket.
+    #[error("a hub is already running at {0}")]
     InUse(PathBuf),
     /// The path does not fit a socket's address.
     #[error("the path {0} is too long for a socket (at most 107 bytes)")]
     TooLong(PathBuf),
-    /// The system refused.
     #[error("cannot listen at {path}: {source}")]
-    Io {
-        /// The socket.
-        path: PathBuf,
-        /// The system's reason.
-        source: io::Error,
-    },
+    Io { path: PathBuf, source: io::Error },
 }
 
-/// A running hub. Dropping it ends it: every daemon loses the cluster.
+/// A running hub. Dropping it disconnects all daemons.
 #[derive(Debug)]
 pub struct Hub {
     shared: Arc<Shared>,
@@ -80,7 +74,7 @@ pub struct Hub {
     _tasks: JoinSet<()>,
 }
 
-/// What all connections have in common.
+/// The state shared by all connections.
 #[derive(Debug)]
 pub(super) struct Shared {
     state: Mutex<State>,
@@ -93,17 +87,17 @@ struct State {
     next_link: u64,
 }
 
-/// The way to one daemon.
+/// The send queue of one daemon's connection.
 #[derive(Debug)]
 struct Line {
     frames: mpsc::UnboundedSender<Vec<u8>>,
     waiting_bytes: Arc<AtomicUsize>,
-    /// Dropped to hang up.
+    /// Dropping this closes the connection.
     _open: oneshot::Sender<()>,
 }
 
 impl Hub {
-    /// Starts it in the background. Must be called inside a Tokio runtime, and lives as long as that runs.
+    /// Starts the hub as background tasks. Must be called inside a Tokio runtime, which must keep running.
     pub fn start(options: &HubOptions) -> Result<Hub, HubError> {
         let rule = QuorumRule {
             expected_votes: options.expected_votes.unwrap_or(options.nodes.len()),
@@ -141,32 +135,32 @@ impl Hub {
         Ok(listener)
     }
 
-    /// Cuts all connections of a node, which is then lost to the others. It may come back at once.
+    /// Closes a node's connections, so that its peers see it as lost. The node may reconnect immediately.
     pub fn kill(&self, node: &str) -> Result<(), Refusal> {
         self.shared.change(|order| order.kill(node))
     }
 
-    /// Cuts all connections of a node and keeps it away until [`Hub::up`].
+    /// Closes a node's connections, and refuses new ones until [`Hub::up`].
     pub fn down(&self, node: &str) -> Result<(), Refusal> {
         self.shared.change(|order| order.down(node))
     }
 
-    /// Lets a node come back.
+    /// Accepts a node's connections again.
     pub fn up(&self, node: &str) -> Result<(), Refusal> {
         self.shared.change(|order| order.up(node))
     }
 
-    /// Makes sides that do not see each other; nodes that are not named are one side more.
+    /// Partitions the network. Unlisted nodes form one more partition.
     pub fn cut(&self, sides: &[Vec<String>]) -> Result<(), Refusal> {
         self.shared.change(|order| order.cut(sides))
     }
 
-    /// Lets all nodes see each other.
+    /// Merges all partitions.
     pub fn heal(&self) {
         self.shared.change(Order::heal);
     }
 
-    /// A line for every node: id, name, `up`, `gone` or `down`, side, groups.
+    /// Returns a line per node: ID, name, `up`, `gone` or `down`, partition and groups.
     pub fn list(&self) -> String {
         self.shared.change(|order| order.list())
     }
@@ -186,7 +180,7 @@ impl Shared {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Changes something, and does all that follows from it.
+    /// Applies a change, and queues the resulting deliveries.
     pub fn change<T>(&self, change: impl FnOnce(&mut Order) -> T) -> T {
         let mut state = self.lock();
         let result = change(&mut state.order);
@@ -199,7 +193,7 @@ impl Shared {
         let link = LinkId(state.next_link);
         state.next_link += 1;
         let local = state.order.join(link, node, group)?;
-        // Before anything else it is told.
+        // The welcome must be the first frame.
         line.queue(Frame::Welcome { local }.to_bytes());
         state.links.insert(link, line);
         state.deliver();
@@ -227,7 +221,7 @@ impl State {
             };
             let taken = self.links.get(&link).is_some_and(|line| line.queue(bytes));
             if !taken {
-                // Its reader notices and reports it gone; the others must not wait for that.
+                // Report the departure immediately, without waiting for the connection's task to notice.
                 self.links.remove(&link);
                 self.order.leave(link);
             }
@@ -244,7 +238,7 @@ impl Line {
 
 type Serving = std::pin::Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Whether who connected may: the same user, or root.
+/// Whether the peer runs as root or as the hub's user.
 fn is_trusted(stream: &UnixStream) -> bool {
     let Ok(peer) = stream.peer_cred() else { return false };
     let trusted = peer.uid() == 0 || peer.uid() == nix::unistd::geteuid().as_raw();
@@ -273,7 +267,7 @@ async fn accept(shared: Arc<Shared>, listener: UnixListener, serve: fn(Arc<Share
     }
 }
 
-/// Serves one daemon to its end.
+/// Serves a daemon until it disconnects.
 async fn serve(shared: Arc<Shared>, stream: UnixStream) {
     let (mut read, mut write) = stream.into_split();
     let mut reader = FrameReader::default();

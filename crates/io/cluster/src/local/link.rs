@@ -14,10 +14,10 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// How long the hub may take to let us in.
+/// The timeout for connecting to the hub and joining.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Membership in a group by way of a hub.
+/// Membership in a group through a hub.
 #[derive(Debug)]
 pub struct Link {
     reader: FrameReader,
@@ -87,12 +87,12 @@ impl Link {
                 Ok(Some(Frame::Message { from, text })) => match xml::parse(&text) {
                     Ok(message) => return ClusterEvent::Message { from, message },
                     Err(error) => {
-                        tracing::warn!("Ignored a cluster message of {} that is not XML: {error}", from.name);
+                        tracing::warn!("Ignoring cluster message from {}: invalid XML: {error}", from.name);
                         continue;
                     }
                 },
-                Ok(Some(_)) => "the hub said something unexpected".to_owned(),
-                Ok(None) => "the hub hung up".to_owned(),
+                Ok(Some(_)) => "the hub sent an unexpected message".to_owned(),
+                Ok(None) => "the hub closed the connection".to_owned(),
                 Err(error) => error.to_string(),
             };
             self.lost = Some(reason.clone());

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The local engine: several nodes of one machine, whose daemons meet at a hub.
+//! The local engine: a cluster of nodes on one machine, whose daemons connect to a hub.
 //!
-//! The hub ([`Hub`], or the program `systole local-hub`) is what Corosync is elsewhere. Nodes are told to it beforehand;
-//! a node's id is its place in that list, from 1. A node is a member as long as any of its daemons is connected, and
-//! lost with its last connection, so a node whose processes were all killed is lost; or when its connections are cut by
-//! [`Hub::kill`]. Then it may come back at once; after [`Hub::down`], not before [`Hub::up`]. [`Hub::cut`] makes sides
-//! that do not see each other, each with an order, a membership and a quorum of its own.
+//! The hub ([`Hub`], or `systole local-hub`) replaces Corosync. It has a fixed node list, and numbers the nodes
+//! from 1. A node is a member while any of its daemons is connected, so it is lost when all its processes die or
+//! [`Hub::kill`] closes its connections. It may then rejoin, except between [`Hub::down`] and [`Hub::up`].
+//! [`Hub::cut`] creates partitions, each with its own message order, membership and quorum.
 //!
-//! What decides is in [`order`], without any I/O; around it are sockets.
+//! [`order`] has the logic, without I/O.
 
 mod control;
 mod frame;

@@ -1,86 +1,68 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the hub decides: who is a member, who hears what in which order, who has quorum. No I/O.
-//!
-//! Given: who came, went, said something, and what the person at the control socket wants. Leaves to others: sockets.
+//! The hub's state machine, without I/O: turns joins, departures, messages and control commands into ordered
+//! deliveries, memberships and quorum.
 
 use messages::core::{ClusterNode, Member, Membership};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-/// One connection of one daemon, as long as it lasts. Never used again.
+/// Identifies a daemon's connection. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LinkId(pub u64);
 
-/// How quorum is counted.
+/// The hub's quorum settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuorumRule {
-    /// Votes there are in all; every node has one. More than half of them are quorum.
+    /// The total number of votes. Each node has one, and quorum requires more than half.
     pub expected_votes: usize,
     /// With two expected votes, one is enough, once both nodes have been seen together.
     pub two_node: bool,
 }
 
-/// What is to be done.
+/// An I/O request from the state machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Delivery {
-    /// Tell a daemon who is there.
-    Membership {
-        /// Which.
-        link: LinkId,
-        /// What it sees.
-        membership: Membership,
-    },
-    /// Tell a daemon what somebody said.
-    Message {
-        /// Which.
-        link: LinkId,
-        /// Who.
-        from: ClusterNode,
-        /// What.
-        text: Arc<str>,
-    },
-    /// Hang up on a daemon.
-    Cut {
-        /// Which.
-        link: LinkId,
-    },
+    /// Send a membership to a daemon.
+    Membership { link: LinkId, membership: Membership },
+    /// Send a group message to a daemon.
+    Message { link: LinkId, from: ClusterNode, text: Arc<str> },
+    /// Close a daemon's connection.
+    Cut { link: LinkId },
 }
 
-/// It cannot be done.
+/// The reason for rejecting a join or a control command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// There is no such node.
-    #[error("node '{name}' is not known (known are: {known})")]
+    #[error("unknown node '{name}' (known nodes: {known})")]
     UnknownNode {
-        /// The name.
         name: String,
-        /// Those there are.
+        /// The configured node names, separated by commas.
         known: String,
     },
-    /// It is kept away.
-    #[error("node '{0}' is down until it is told to be up")]
+    /// The node is marked down.
+    #[error("node '{0}' is down until the hub's 'up' command enables it")]
     Down(String),
-    /// Two sides have it.
-    #[error("node '{0}' cannot be on two sides")]
+    /// The node is listed in two partitions.
+    #[error("node '{0}' cannot be in two partitions")]
     TwoSides(String),
 }
 
 #[derive(Debug)]
 struct Node {
     id: ClusterNode,
-    /// Nobody of it may connect.
+    /// Whether the node's connections are refused.
     down: bool,
-    /// Nodes of the same number see each other.
+    /// The number of the node's partition.
     side: usize,
 }
 
 #[derive(Debug)]
 struct Connected {
-    /// The node's place in the list.
+    /// The node's index in the list.
     node: usize,
     group: Arc<str>,
-    /// What it was told last; the generation apart.
+    /// The last membership sent, with generation 0.
     told: Option<Membership>,
 }
 
@@ -96,7 +78,7 @@ pub struct Order {
 }
 
 impl Order {
-    /// A hub for these nodes, none of which is there yet.
+    /// Creates the state with no node connected.
     pub fn new(names: &[String], rule: QuorumRule) -> Order {
         let node = |(index, name): (usize, &String)| Node {
             id: ClusterNode {
@@ -116,13 +98,13 @@ impl Order {
         }
     }
 
-    /// The next thing to be done, in order.
+    /// Returns the next delivery.
     pub fn poll(&mut self) -> Option<Delivery> {
         self.deliveries.pop_front()
     }
 
-    /// A daemon wants to be in a group. An older connection of the same daemon is cut: its process must be gone, even
-    /// if its end was not heard yet; and the others see it leave and come.
+    /// Adds a daemon to a group. An earlier connection of the same daemon must belong to a dead process and is
+    /// closed, so peers see the daemon leave and rejoin. Fails if the node is unknown or down.
     pub fn join(&mut self, link: LinkId, name: &str, group: &str) -> Result<ClusterNode, Refusal> {
         let node = self.find(name)?;
         let Some(Node { id, down: false, .. }) = self.nodes.get(node) else {
@@ -141,14 +123,14 @@ impl Order {
         Ok(local)
     }
 
-    /// A daemon is gone.
+    /// Removes a daemon that has disconnected.
     pub fn leave(&mut self, link: LinkId) {
         if self.links.remove(&link).is_some() {
             self.tell_membership();
         }
     }
 
-    /// A daemon says something to its group: to those of one node, or to all on its side.
+    /// Sends a message to one node or to all, within the sender's group and partition.
     pub fn say(&mut self, link: LinkId, to: Option<&str>, text: &Arc<str>) {
         let Some(speaker) = self.links.get(&link) else { return };
         let Some(from) = self.nodes.get(speaker.node) else { return };
@@ -163,7 +145,7 @@ impl Order {
         }
     }
 
-    /// Cuts all connections of a node. It may come back at once.
+    /// Closes a node's connections. The node may reconnect immediately.
     pub fn kill(&mut self, name: &str) -> Result<(), Refusal> {
         let node = self.find(name)?;
         let links: Vec<LinkId> =
@@ -175,7 +157,7 @@ impl Order {
         Ok(())
     }
 
-    /// Cuts all connections of a node and keeps it away.
+    /// Closes a node's connections, and refuses new ones.
     pub fn down(&mut self, name: &str) -> Result<(), Refusal> {
         let index = self.find(name)?;
         if let Some(node) = self.nodes.get_mut(index) {
@@ -184,7 +166,7 @@ impl Order {
         self.kill(name)
     }
 
-    /// Lets a node come back.
+    /// Accepts a node's connections again.
     pub fn up(&mut self, name: &str) -> Result<(), Refusal> {
         let index = self.find(name)?;
         if let Some(node) = self.nodes.get_mut(index) {
@@ -193,7 +175,7 @@ impl Order {
         Ok(())
     }
 
-    /// Makes sides that do not see each other. Nodes that are not named are one side more.
+    /// Partitions the network. Unlisted nodes form one more partition.
     pub fn cut(&mut self, sides: &[Vec<String>]) -> Result<(), Refusal> {
         let mut side_of = vec![0; self.nodes.len()];
         for (side, names) in sides.iter().enumerate() {
@@ -211,7 +193,7 @@ impl Order {
         Ok(())
     }
 
-    /// Lets all nodes see each other.
+    /// Merges all partitions.
     pub fn heal(&mut self) {
         for node in &mut self.nodes {
             node.side = 0;
@@ -219,7 +201,7 @@ impl Order {
         self.tell_membership();
     }
 
-    /// A line for every node: id, name, `up`, `gone` or `down`, side, and the groups it is in.
+    /// Returns a line per node: ID, name, `up`, `gone` or `down`, partition and groups.
     pub fn list(&self) -> String {
         let mut text = String::new();
         for (index, node) in self.nodes.iter().enumerate() {
@@ -259,7 +241,7 @@ impl Order {
         self.links.values().any(|link| link.node == node)
     }
 
-    /// Tells everybody who is there, if that is not what they were told last.
+    /// Queues a membership for each daemon whose view has changed.
     fn tell_membership(&mut self) {
         let up: Vec<bool> = (0..self.nodes.len()).map(|node| self.is_up(node)).collect();
         let together =
@@ -284,7 +266,7 @@ impl Order {
         }
     }
 
-    /// What a group sees on a side; with generation 0.
+    /// The membership of a group in a partition, with generation 0.
     fn view(&self, side: usize, group: &str, up: &[bool], votes: usize) -> Membership {
         let member = |(index, node): (usize, &Node)| {
             let is_member = node.side == side && up.get(index) == Some(&true);
@@ -312,8 +294,8 @@ mod tests {
         Order::new(&names, QuorumRule { expected_votes: names.len(), two_node: false })
     }
 
-    /// What each link was told, as words: `+n1 ~n2 q` (n1 a peer, n2 a member that is not in the group, quorate),
-    /// `n1: text`, `cut`.
+    /// Each link's deliveries as text: `+n1 ~n2 q` (n1 a peer, n2 a member outside the group, quorate), `n1: text`,
+    /// `cut`.
     fn drain(order: &mut Order) -> Vec<(u64, String)> {
         let mut said = Vec::new();
         while let Some(delivery) = order.poll() {

@@ -10,22 +10,24 @@ use tokio::signal::unix::{SignalKind, signal};
 const USAGE: &str = "\
 usage: local-hub --socket PATH --nodes NAME,NAME,... [options]
 
-Lets the daemons of several nodes on this machine meet, in place of Corosync.
-Daemons find it by SYSTOLE_CLUSTER=local:PATH, and say who they are by SYSTOLE_NODE=NAME.
+Replaces Corosync for a cluster whose nodes all run on this machine.
+Start each node with SYSTOLE_CLUSTER=local:PATH and SYSTOLE_NODE=NAME.
 
-  --socket PATH          where the daemons come to
-  --nodes NAME,...       the nodes; their ids are their places, from 1
-  --control PATH         where people and tests come to: list, kill NODE, down NODE, up NODE, cut A,B|C, heal
-  --expected-votes N     votes there are in all (default: one for each node)
-  --two-node             with two votes, one is quorum once both nodes have been seen together
+  --socket PATH          socket that the daemons connect to
+  --nodes NAME,...       node names; IDs are assigned in this order, from 1
+  --control PATH         control socket, with the commands list, kill NODE,
+                         down NODE, up NODE, cut A,B|C and heal
+  --expected-votes N     total number of votes (default: one per node)
+  --two-node             one of two votes gives quorum, once both nodes have
+                         been members together
 ";
 
-/// Runs it until SIGTERM or SIGINT. `args` starts with the program's name.
+/// Runs the hub until SIGTERM or SIGINT. `args` starts with the program's name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let options = match parse(args.into_iter().skip(1).map(|arg| arg.to_string_lossy().into_owned())) {
         Ok(Some(options)) => options,
         Ok(None) => {
-            // Whoever reads it may have gone.
+            // Ignore a closed stdout.
             let _ = std::io::stdout().write_all(USAGE.as_bytes());
             return ExitCode::OK;
         }
@@ -55,7 +57,7 @@ async fn run(options: &HubOptions) -> ExitCode {
     let (Ok(mut terminate), Ok(mut interrupt)) =
         (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
-        eprintln!("local-hub: cannot listen for signals");
+        eprintln!("local-hub: cannot install signal handlers");
         return ExitCode::OSERR;
     };
     tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
@@ -63,7 +65,7 @@ async fn run(options: &HubOptions) -> ExitCode {
     ExitCode::OK
 }
 
-/// The options; `None` if help is asked for.
+/// Parses the arguments; `None` for `--help`.
 fn parse(mut args: impl Iterator<Item = String>) -> Result<Option<HubOptions>, String> {
     let mut options = HubOptions::new("", &[]);
     while let Some(arg) = args.next() {
@@ -94,7 +96,7 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Option<HubOptions>, S
         }
     }
     if options.socket.as_os_str().is_empty() || options.nodes.is_empty() {
-        return Err("--socket and --nodes are needed".to_owned());
+        return Err("--socket and --nodes are required".to_owned());
     }
     Ok(Some(options))
 }
@@ -115,9 +117,9 @@ mod tests {
         assert_eq!((options.expected_votes, options.two_node), (Some(3), true));
         assert!(parsed("--help").unwrap().is_none());
         for (bad, why) in [
-            ("", "are needed"),
+            ("", "are required"),
             ("--socket", "needs a value"),
-            ("--socket /s --nodes ,", "are needed"),
+            ("--socket /s --nodes ,", "are required"),
             ("--expected-votes x", "not a number"),
             ("--sockets /s", "unknown option '--sockets'"),
         ] {
