@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alert agents: programs that tell people of events. They are no resources: nothing is started or stopped, so there is only one
-//! thing that they can be asked.
-//!
-//! Decides: what one is told, as whom it runs, what its end means. Given: its file and variables. Leaves to others: which events
-//! are told. The rules are those of "Alert Agents" in Pacemaker Administration.
+//! Runs alert agents, as specified under "Alert Agents" in Pacemaker Administration. Unlike resource agents, they
+//! take no action argument.
 
 use crate::standard::Ended;
 use crate::{End, Invocation, Outcome, Surroundings, Verdict, run, verdict_without_code};
@@ -11,26 +8,26 @@ use model::{ExecStatus, OcfCode};
 use nix::unistd::{Gid, Uid, User};
 use std::collections::BTreeMap;
 
-/// The cluster's own user: whoever writes an agent need not think of what root could do.
+/// Alert agents run as this user, so that they need not be safe to run as root.
 const CLUSTER_USER: &str = "hacluster";
 
 /// An alert to be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Call<'a> {
-    /// The agent's file.
+    /// The agent's path.
     pub path: &'a str,
-    /// Its variables, by their whole names.
+    /// Environment variables, by full name.
     pub variables: &'a BTreeMap<String, String>,
-    /// How long it may take; zero for no limit.
+    /// The agent's timeout; zero means none.
     pub timeout_ms: u64,
-    /// Whether it runs as the cluster's user. Only root can change to that.
+    /// Whether to run the agent as hacluster, which requires root.
     pub as_cluster_user: bool,
 }
 
 fn cluster_user() -> Result<(Uid, Gid), String> {
     match User::from_name(CLUSTER_USER) {
         Ok(Some(user)) => Ok((user.uid, user.gid)),
-        Ok(None) => Err(format!("There is no user {CLUSTER_USER} to run it as")),
+        Ok(None) => Err(format!("Cannot run alert agent: user {CLUSTER_USER} does not exist")),
         Err(error) => Err(format!("Cannot look up user {CLUSTER_USER}: {error}")),
     }
 }
@@ -39,7 +36,7 @@ fn invocation(call: &Call<'_>, surroundings: &Surroundings) -> Result<Invocation
     let can_be_told = |(name, value): &(&String, &String)| {
         let can = !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0');
         if !can {
-            tracing::warn!("variable {name:?} cannot be passed to alert agent {}: left out", call.path);
+            tracing::warn!("Omitting invalid environment variable {name:?} for alert agent {}", call.path);
         }
         can
     };
@@ -54,7 +51,7 @@ fn invocation(call: &Call<'_>, surroundings: &Surroundings) -> Result<Invocation
         dies_alone: false,
         user: if call.as_cluster_user { Some(cluster_user()?) } else { None },
     });
-    // A name without a folder is none to be searched for.
+    // Do not search `PATH` for a name without a directory.
     Ok(Invocation { program: around.folder.join(call.path), ..around })
 }
 
@@ -67,7 +64,7 @@ fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
     })
 }
 
-/// Sends an alert, and waits until the agent has ended.
+/// Runs an alert agent, and waits for it to exit.
 pub async fn send(call: &Call<'_>, surroundings: &Surroundings) -> Ended {
     let invocation = match invocation(call, surroundings) {
         Ok(invocation) => invocation,

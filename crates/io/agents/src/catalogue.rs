@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What agents say of themselves, kept until their files change: asking one means running it.
+//! Caches agent metadata until the agent's file changes, because fetching it means running the agent.
 
 use crate::find::BadName;
 use crate::{Description, Finder, MetadataError, Standard};
@@ -10,58 +10,49 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-/// So long nobody who could not say what it is is asked again: one that hangs or floods would do so with every operation.
+/// The time for which a failure is cached. Without it, an agent that hangs or floods its output would do so on
+/// every operation.
 const RETRY: Duration = Duration::from_secs(300);
 
-/// Descriptions by file, as old as the file was then.
+/// A metadata cache, keyed by agent path and invalidated by modification time.
 #[derive(Debug)]
 pub struct Catalogue {
     finder: Finder,
     known: Mutex<BTreeMap<PathBuf, (SystemTime, Arc<Answer>)>>,
 }
 
-/// What an agent has said, if it has.
+/// The cached result for one version of an agent.
 #[derive(Debug, Default)]
 struct Answer {
     description: OnceCell<Arc<Description>>,
-    /// Why it had nothing to say, and when that was.
+    /// The time and error of the last failed attempt.
     refusal: Mutex<Option<(Instant, DescribeError)>>,
 }
 
-/// The agent cannot be described.
+/// An error from fetching an agent's metadata.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DescribeError {
-    /// It cannot be named.
+    /// The agent or provider name is invalid.
     #[error(transparent)]
     Name(#[from] BadName),
-    /// It could not be run to its end.
+    /// The agent could not be run to completion.
     #[error("{0}")]
     NotRun(String),
-    /// It failed.
+    /// The `meta-data` action failed.
     #[error("{file}: meta-data action returned error code {code}")]
-    Failed {
-        /// The agent.
-        file: String,
-        /// What it returned.
-        code: i32,
-    },
-    /// What it printed makes no sense.
+    Failed { file: String, code: i32 },
+    /// The agent printed invalid metadata.
     #[error("{file}: {error}")]
-    Metadata {
-        /// The agent.
-        file: String,
-        /// What is wrong.
-        error: MetadataError,
-    },
+    Metadata { file: String, error: MetadataError },
 }
 
 impl Catalogue {
-    /// With nothing known yet.
+    /// Creates an empty cache.
     pub const fn new(finder: Finder) -> Catalogue {
         Catalogue { finder, known: Mutex::new(BTreeMap::new()) }
     }
 
-    /// Of one agent. Who asks while it is being asked already waits for the same answer.
+    /// Returns an agent's metadata. Concurrent calls for the same agent share one execution.
     pub async fn agent(
         &self,
         standard: Standard,
@@ -70,7 +61,7 @@ impl Catalogue {
     ) -> Result<Arc<Description>, DescribeError> {
         let standard = standard.resolved(&self.finder, agent).await;
         let file = standard.file(&self.finder, provider, agent)?;
-        // A file that cannot be looked at says why when it is asked.
+        // If `stat` fails, bypass the cache: running the agent reports the cause.
         let changed = |file: &PathBuf| std::fs::metadata(file).and_then(|data| data.modified()).ok();
         match file.as_ref().and_then(|file| Some((file, changed(file)?))) {
             Some((file, changed)) => {
@@ -95,7 +86,7 @@ impl Catalogue {
         parsed.map(Arc::new).map_err(|error| DescribeError::Metadata { file, error })
     }
 
-    /// Where the answer of a file is or will be. That of an older one is forgotten.
+    /// Returns the cache entry for a file, replacing it if the modification time has changed.
     fn place(&self, file: &Path, changed: SystemTime) -> Arc<Answer> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let (then, answer) = known.entry(file.to_owned()).or_insert_with(|| (changed, Arc::default()));
@@ -107,7 +98,7 @@ impl Catalogue {
 }
 
 impl Answer {
-    /// Asks, if the last refusal is long enough ago.
+    /// Awaits the fetch, unless a failure is still cached.
     async fn unless_refused(
         &self,
         asked: impl Future<Output = Result<Arc<Description>, DescribeError>>,

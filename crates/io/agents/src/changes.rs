@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What it takes to change a parameter of a resource that runs, and which parameters are nobody's business.
+//! Derives from an agent's metadata how it reloads, which parameters require a restart, and which are private.
 //!
-//! Decides: how an agent reloads, if it does, and what its description says of that. Given: the description. Leaves to others:
-//! comparing what a resource runs with to what is configured. The rules are those of "reload-agent" and of `reloadable` and `unique`
-//! in <https://github.com/ClusterLabs/OCF-spec/blob/main/ra/1.1/resource-agent-api.md>.
+//! See `reload-agent`, `reloadable` and `unique` in
+//! <https://github.com/ClusterLabs/OCF-spec/blob/main/ra/1.1/resource-agent-api.md>.
 
 use crate::Description;
 
-/// How an agent takes in changed parameters without a restart.
+/// The mechanism by which an agent applies changed parameters without a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reload {
-    /// By `reload-agent`; which parameters it can take so, it says of each.
+    /// `reload-agent`, for parameters marked `reloadable`.
     Agent,
-    /// By `reload`, as before version 1.1 of the standard: all but unique ones.
+    /// `reload`, as before OCF 1.1, for parameters not marked `unique`.
     Old,
 }
 
 impl Reload {
-    /// The action that does it.
+    /// The name of the reload action.
     pub const fn action(self) -> &'static str {
         match self {
             Reload::Agent => "reload-agent",
@@ -26,11 +25,11 @@ impl Reload {
     }
 }
 
-/// Parameters that are secret if an agent does not say of any that it is.
+/// Parameters that are private by default, if the agent marks none as private.
 const SECRETS: [&str; 3] = ["password", "passwd", "user"];
 
 impl Description {
-    /// How the agent reloads; `None` if it has to be restarted.
+    /// The agent's reload mechanism; `None` if it cannot reload.
     pub fn reload(&self) -> Option<Reload> {
         let standard = self.xml.child("version").map(|version| version.text()).unwrap_or_default();
         let numbers: Vec<u32> = standard.trim().split('.').map_while(|part| part.parse().ok()).collect();
@@ -43,18 +42,18 @@ impl Description {
         reloads.then_some(Reload::Old)
     }
 
-    /// The parameters that take a restart when they change; `None` if all do, since the agent cannot reload.
+    /// The parameters whose change requires a restart; `None` if all do, because the agent cannot reload.
     pub fn restarting(&self) -> Option<Vec<&str>> {
         let reload = self.reload()?;
         let restarts = self.parameters.iter().filter(|parameter| match reload {
             Reload::Agent => !parameter.reloadable,
             Reload::Old => parameter.unique,
         });
-        // The last comes first, as in everything that Pacemaker has recorded so far.
+        // Reverse order, to match the history that Pacemaker has recorded.
         Some(restarts.rev().map(|parameter| parameter.name.as_str()).collect())
     }
 
-    /// The parameters that are secret.
+    /// The names of the private parameters.
     pub fn secrets(&self) -> Vec<&str> {
         let says = self.parameters.iter().any(|parameter| parameter.private);
         let secret = self.parameters.iter().filter(|parameter| match says {

@@ -1,84 +1,74 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What agents say of themselves: their parameters and actions.
-//!
-//! Decides: what the meta-data mean, older spellings included. Given: their text. Leaves to others: to get it
-//! ([`crate::ocf`], [`crate::fence`]) and to keep it.
+//! Parses agent metadata: parameters and actions, including older spellings.
 
 mod prolog;
 
 use model::Interval;
 use xml::{Element, Limits, TextPolicy};
 
-/// An agent's description of itself.
+/// An agent's parsed metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Description {
-    /// Its name.
     pub name: String,
-    /// The version of the agent, or of the rules it keeps.
+    /// The agent's version, or else the OCF version that it implements.
     pub version: Option<String>,
-    /// In one line.
+    /// The `shortdesc` text.
     pub short: Option<String>,
-    /// In full.
+    /// The `longdesc` text.
     pub long: Option<String>,
-    /// What it can be told.
     pub parameters: Vec<Parameter>,
-    /// What it can do.
     pub actions: Vec<Action>,
-    /// The whole, as it came.
+    /// The complete `<resource-agent>` element.
     pub xml: Element,
 }
 
-/// One thing an agent can be told.
+/// A parameter in an agent's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parameter {
-    /// Its name.
     pub name: String,
-    /// It must be told.
     pub required: bool,
-    /// Changing it needs no restart, only `reload-agent`.
+    /// Whether `reload-agent` can apply a change without a restart.
     pub reloadable: bool,
     /// Marked `unique`. Before OCF 1.1, changing such a parameter takes a restart; `unique-group` has no such effect.
     pub unique: bool,
-    /// Nobody should read its value.
+    /// Whether the value is sensitive.
     pub private: bool,
     /// The default, if any.
     pub default: Option<String>,
-    /// In one line.
+    /// The `shortdesc` text.
     pub short: Option<String>,
 }
 
-/// One thing an agent can do.
+/// An action in an agent's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
-    /// Its name.
     pub name: String,
-    /// How long it should be given at least.
+    /// The advised minimum timeout.
     pub timeout: Option<Interval>,
-    /// How often it should be done.
+    /// The advised interval.
     pub interval: Option<Interval>,
-    /// A fence agent's `on`: to be done when a node joins.
+    /// For a fence agent's `on`: whether to unfence nodes when they join.
     pub automatic: bool,
-    /// A fence agent's: to be done by the target itself.
+    /// For a fence agent: whether the action must run on the target node.
     pub on_target: bool,
 }
 
-/// The text is no description of an agent.
+/// An error from parsing agent metadata.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataError {
-    /// It is not XML.
     #[error("meta-data is not XML: {0}")]
     NotXml(String),
-    /// It is something else.
+    /// The root element is not `<resource-agent>`.
     #[error("meta-data is <{0}>, expected <resource-agent>")]
     NotAnAgent(String),
 }
 
-/// Meta-data come from a program: small ones are enough.
+/// Parser limits for metadata, which comes from an external program and is normally small.
 const LIMITS: Limits =
     Limits { depth: 32, bytes: 4 << 20, nodes: 100_000, attributes: 100, value_bytes: 1 << 20 };
 
 impl Description {
-    /// Reads what an agent printed.
+    /// Parses the output of an agent's `meta-data` action.
     pub fn parse(text: &str) -> Result<Description, MetadataError> {
         let root = xml::parse_with(&prolog::simplify(text), TextPolicy::Keep, LIMITS)
             .map_err(|error| MetadataError::NotXml(error.to_string()))?;
@@ -103,17 +93,15 @@ impl Description {
         })
     }
 
-    /// The parameter of a name.
     pub fn parameter(&self, name: &str) -> Option<&Parameter> {
         self.parameters.iter().find(|parameter| parameter.name == name)
     }
 
-    /// The action of a name.
     pub fn action(&self, name: &str) -> Option<&Action> {
         self.actions.iter().find(|action| action.name == name)
     }
 
-    /// How a fence agent wants to be told its target, unless the device says: `plug`, else `port`.
+    /// The default for `pcmk_host_argument`: `plug` or else `port`; `None` if the fence agent has neither.
     pub fn host_argument(&self) -> Option<&'static str> {
         ["plug", "port"].into_iter().find(|name| self.parameter(name).is_some())
     }

@@ -1,33 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fence agents of the Red Hat style: what one is told, and what its end means.
+//! Red Hat-style fence agents: builds their standard input, and interprets their exit codes and `list` output.
 //!
-//! Decides: the lines of its standard input, which parameters are for the fencer alone, the targets in its list. Given:
-//! the device's parameters, the action, the target. Leaves to others: running it, trying again, and what follows.
-//! The rules are those of <https://github.com/ClusterLabs/fence-agents/blob/main/doc/FenceAgentAPI.md>.
+//! See <https://github.com/ClusterLabs/fence-agents/blob/main/doc/FenceAgentAPI.md>.
 
 use crate::{Description, End, Finder, Invocation, Outcome, Verdict, find::BadName, verdict_without_code};
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 
-/// How long an agent may take to describe itself if nobody says.
+/// The default timeout of the `metadata` action.
 pub(crate) const DESCRIBE_TIMEOUT_MS: u64 = 10_000;
 
-/// What is to be done, by which agent, to which node.
+/// A fence agent action to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<'a> {
     /// `fence_…`.
     pub agent: &'a str,
     /// `off`, `reboot`, `monitor`, `list`, …
     pub action: &'a str,
-    /// Which node.
     pub target: Option<&'a str>,
-    /// How the device knows the node, if not by its name.
+    /// The device's name for the target, if it differs from the node name.
     pub alias: Option<&'a str>,
-    /// The device's parameters, those that are for the fencer alone included.
+    /// The device's parameters, including those that only the fencer reads.
     pub parameters: &'a BTreeMap<String, String>,
-    /// How the agent wants to be told its target, unless the parameters say ([`Description::host_argument`]).
+    /// The parameter that receives the target, unless `pcmk_host_argument` is set ([`Description::host_argument`]).
     pub host_argument: Option<&'a str>,
-    /// How long it may take.
+    /// The agent's timeout; zero means none.
     pub timeout_ms: u64,
 }
 
@@ -82,12 +79,12 @@ pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
             set(name, value);
         }
     }
-    // One line each: a value with a line feed would be another option.
+    // Options are separated by newlines, so a newline in a value would inject another option.
     options.retain(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     options
 }
 
-/// How to run it.
+/// Builds the command for a call. Fails if the agent name is invalid.
 pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadName> {
     let stdin = options(call).into_iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     Ok(Invocation {
@@ -102,7 +99,7 @@ pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadNam
     })
 }
 
-/// How to ask an agent what it is.
+/// Builds the command for the `metadata` action.
 pub fn describe(finder: &Finder, agent: &str, timeout_ms: u64) -> Result<Invocation, BadName> {
     let parameters = BTreeMap::new();
     let call = Call {
@@ -117,20 +114,20 @@ pub fn describe(finder: &Finder, agent: &str, timeout_ms: u64) -> Result<Invocat
     invocation(finder, &call)
 }
 
-/// What its end means. The code is the agent's own: for `status`, 2 says that the target is off.
+/// Interprets the process's outcome. The exit code is not mapped to OCF: for `status`, 2 means that the target is
+/// off.
 pub fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
     if let Some(verdict) = verdict_without_code("Fence agent", invocation, outcome) {
         return verdict;
     }
     let code = if let End::Exited(code) = outcome.end { code } else { OcfCode::UNKNOWN_ERROR.value() };
-    // These agents have no prefix for reasons: the last thing they complained of is the best there is.
+    // Fence agents have no exit reason prefix, so use the last line of stderr.
     let complaint = outcome.stderr.lines().rev().map(str::trim).find(|line| !line.is_empty());
     let reason = complaint.filter(|_| code != 0).map(|line| line.chars().take(512).collect());
     Verdict { rc: OcfCode::new(code), status: ExecStatus::Done, reason }
 }
 
-/// The nodes in a host list or in the output of `list`: separated by blanks, commas, semicolons or line ends; what
-/// follows a name after a comma in a line of `list` output is its description.
+/// Splits a host list or `list` output at whitespace, commas and semicolons. Drops duplicates, `on` and `off`.
 pub fn targets(list: &str) -> Vec<String> {
     let text = list.replace("\\n", "\n");
     let mut targets: Vec<String> = Vec::new();
@@ -143,7 +140,8 @@ pub fn targets(list: &str) -> Vec<String> {
     targets
 }
 
-/// What `stonith_admin --metadata` shows: start and stop are the cluster's own, and what it fills in is not required.
+/// Returns the metadata as `stonith_admin --metadata` shows it: with the `start` and `stop` actions that the
+/// cluster implements, and with the parameters that the fencer supplies marked optional.
 pub fn adjusted_metadata(description: &Description) -> xml::Element {
     let mut root = description.xml.clone();
     if let Some(parameters) = root.child_mut("parameters") {

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `fence_lab`: fences nodes of a lab on one machine by asking the lab's power switch.
+//! `fence_lab`: the fence agent for single-machine clusters, which controls their virtual power switch.
 //!
-//! Decides: what the switch is asked, and when that is enough. Given: options on standard input (as all fence agents) or
-//! as arguments. Leaves to others: to pull the plug. It is a program and no script because a POSIX shell cannot talk to a
+//! Options come from standard input or from arguments. The agent is not a script because a POSIX shell cannot use a
 //! Unix socket.
 //!
-//! The switch listens on a Unix socket. A request is one line, `ACTION NODE`, answered by one line that begins with `ok` or
-//! `error`: `off NODE`, `on NODE` and `reboot NODE` are answered when it is done (`reboot` when the node was off); `status
-//! NODE` with `ok on` or `ok off`; `list` with `ok` and the nodes; `monitor` with `ok`.
+//! The switch listens on a Unix socket. Each request is one line, `ACTION NODE`, and each reply is one line that
+//! starts with `ok` or `error`:
+//!
+//! - `off NODE`, `on NODE`, `reboot NODE`: replies on completion (for `reboot`, once the node has been off).
+//! - `status NODE`: `ok on` or `ok off`.
+//! - `list`: `ok` and the node names.
+//! - `monitor`: `ok`.
 
 use model::ExitCode;
 use std::collections::BTreeMap;
@@ -18,23 +21,22 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// What `status` exits with for a node that is off.
+/// The exit code of `status` for a node that is off.
 const STATUS_OFF: ExitCode = ExitCode::new(2);
 
-/// An answer that is longer is none.
+/// The maximum size of a reply or of standard input, in bytes.
 const ANSWER_LIMIT: u64 = 1 << 16;
 
-/// How long to wait between two looks whether a node is off.
+/// The interval between status checks while a node powers off.
 const POLL: Duration = Duration::from_millis(50);
 
-/// What went wrong.
 #[derive(Debug, thiserror::Error)]
 enum FenceLabError {
-    #[error("no '{0}' was given")]
+    #[error("required option '{0}' is missing")]
     Missing(&'static str),
-    #[error("'{0}' is no action of this agent (expected off, on, reboot, status, list, monitor, metadata)")]
+    #[error("unknown action '{0}' (expected off, on, reboot, status, list, monitor, metadata)")]
     UnknownAction(String),
-    #[error("cannot ask the switch at {path}: {source}")]
+    #[error("cannot reach the power switch at {path}: {source}")]
     Switch { path: String, source: std::io::Error },
     #[error("the switch at {path} refused '{request}': {answer}")]
     Refused { path: String, request: String, answer: String },
@@ -69,7 +71,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     code
 }
 
-/// Whoever reads it may have gone, which changes nothing of what was done.
+/// Ignores write errors: a closed stdout does not change the action's result.
 fn print(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }
@@ -78,7 +80,7 @@ fn print(text: &str) {
 struct Options(BTreeMap<String, String>);
 
 impl Options {
-    /// From the arguments if there are any, else from standard input.
+    /// Reads the options from the arguments, or from standard input if there are none.
     fn gather(args: Vec<OsString>) -> std::io::Result<Options> {
         let mut options = BTreeMap::new();
         let mut args = args.into_iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).peekable();
@@ -98,7 +100,7 @@ impl Options {
                     ("-n", None) => ("plug".to_owned(), args.next().unwrap_or_default()),
                     (other, None) => {
                         let message = format!(
-                            "'{other}' is not understood (expected --NAME=VALUE, -o ACTION, -n NODE)"
+                            "unrecognized argument '{other}' (expected --NAME=VALUE, -o ACTION, -n NODE)"
                         );
                         return Err(std::io::Error::new(std::io::ErrorKind::InvalidInput, message));
                     }
@@ -157,7 +159,7 @@ struct Switch<'a> {
 }
 
 impl Switch<'_> {
-    /// What follows the `ok`.
+    /// Sends a request, and returns the reply after its `ok`.
     fn ask(&self, action: &str, node: &str) -> Result<String, FenceLabError> {
         let request = format!("{action} {node}").trim_end().to_owned();
         let answer = self
@@ -192,7 +194,7 @@ impl Switch<'_> {
         }
     }
 
-    /// A switch that says "done" is believed only when it also says "off".
+    /// Polls until the status is `off`; the reply to the `off` request alone is not trusted.
     fn wait_until_off(&self, node: &str) -> Result<(), FenceLabError> {
         let begin = Instant::now();
         while !self.is_off(node)? {
@@ -206,7 +208,7 @@ impl Switch<'_> {
     }
 }
 
-/// One line, written at once, so that lines of several agents do not mix: time of the end, node, action, code.
+/// Appends the completion time, node, action and exit code. A single write keeps concurrent agents' lines apart.
 fn append_trace(path: &str, node: &str, action: &str, code: ExitCode) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let line = format!("{}.{:06} {node} {action} {}\n", now.as_secs(), now.subsec_micros(), code.value());
@@ -220,10 +222,10 @@ fn append_trace(path: &str, node: &str, action: &str, code: ExitCode) {
     }
 }
 
-/// What it says of itself.
+/// The output of the `metadata` action.
 pub const METADATA: &str = r#"<?xml version="1.0" ?>
-<resource-agent name="fence_lab" shortdesc="Fence agent for the nodes of a lab on one machine">
-<longdesc>Asks the power switch of a lab, over a Unix socket, to turn nodes off and on. A node counts as off only when the switch says so.</longdesc>
+<resource-agent name="fence_lab" shortdesc="Fence agent for single-machine test clusters">
+<longdesc>Powers nodes off and on through the Unix socket of a virtual power switch. A node counts as off only when the switch confirms it.</longdesc>
 <parameters>
 	<parameter name="action" unique="0" required="1">
 		<content type="string" default="reboot"/>
@@ -231,19 +233,19 @@ pub const METADATA: &str = r#"<?xml version="1.0" ?>
 	</parameter>
 	<parameter name="plug" unique="0" required="1">
 		<content type="string"/>
-		<shortdesc lang="en">The node, as the switch knows it</shortdesc>
+		<shortdesc lang="en">Name of the node on the power switch</shortdesc>
 	</parameter>
 	<parameter name="switch" unique="0" required="0">
 		<content type="string"/>
-		<shortdesc lang="en">The socket of the power switch (or the environment's SYSTOLE_SWITCH)</shortdesc>
+		<shortdesc lang="en">Socket of the power switch (default: $SYSTOLE_SWITCH)</shortdesc>
 	</parameter>
 	<parameter name="power_timeout" unique="0" required="0">
 		<content type="second" default="20"/>
-		<shortdesc lang="en">How long to wait for an answer, and for a node to be off</shortdesc>
+		<shortdesc lang="en">Timeout for each reply, and for a node to power off</shortdesc>
 	</parameter>
 	<parameter name="trace" unique="0" required="0">
 		<content type="string"/>
-		<shortdesc lang="en">A file that gets a line for every action: time, node, action, exit code</shortdesc>
+		<shortdesc lang="en">Log file with one line per action: time, node, action, exit code</shortdesc>
 	</parameter>
 </parameters>
 <actions>
@@ -266,7 +268,7 @@ mod tests {
     use std::os::unix::net::UnixListener;
     use std::sync::mpsc;
 
-    /// A switch that gives these answers, one a connection, and tells what it was asked.
+    /// A mock switch that sends one of these replies per connection, and reports the requests.
     fn switch(answers: &'static [&'static str]) -> (tempfile::TempDir, String, mpsc::Receiver<String>) {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("switch").to_string_lossy().into_owned();
@@ -305,9 +307,12 @@ mod tests {
         let unclear = run(&path, "status").unwrap_err().to_string();
         assert!(unclear.ends_with("neither on nor off: 'maybe'"), "{unclear}");
         assert!(
-            run("/nowhere", "off").unwrap_err().to_string().starts_with("cannot ask the switch at /nowhere")
+            run("/nowhere", "off")
+                .unwrap_err()
+                .to_string()
+                .starts_with("cannot reach the power switch at /nowhere")
         );
-        assert!(run("/nowhere", "dance").unwrap_err().to_string().starts_with("'dance' is no action"));
+        assert!(run("/nowhere", "dance").unwrap_err().to_string().starts_with("unknown action 'dance'"));
     }
 
     #[test]

@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where agents are.
-//!
-//! Decides: which file a name means, which names there are. Given: the roots of the folders. Leaves to others: what is
-//! in the files.
+//! Maps agent names to paths, and lists the installed agents.
 
 use crate::systemd::Units;
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Where to look.
+/// The search paths for each agent class.
 #[derive(Clone, Debug)]
 pub struct Finder {
-    /// Below it are `resource.d/PROVIDER/AGENT`.
+    /// The directory that contains `resource.d/PROVIDER/AGENT`.
     pub ocf_root: PathBuf,
-    /// Where `fence_*` are; the first that has one counts.
+    /// The directories with `fence_*` agents, in search order.
     pub fence_path: Vec<PathBuf>,
-    /// Where init scripts are.
+    /// The directory of init scripts.
     pub init: PathBuf,
-    /// systemd's.
+    /// Access to systemd's units.
     pub units: Units,
 }
 
@@ -33,13 +30,13 @@ impl Default for Finder {
     }
 }
 
-/// A name that would lead out of its folder, or to none.
+/// An agent or provider name that is empty, hidden, or would escape its directory.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{0}' cannot be the name of an agent or provider (expected a file name)")]
+#[error("invalid agent or provider name '{0}' (expected a file name)")]
 pub struct BadName(pub String);
 
 impl Finder {
-    /// As the environment says: `OCF_ROOT`, and `SYSTOLE_FENCE_PATH` (a list with colons) before `/usr/sbin`.
+    /// Reads `OCF_ROOT` and `SYSTOLE_FENCE_PATH`, a colon-separated list that is searched before `/usr/sbin`.
     pub fn from_environment() -> Finder {
         let mut finder = Finder::default();
         if let Some(root) = std::env::var_os("OCF_ROOT").filter(|root| !root.is_empty()) {
@@ -52,12 +49,12 @@ impl Finder {
         finder
     }
 
-    /// The file of a resource agent, whether it exists or not.
+    /// The path of an OCF agent, which may not exist.
     pub fn ocf_agent(&self, provider: &str, agent: &str) -> Result<PathBuf, BadName> {
         Ok(self.ocf_root.join("resource.d").join(checked(provider)?).join(checked(agent)?))
     }
 
-    /// The file of a fence agent: the first that exists, or else where it should be.
+    /// The first existing path of a fence agent, or else its path in `/usr/sbin`.
     pub fn fence_agent(&self, agent: &str) -> Result<PathBuf, BadName> {
         let agent = checked(agent)?;
         let mut places = self.fence_path.iter().map(|folder| folder.join(agent));
@@ -65,7 +62,7 @@ impl Finder {
         Ok(found.unwrap_or_else(|| Path::new("/usr/sbin").join(agent)))
     }
 
-    /// The file of an init script, whether it exists or not. One that is kept elsewhere is named by its whole path.
+    /// The path of an init script, which may not exist. `name` may be an absolute path.
     pub fn init_script(&self, name: &str) -> Result<PathBuf, BadName> {
         let (folder, file) = match name.rsplit_once('/') {
             Some((folder, file)) if name.starts_with('/') => (Path::new("/").join(folder), file),
@@ -74,17 +71,17 @@ impl Finder {
         Ok(folder.join(checked(file)?))
     }
 
-    /// All init scripts, in the order of their names.
+    /// Lists the init scripts, sorted by name.
     pub fn init_scripts(&self) -> Vec<String> {
         names(&self.init, is_program)
     }
 
-    /// All providers of resource agents, in the order of their names.
+    /// Lists the OCF providers, sorted by name.
     pub fn ocf_providers(&self) -> Vec<String> {
         names(&self.ocf_root.join("resource.d"), |path| path.is_dir())
     }
 
-    /// All resource agents of a provider, in the order of their names.
+    /// Lists a provider's agents, sorted by name.
     pub fn ocf_agents(&self, provider: &str) -> Vec<String> {
         match checked(provider) {
             Ok(provider) => names(&self.ocf_root.join("resource.d").join(provider), is_program),
@@ -92,7 +89,7 @@ impl Finder {
         }
     }
 
-    /// All fence agents, in the order of their names.
+    /// Lists the fence agents, sorted by name.
     pub fn fence_agents(&self) -> Vec<String> {
         let found = self.fence_path.iter().flat_map(|folder| names(folder, |path| path.is_file()));
         let sorted: BTreeSet<String> = found.filter(|name| name.starts_with("fence_")).collect();
@@ -109,7 +106,7 @@ fn is_program(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|data| data.is_file() && data.permissions().mode() & 0o111 != 0)
 }
 
-/// The names in a folder that are not hidden; a folder that cannot be read has none.
+/// Lists a directory without hidden entries. An unreadable directory counts as empty.
 fn names(folder: &Path, wanted: impl Fn(&Path) -> bool) -> Vec<String> {
     let Ok(entries) = std::fs::read_dir(folder) else { return Vec::new() };
     let mut names: Vec<String> = entries

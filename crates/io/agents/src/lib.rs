@@ -1,15 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resource and fence agents: find them, read what they say of themselves, run them.
+//! Finds resource, fence and alert agents, parses their metadata, and runs them.
 //!
-//! Decides: which file an agent is, what it is told (environment, arguments, standard input), how long it may take,
-//! what its end means. Given: names and parameters. Leaves to others: when to run what, and what follows.
+//! [`Standard`], the agent class, is the entry point: it lists agents, fetches metadata and executes actions. The
+//! class modules [`ocf`], [`lsb`] and [`fence`] each build an [`Invocation`] and interpret the [`Outcome`] that
+//! [`run`] returns; [`systemd`] uses D-Bus instead. [`catalogue`] caches metadata, [`secrets`] resolves CIB
+//! secrets, and [`alert`] runs alert agents.
 //!
-//! [`Standard`] is the way in: which agents of a standard there are, what one says of itself, having it do something. What
-//! needs no machine is apart from what does: [`describe`], `changes`, [`ocf`], [`lsb`] and [`fence`] are words and rules, [`find`] looks
-//! at folders, [`run`] at processes, [`secrets`] at what the CIB does not tell, [`surroundings`] at what is around an agent;
-//! [`alert`] has the agents that are no resources; [`catalogue`] keeps what agents have said, [`option_list`] puts options of our own into the form of what agents say.
-//! Another standard is a module beside [`ocf`] that makes an [`Invocation`] and judges an [`Outcome`], or one like [`systemd`]
-//! if its agents are no programs.
+//! ```
+//! use agents::Description;
+//!
+//! let agent = Description::parse(
+//!     "<resource-agent name='db'>
+//!        <version>1.1</version>
+//!        <parameters><parameter name='port'/><parameter name='log_level' reloadable='1'/></parameters>
+//!        <actions><action name='reload-agent'/></actions>
+//!      </resource-agent>",
+//! )?;
+//! // Changing `port` restarts the resource; changing `log_level` only reloads it.
+//! assert_eq!(agent.restarting(), Some(vec!["port"]));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod alert;
 pub mod catalogue;
@@ -38,18 +48,17 @@ pub use surroundings::Surroundings;
 
 use model::{ExecStatus, OcfCode};
 
-/// What the end of an agent means.
+/// The result of an agent action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// What it said, or what stands for what it could not say.
+    /// The agent's exit code, or a substitute if it did not exit normally.
     pub rc: OcfCode,
-    /// Whether and how it was executed.
     pub status: ExecStatus,
-    /// Why, for people.
+    /// A human-readable exit reason.
     pub reason: Option<String>,
 }
 
-/// A span as people write it: `0s`, `1d2h`, `1m30.500s`, `250ms`.
+/// Formats milliseconds for display: `0s`, `1d2h`, `1m30.500s`, `250ms`.
 pub fn readable_span(mut ms: u64) -> String {
     if ms == 0 {
         return "0s".to_owned();
@@ -70,8 +79,7 @@ pub fn readable_span(mut ms: u64) -> String {
     text
 }
 
-/// What it means that an agent could not even be started, or had to be ended: the same for all kinds of agents.
-/// `None` if it exited by itself.
+/// The result for an agent of any class that failed to start or was killed; `None` if it exited normally.
 fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) -> Option<Verdict> {
     let verdict = |rc, status, reason: String| Some(Verdict { rc, status, reason: Some(reason) });
     match &outcome.end {
@@ -99,7 +107,7 @@ fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) 
                     verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason)
                 }
                 ErrorKind::PermissionDenied => verdict(OcfCode::INSUFFICIENT_PRIV, ExecStatus::Error, reason),
-                // ENOEXEC has no name among the kinds: a file without `#!`, or for another machine.
+                // `ErrorKind` has no variant for ENOEXEC: a file without `#!`, or for another architecture.
                 _ if message.contains("Exec format error") => {
                     verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason)
                 }

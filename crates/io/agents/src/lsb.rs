@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Init scripts, as the Linux Standard Base has them: what one is told, and what its end means.
+//! LSB init scripts: maps their exit codes to OCF codes, and generates metadata from their comment header. Init
+//! scripts take no parameters.
 //!
-//! Decides: the argument, which of our codes stands for which of theirs, what a script's head says of it. Given: the script
-//! and the action. Leaves to others: running it ([`crate::run`]). Init scripts take no parameters.
-//! The rules are those of
-//! <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/iniscrptact.html> and, for the head,
-//! <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/initscrcomconv.html>.
+//! See <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/iniscrptact.html> and, for the
+//! header, <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/initscrcomconv.html>.
 
 use crate::made_up::Sheet;
 use crate::standard::Call;
@@ -16,14 +14,14 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-/// The codes of `status` that agents of the cluster's own give, beyond those of the standard.
+/// Cluster-specific extensions to the LSB `status` codes.
 const STATUS_NOT_INSTALLED: i32 = 150;
 const STATUS_INSUFFICIENT_PRIVILEGES: i32 = 151;
 
-/// The head is at the beginning; what is far behind is none.
+/// Limits how much of a script is searched for the header.
 const HEAD_BYTES: u64 = 64 << 10;
 
-/// How to run it.
+/// Builds the command for a call. Fails if the script name is invalid.
 pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadName> {
     let argument = if call.action == "monitor" { "status" } else { call.action };
     Ok(Invocation {
@@ -38,7 +36,7 @@ pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadNam
     })
 }
 
-/// What its end means.
+/// Maps the process's outcome to an OCF result.
 pub fn verdict(action: &str, invocation: &Invocation, outcome: &Outcome) -> Verdict {
     if let Some(verdict) = verdict_without_code("Resource agent", invocation, outcome) {
         return verdict;
@@ -46,26 +44,26 @@ pub fn verdict(action: &str, invocation: &Invocation, outcome: &Outcome) -> Verd
     let code = if let End::Exited(code) = outcome.end { code } else { -1 };
     let rc = match (action, code) {
         ("monitor" | "status", 0) => OcfCode::OK,
-        // Dead, with a process id or a lock left behind, or without.
+        // Not running, with or without a stale PID or lock file.
         ("monitor" | "status", 1..=3) => OcfCode::NOT_RUNNING,
         ("monitor" | "status", STATUS_NOT_INSTALLED) => OcfCode::NOT_INSTALLED,
         ("monitor" | "status", STATUS_INSUFFICIENT_PRIVILEGES) => OcfCode::INSUFFICIENT_PRIV,
         ("monitor" | "status", _) => OcfCode::UNKNOWN_ERROR,
-        // Up to here, the codes of all other actions are the same.
+        // For other actions, LSB codes 0 to 7 equal the OCF codes.
         (_, 0..=7) => OcfCode::new(code),
         _ => OcfCode::UNKNOWN_ERROR,
     };
     Verdict { rc, status: ExecStatus::Done, reason: None }
 }
 
-/// As much of a script as its head can be in.
+/// Reads the first 64 KiB of a script, for [`metadata`].
 pub fn head_of(script: &Path) -> io::Result<String> {
     let mut head = Vec::new();
     File::open(script)?.take(HEAD_BYTES).read_to_end(&mut head)?;
     Ok(String::from_utf8_lossy(&head).into_owned())
 }
 
-/// What is said of a script that can be asked nothing: what its head says, in the form of agents' meta-data.
+/// Generates agent metadata from a script's LSB header.
 pub fn metadata(name: &str, script: &str) -> String {
     let head = Head::read(script);
     let value = |key: &str| head.0.get(key).map(String::as_str);
@@ -102,7 +100,7 @@ const ACTIONS: [(&str, &str, Option<&str>); 7] = [
     ("monitor", "15s", Some("15s")),
 ];
 
-/// The comments at a script's head, by their keys. Values are as they stand there, line ends included.
+/// The fields of an LSB header. Values are verbatim, including newlines.
 struct Head(BTreeMap<String, String>);
 
 impl Head {
@@ -126,7 +124,7 @@ impl Head {
                 continue;
             };
             if !values.contains_key(key) {
-                // Only this may go on for several lines.
+                // Only this field may have continuation lines.
                 description = key == "Description";
                 values.insert(key.to_owned(), format!("{value}\n"));
             }

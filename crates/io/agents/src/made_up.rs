@@ -1,31 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Meta-data for agents that have none: services of the machine, which know nothing of clusters.
-//!
-//! Decides: the form, which front-ends read and people compare. Given: what is known of the service. Leaves to others:
-//! where that comes from ([`crate::lsb`]).
+//! Generates metadata for init scripts and systemd units, which have none. The layout is fixed, because front-ends
+//! parse it and users compare it.
 
 use std::fmt::Write;
 
-/// What is known of a service.
+/// The contents of a service's generated metadata.
 pub(crate) struct Sheet<'t> {
-    /// Around values of attributes.
+    /// The quote character for attribute values.
     pub quote: char,
     /// The agent's name.
     pub name: &'t str,
-    /// What it is, in full, with its line ends.
+    /// The `longdesc` text, including newlines.
     pub long: &'t str,
-    /// What it is, in a line.
+    /// The `shortdesc` text.
     pub short: &'t str,
-    /// What it can do, with the advised timeout and interval.
+    /// Each action's name, advised timeout and interval.
     pub actions: &'t [(&'t str, &'t str, Option<&'t str>)],
-    /// The standard.
+    /// The `tag` of `<special>`, which names the class.
     pub special: &'t str,
-    /// What only this standard knows.
+    /// The names and texts of the children of `<special>`.
     pub details: &'t [(&'t str, &'t str)],
 }
 
 impl Sheet<'_> {
-    /// As text, which is how agents describe themselves.
+    /// Renders the XML document.
     pub fn text(&self) -> String {
         let q = self.quote;
         let attribute = |name: &str, value: &str| format!(" {name}={q}{}{q}", escaped(value));
@@ -56,7 +54,7 @@ impl Sheet<'_> {
     }
 }
 
-/// For texts and attributes alike. What XML has no way to say is left out.
+/// Escapes `<`, `>` and `&`, and drops control characters other than newline and tab.
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The OCF standard: what a resource agent is told, and what its end means.
+//! OCF resource agents: builds their environment and arguments, and interprets their exit codes and exit reasons.
 //!
-//! Decides: environment and arguments, which exit codes are known, where the exit reason is. Given: the resource, the
-//! action, the parameters. Leaves to others: running it ([`crate::run`]).
-//! The rules are those of <https://github.com/ClusterLabs/OCF-spec/blob/main/ra/1.1/resource-agent-api.md>.
+//! See <https://github.com/ClusterLabs/OCF-spec/blob/main/ra/1.1/resource-agent-api.md>.
 
 use crate::standard::Call;
 use crate::{End, Finder, Invocation, Outcome, Verdict, find::BadName, verdict_without_code};
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 
-/// What agents put before the reason of a failure.
+/// The marker that precedes an exit reason on stderr.
 pub const EXIT_REASON_PREFIX: &str = "ocf-exit-reason:";
 
-/// The version of the standard that we keep.
+/// The implemented OCF version, as major and minor number.
 const VERSION: (&str, &str) = ("1", "1");
 
-/// Longer reasons are cut: they travel in the CIB.
+/// Exit reasons are truncated at about this many bytes, because they are stored in the CIB.
 const REASON_LIMIT: usize = 1024;
 
-/// How to run it.
+/// Builds the command for a call. Fails if the agent or provider name is invalid.
 pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadName> {
     let mut environment: Vec<(String, String)> = Vec::new();
     for (name, value) in call.parameters {
         if name.is_empty() || name.contains(['=', '\0']) || value.contains('\0') {
-            tracing::warn!("parameter {name:?} of {} cannot be passed to an agent: left out", call.resource);
+            tracing::warn!(
+                "Omitting parameter {name:?} of {}: not valid as an environment variable",
+                call.resource
+            );
         } else if name == "OCF_CHECK_LEVEL" {
             environment.push((name.clone(), value.clone()));
         } else {
@@ -55,7 +56,7 @@ pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadNam
     })
 }
 
-/// How to ask an agent what it is.
+/// Builds the command for the `meta-data` action.
 pub fn describe(finder: &Finder, provider: &str, agent: &str) -> Result<Invocation, BadName> {
     let parameters = BTreeMap::new();
     let call = Call {
@@ -69,7 +70,7 @@ pub fn describe(finder: &Finder, provider: &str, agent: &str) -> Result<Invocati
     invocation(finder, &call)
 }
 
-/// What its end means.
+/// Interprets the process's outcome. Non-OCF exit codes become a generic error.
 pub fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
     if let Some(verdict) = verdict_without_code("Resource agent", invocation, outcome) {
         return verdict;
@@ -80,16 +81,16 @@ pub fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
     let reason = exit_reason(&outcome.stderr);
     let (rc, reason) = match code {
         0..=9 | 190 | 191 => (OcfCode::new(code), reason),
-        // Nobody could tell it from a failure that the agent knows.
+        // Report the original code, which would otherwise look like an ordinary failure.
         _ => {
-            let unknown = || format!("Resource agent returned {code}, which is no OCF exit code");
+            let unknown = || format!("Resource agent returned {code}, which is not an OCF exit code");
             (OcfCode::UNKNOWN_ERROR, reason.or_else(|| Some(unknown())))
         }
     };
     Verdict { rc, status: ExecStatus::Done, reason }
 }
 
-/// The reason an agent gave for a failure: what follows the prefix where it was last written, up to the line's end.
+/// Extracts the rest of the line after the last [`EXIT_REASON_PREFIX`]; `None` if it is missing or empty.
 pub fn exit_reason(stderr: &str) -> Option<String> {
     let (_, rest) = stderr.rsplit_once(EXIT_REASON_PREFIX)?;
     let reason = rest.lines().next().unwrap_or_default();

@@ -1,37 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Lists of options in the form of agents' meta-data, for front-ends that show both alike.
-//!
-//! Decides: the form. Given: the options (`model::options`). Leaves to others: which options, and printing.
+//! Renders the option tables of `model::options` as OCF metadata, so that front-ends can treat options like agent
+//! parameters.
 
 use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, Kind, OptionInfo, Reader};
 use xml::{Element, Node};
 
-/// The version of the OCF standard whose meta-data these look like.
+/// The OCF version that the generated metadata declares.
 const OCF_VERSION: &str = "1.1";
 
-/// What a list says of itself.
+/// The name, version and descriptions of an option list.
 #[derive(Clone, Copy, Debug)]
 pub struct Heading<'t> {
     /// The name, in place of an agent's.
     pub name: &'t str,
     /// The version of the software.
     pub version: &'t str,
-    /// What is listed, in one line.
+    /// The `shortdesc` text.
     pub short: &'t str,
-    /// What is listed, in full.
+    /// The `longdesc` text.
     pub long: &'t str,
 }
 
-/// The two forms in use.
+/// The format of an option list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialect {
-    /// Of tools: who may use an option has an element or attribute of its own.
+    /// The tools' format, with markup for advanced, generated and deprecated options.
     Tools,
-    /// Of daemons' `metadata`: only what all front-ends have always understood, the rest is put into the descriptions.
+    /// The legacy format of the daemons' `metadata` command, which puts such notes into the descriptions for old
+    /// front-ends.
     Daemons,
 }
 
-/// The list as an element. Names of old follow those of today.
+/// Builds the `<resource-agent>` element. Each deprecated alias follows its option.
 pub fn option_list<'o>(
     heading: &Heading<'_>,
     options: impl IntoIterator<Item = &'o OptionInfo>,
@@ -54,7 +54,7 @@ pub fn option_list<'o>(
         .with_child(parameters)
 }
 
-/// What a daemon prints for `metadata`: the options that it reads.
+/// Returns the output of a daemon's `metadata` command: the options that it reads.
 pub fn of_daemon(reader: Reader, version: &str) -> String {
     let (name, short, long, options) = match reader {
         Reader::Manager => (
@@ -87,7 +87,7 @@ pub fn of_daemon(reader: Reader, version: &str) -> String {
     xml::write_document(&with_texts_on_their_own_lines(&list, 0))
 }
 
-/// As daemons have always laid them out. Such lists are four levels deep, which bounds the recursion.
+/// Applies the daemons' traditional layout. Option lists are four levels deep, which bounds the recursion.
 fn with_texts_on_their_own_lines(element: &Element, depth: usize) -> Element {
     let indent = "  ".repeat(depth);
     let mut out = Element::new(element.name_shared().clone());
@@ -110,7 +110,7 @@ fn description(name: &'static str, words: &str) -> Element {
     Element::new(name).with_attr("lang", "en").with_child(text(words))
 }
 
-/// One option, by its name or (with what is said of that) by the one of old.
+/// Builds the `<parameter>` for an option, or for its `alias` (name and short description).
 fn parameter(option: &OptionInfo, alias: Option<(&str, &str)>, dialect: Dialect) -> Element {
     let (name, short, long) = match alias {
         Some((name, short)) => (name, short, None),
@@ -149,7 +149,8 @@ fn parameter(option: &OptionInfo, alias: Option<(&str, &str)>, dialect: Dialect)
                 marks.push("*** Advanced Use Only ***".to_owned());
             }
             let marked = !marks.is_empty();
-            // With marks, the words are said once only: in the long text if that is not just the words again.
+            // Markers replace the short description, unless the option has a long description and no list of
+            // values.
             if !marked || (long.is_some() && values.is_empty()) {
                 marks.push(short.to_owned());
             }
@@ -165,7 +166,7 @@ fn parameter(option: &OptionInfo, alias: Option<(&str, &str)>, dialect: Dialect)
         .with_child(content.with_children(values))
 }
 
-/// The type as it was called when there were fewer.
+/// The type name in the legacy format, which has fewer types.
 const fn simple(kind: Kind) -> &'static str {
     match kind {
         Kind::Duration | Kind::Timeout => "time",

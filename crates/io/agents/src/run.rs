@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs an agent: one process, its own group, a time limit, its output kept within limits.
+//! Runs an agent in its own process group, with a timeout and bounded output capture.
 //!
-//! Decides: how it is started, ended and watched. Given: an [`Invocation`]. Leaves to others: what the [`Outcome`] means,
-//! and what must not be done as long as something is left of an agent that was killed ([`Remains`]).
-//!
-//! Who runs agents may end before they do: they go on then, and are in the [`Ledger`] if there is one.
+//! Processes that survive SIGKILL are returned as [`Remains`], and the caller must hold back conflicting actions
+//! until they exit. Agents outlive a daemon that exits; the optional [`Ledger`] lets its successor find them.
 
 mod ledger;
 mod process;
@@ -26,80 +24,70 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
-/// Of each output this much is kept; the rest is read and dropped, so that the agent is not held up.
+/// The bytes kept of stdout and of stderr. The rest is read and discarded, so that the agent does not block.
 pub const OUTPUT_LIMIT: usize = 1 << 20;
 
-/// How long a killed agent may take to be gone before that is told: it is stuck in the system.
+/// The time after SIGKILL at which an agent is reported as stuck in the kernel.
 const KILL_WAIT: Duration = Duration::from_secs(5);
 
-/// Output may still be in the pipe when the agent has gone. If what it started holds the pipe open there is no end to
-/// wait for, so this is how long the pipe has to be silent.
+/// The idle time that ends the draining of a pipe after the agent has exited. There is no EOF if a child holds the
+/// pipe open.
 const SILENCE: Duration = Duration::from_millis(20);
 
-/// What it started may also go on talking. What the agent itself said last is read long before this.
+/// Bounds the draining if a child keeps writing. The agent's own output is read long before this.
 const LAST_WORDS: Duration = Duration::from_secs(1);
 
-/// What to run.
+/// A command to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Invocation {
-    /// The file.
     pub program: PathBuf,
-    /// Its arguments.
     pub arguments: Vec<String>,
-    /// Variables besides the inherited ones.
+    /// Variables added to the inherited environment.
     pub environment: Vec<(String, String)>,
-    /// Where it begins.
+    /// The working directory.
     pub folder: PathBuf,
-    /// What it reads.
+    /// The text to write to standard input.
     pub stdin: String,
-    /// How long it may take; zero for no limit.
+    /// The timeout; zero means none.
     pub timeout_ms: u64,
-    /// If it has to be killed, what it has started lives.
+    /// Whether a timeout or cancellation kills only the agent, not its process group.
     pub dies_alone: bool,
-    /// As whom it runs, if not as ourselves. It has no other groups then.
+    /// The user and group to run as, without supplementary groups; `None` keeps the caller's.
     pub user: Option<(Uid, Gid)>,
 }
 
-/// How it ended.
+/// The way in which an agent process terminated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
-    /// By itself, with this code.
+    /// Exited with this code.
     Exited(i32),
-    /// By this signal, which we did not send.
+    /// Terminated by this signal, which came from elsewhere.
     Signalled(String),
-    /// It was killed at its time limit.
+    /// Killed at its timeout.
     TimedOut,
-    /// It was killed because nobody wants it any more.
+    /// Killed because the action was cancelled.
     Cancelled,
-    /// It could not be started.
-    NotStarted {
-        /// What kind of error.
-        kind: ErrorKind,
-        /// The error.
-        message: String,
-    },
+    /// The process could not be spawned.
+    NotStarted { kind: ErrorKind, message: String },
 }
 
-/// The end of an agent.
+/// The termination status and output of an agent process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Its process.
+    /// `None` if the process could not be spawned.
     pub pid: Option<u32>,
-    /// How it ended.
     pub end: End,
-    /// What it wrote.
     pub stdout: String,
-    /// What it complained.
     pub stderr: String,
 }
 
-/// Runs it to its end; kills it (and all in its group) when its time is over or `cancel` is ready.
+/// Runs an agent to completion. Kills it at the timeout, or when `cancel` completes.
 pub async fn run(invocation: &Invocation, cancel: impl Future<Output = ()>) -> Outcome {
     watch(invocation, None, cancel).await.0
 }
 
-/// The same. If it was killed and something of it is still there a while later, that is given back, too. As long as it is there,
-/// the ledger tells of it.
+/// Like [`run`], but records the agent in the ledger while it runs, and also returns any processes that survive
+/// SIGKILL.
 pub async fn watch(
     invocation: &Invocation,
     ledger: Option<(&Ledger, &Call<'_>)>,
@@ -118,7 +106,7 @@ pub async fn watch(
         command.env_remove(name);
     }
     if let Some((user, group)) = invocation.user {
-        // Whoever sets the user has other groups dropped, too (std::os::unix::process::CommandExt::uid).
+        // Setting the user also drops supplementary groups (std::os::unix::process::CommandExt::uid).
         command.uid(user.as_raw()).gid(group.as_raw());
     }
     let mut child = match spawn(&mut command).await {
@@ -137,7 +125,7 @@ pub async fn watch(
     let (mut out, mut err, stdin) = (child.stdout.take(), child.stderr.take(), child.stdin.take());
     let feed = async {
         if let Some(mut pipe) = stdin {
-            // An agent that does not read its options has itself to blame: what it does then is its result.
+            // An agent may exit without reading its options; its exit code is the result regardless.
             let _ = pipe.write_all(invocation.stdin.as_bytes()).await;
         }
     };
@@ -160,25 +148,25 @@ pub async fn watch(
             () = gather => End::Cancelled,
         }
     };
-    // What is left of its group after a normal end (a daemon it started) is meant to stay.
+    // After a normal exit, the rest of the process group (a daemon that the agent started) must keep running.
     let mut left = None;
     if matches!(end, End::TimedOut | End::Cancelled) {
         let entry = entry.take().map(ledger::Entry::killed);
         let mut remains = Remains::killed(child, invocation.dies_alone, entry);
         if tokio::time::timeout(KILL_WAIT, remains.gone()).await.is_err() {
-            tracing::error!("{} (process {pid:?}) does not end after SIGKILL", invocation.program.display());
+            tracing::error!("{} (process {pid:?}) did not exit after SIGKILL", invocation.program.display());
             left = Some(remains);
         }
     } else if let Some(entry) = entry {
         entry.over();
     }
     let rest = async { tokio::join!(stdout.drain(&mut out), stderr.drain(&mut err)) };
-    // What was read until then is kept.
+    // A timeout keeps the output read so far.
     let _ = tokio::time::timeout(LAST_WORDS, rest).await;
     (Outcome { pid, end, stdout: stdout.into_text(), stderr: stderr.into_text() }, left)
 }
 
-/// A file that was just written may still be open for writing in a process that is being forked: then try again.
+/// Retries on ETXTBSY: a newly written file may still be open for writing in a forked process.
 async fn spawn(command: &mut Command) -> std::io::Result<Child> {
     for _ in 0..20 {
         match spawn_with_default_priority(command) {
@@ -222,7 +210,7 @@ fn ended(status: ExitStatus) -> End {
 }
 
 fn lost(error: &std::io::Error) -> End {
-    End::NotStarted { kind: error.kind(), message: format!("its end cannot be learnt: {error}") }
+    End::NotStarted { kind: error.kind(), message: format!("could not get its exit status: {error}") }
 }
 
 #[derive(Default)]
@@ -240,7 +228,7 @@ impl Gathered {
         while matches!(tokio::time::timeout(SILENCE, self.read_once(pipe)).await, Ok(true)) {}
     }
 
-    /// Whether there may be more. Cancel-safe: what was read is kept at once.
+    /// Reads one chunk, and returns false at EOF or on error. Cancel-safe.
     async fn read_once(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) -> bool {
         let Some(pipe) = pipe.as_mut().filter(|_| !self.ended) else { return false };
         let mut chunk = [0; 8192];
@@ -254,7 +242,7 @@ impl Gathered {
         !self.ended
     }
 
-    /// As text that a message or the CIB can have in it.
+    /// Converts the output to text that is valid in XML.
     fn into_text(self) -> String {
         let text = String::from_utf8_lossy(&self.bytes);
         let readable = |c: char| !c.is_control() || matches!(c, '\n' | '\t' | '\r');

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Secrets: parameters that the CIB does not tell, since each node has them in files of its own: `RESOURCE/PARAMETER` with
-//! the value, beside it `PARAMETER.sign` with its MD5 digest.
+//! CIB secrets: parameter values that each node stores in local files instead of the CIB.
 //!
-//! Decides: how they are written (whole or not at all, on the disk before it is believed, for their owner only), and what
-//! takes their place in what an agent is told. Given: a folder. Leaves to others: what follows if one is missing.
+//! `RESOURCE/PARAMETER` holds the value, and `PARAMETER.sign` beside it the MD5 digest. Each file is written
+//! atomically, synced to disk, and readable only by its owner.
 
 use md5::{Digest, Md5};
 use std::collections::BTreeMap;
@@ -13,83 +12,81 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// More is no secret of a parameter, in bytes.
+/// The maximum size of a secret, in bytes.
 const BYTES_MAX: u64 = 1 << 20;
 
-/// What the CIB has in the place of a secret.
+/// The placeholder for a secret value in the CIB.
 pub const MAGIC: &str = "lrm://";
 
-/// The secrets of a node.
+/// A node's secrets directory.
 #[derive(Clone, Debug)]
 pub struct Secrets(PathBuf);
 
-/// A secret cannot be told to an agent.
+/// A secret is missing, unreadable or corrupt.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("secret value of parameter '{parameter}' {problem}")]
 pub struct SecretError {
-    /// Which.
     pub parameter: String,
-    /// Why, as the end of a sentence.
+    /// The cause, worded to complete the error message.
     pub problem: String,
 }
 
-/// The digest of a value, as its file of digest has it.
+/// The hexadecimal digest of a value, as stored in its `.sign` file.
 pub fn md5(value: &str) -> String {
     Md5::digest(value.as_bytes()).iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Whether a word can be the name of a file here and in a command on other nodes.
+/// Whether a name is safe both as a file name and in a remote shell command.
 pub fn is_name(word: &str) -> bool {
     let allowed = |c: char| c.is_alphanumeric() || matches!(c, '.' | '_' | '-');
     word.chars().all(allowed) && word.starts_with(|c: char| c.is_alphanumeric() || c == '_')
 }
 
 impl Secrets {
-    /// Where the executor looks for them.
+    /// Uses the executor's directory, `/var/lib/pacemaker/lrm/secrets` below `SYSTOLE_ROOT`.
     pub fn of_this_node() -> Secrets {
         let root = std::env::var_os("SYSTOLE_ROOT").filter(|root| !root.is_empty());
         let root = root.unwrap_or_else(|| OsString::from("/"));
         Secrets(Path::new(&root).join("var/lib/pacemaker/lrm/secrets"))
     }
 
-    /// Elsewhere.
+    /// Uses the given directory.
     pub fn in_folder(folder: &Path) -> Secrets {
         Secrets(folder.to_owned())
     }
 
-    /// Where they are.
     pub fn folder(&self) -> &Path {
         &self.0
     }
 
-    /// Where one is.
+    /// The path of a secret's value.
     pub fn file(&self, resource: &str, parameter: &str) -> PathBuf {
         self.0.join(resource).join(parameter)
     }
 
-    /// The value, without blanks at its end; `None` if there is none.
+    /// Reads a value without its trailing whitespace; `None` if the file does not exist.
     pub fn value(&self, resource: &str, parameter: &str) -> io::Result<Option<String>> {
         read(&self.file(resource, parameter))
     }
 
-    /// The digest that was stored with it.
+    /// Reads a secret's stored digest; `None` if the file does not exist.
     pub fn sum(&self, resource: &str, parameter: &str) -> io::Result<Option<String>> {
         read(&sum_of(&self.file(resource, parameter)))
     }
 
-    /// Puts one there, in the place of what was there.
+    /// Creates or replaces a secret and its digest.
     pub fn store(&self, resource: &str, parameter: &str, value: &str) -> io::Result<()> {
         let file = self.file(resource, parameter);
         let folder = self.0.join(resource);
         DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
         write(&file, &format!("{value}\n"))?;
-        // Of what is read back, which has no blanks at its end.
+        // The digest covers the value as it is read back, without trailing whitespace.
         write(&sum_of(&file), &format!("{}\n", md5(value.trim_end())))?;
         File::open(folder)?.sync_all()
     }
 
-    /// Puts secrets into parameters of a resource where the CIB has none. Those that are missing, or are not what was
-    /// stored, stay as they are.
+    /// Replaces each [`MAGIC`] value with its secret. A missing or corrupt secret keeps its placeholder, and the
+    /// last such error is returned.
     pub fn reveal(
         &self,
         resource: &str,
@@ -108,7 +105,7 @@ impl Secrets {
     fn checked(&self, resource: &str, parameter: &str) -> Result<String, String> {
         let is_file = |name: &str| !name.starts_with('.') && !name.contains('/');
         if !is_file(resource) || !is_file(parameter) {
-            return Err("cannot be the name of a file".to_owned());
+            return Err("has an invalid file name".to_owned());
         }
         let folder = self.0.display();
         let unreadable = |error: io::Error| format!("cannot be read from {folder}: {error}");
@@ -119,7 +116,7 @@ impl Secrets {
         if is_it { Ok(value) } else { Err("does not match its stored md5 sum".to_owned()) }
     }
 
-    /// That it is not there is fine.
+    /// Removes a secret and its digest. Missing files are not an error.
     pub fn remove(&self, resource: &str, parameter: &str) -> io::Result<()> {
         let file = self.file(resource, parameter);
         for path in [sum_of(&file), file] {
@@ -132,7 +129,7 @@ impl Secrets {
     }
 }
 
-/// The file with the digest of one.
+/// The path of the digest for a secret's file.
 pub fn sum_of(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(".sign");
@@ -159,7 +156,7 @@ fn write(path: &Path, text: &str) -> io::Result<()> {
             file.write_all(text.as_bytes())?;
             file.sync_all()
         });
-    // What cannot be removed was not made.
+    // Removal fails if the file was never created.
     written.and_then(|()| fs::rename(&new, path)).inspect_err(|_| drop(fs::remove_file(&new)))
 }
 
@@ -178,7 +175,7 @@ mod tests {
         let mode = |path: &std::path::Path| fs::metadata(path).unwrap().permissions().mode() & 0o7777;
         assert_eq!((mode(&file), mode(file.parent().unwrap())), (0o600, 0o700));
         assert_eq!(fs::read_to_string(&file).unwrap(), "top secret\n");
-        // What `printf 'top secret' | md5sum` says.
+        // The output of `printf 'top secret' | md5sum`.
         assert_eq!(secrets.sum("r", "p").unwrap().unwrap(), "58b014cd0965df4c1a48ba68d454968d");
         secrets.store("r", "p", "other ").unwrap();
         assert_eq!(secrets.value("r", "p").unwrap().unwrap(), "other", "blanks at the end are no part of it");

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The standards that agents keep, and what can be had from an agent of each: that it is there, what it says of itself,
-//! that it does something.
-//!
-//! Decides: which module knows a standard; what `service` stands for. Given: the machine, names, parameters. Leaves to
-//! others: the rules of each standard. A new one is a module and its lines in the choices here, which the compiler asks for.
+//! Dispatches on the agent class (Pacemaker's "standard") to list agents, fetch metadata and execute actions. Also
+//! resolves `service` to `lsb` or `systemd`.
 
 use crate::find::BadName;
 use crate::run::{self, Remains};
@@ -16,63 +13,60 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::path::PathBuf;
 
-/// How agents are called, and what their answers mean.
+/// An agent class: the `class` attribute of a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standard {
     /// Resource agents of the Open Cluster Framework.
     Ocf,
-    /// Whatever this machine starts services with.
+    /// An alias that resolves to `lsb` or `systemd` for each agent.
     Service,
     /// Init scripts.
     Lsb,
     /// Units of systemd.
     Systemd,
-    /// Fence agents. They are the fencer's to run.
+    /// Fence agents, which only the fencer runs.
     Stonith,
 }
 
-/// What is to be done, by which agent, to which resource.
+/// A resource action to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<'a> {
     /// The agent's provider; empty if its standard has none.
     pub provider: &'a str,
     /// The agent's name.
     pub agent: &'a str,
-    /// The resource's id, as the agent should know it (with the instance number, if it is cloned).
+    /// The resource ID to pass to the agent, with the instance number for a clone.
     pub resource: &'a str,
     /// `start`, `stop`, `monitor`, …
     pub action: &'a str,
-    /// Its parameters, meta attributes included.
+    /// The resource's parameters, including meta-attributes.
     pub parameters: &'a BTreeMap<String, String>,
-    /// How long it may take; zero for no limit.
+    /// The action's timeout; zero means none.
     pub timeout_ms: u64,
 }
 
 impl Call<'_> {
-    /// If the agent has to be killed, what it has started lives: so it is where a failure must not be touched.
+    /// Whether to spare the agent's process group when killing it, because the operation has `on-fail=block`.
     pub(crate) fn dies_alone(&self) -> bool {
         let on_fail = self.parameters.get("CRM_meta_on_fail");
         on_fail.is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block"))
     }
 }
 
-/// What came of a call.
+/// The result and output of a [`Call`].
 #[derive(Debug)]
 pub struct Ended {
-    /// What it means.
     pub verdict: Verdict,
-    /// The agent's process, if it is one.
+    /// `None` if no process was spawned.
     pub pid: Option<u32>,
-    /// What it wrote.
     pub stdout: String,
-    /// What it complained.
     pub stderr: String,
-    /// What is still there of it although it was killed.
+    /// Processes that have survived SIGKILL so far.
     pub left: Option<Remains>,
 }
 
 impl Ended {
-    /// Without an agent having been asked.
+    /// The result of a call that was rejected without running an agent.
     pub fn refused(rc: OcfCode, status: ExecStatus, reason: impl Into<String>) -> Ended {
         Verdict::refusal(rc, status, reason).into()
     }
@@ -96,26 +90,26 @@ impl From<BadName> for Verdict {
     }
 }
 
-/// How an agent does what it is asked.
+/// The execution method for a [`Call`].
 #[derive(Debug)]
 pub enum Way {
-    /// By being run. What its end means is said by the function, which is told the action, too.
+    /// Run a command. The function takes the action name and interprets the outcome.
     Program(Invocation, fn(&str, &Invocation, &Outcome) -> Verdict),
-    /// By what systemd does with a unit.
+    /// Control a systemd unit over D-Bus.
     Unit,
 }
 
 impl Standard {
-    /// All, in the order in which they are listed.
+    /// All classes, in the order in which tools list them.
     pub const ALL: [Standard; 5] =
         [Standard::Ocf, Standard::Service, Standard::Lsb, Standard::Systemd, Standard::Stonith];
 
-    /// The one of a name (`class` in the CIB), in capitals or not.
+    /// Parses a class name, ignoring case; `None` if it is unknown.
     pub fn named(name: &str) -> Option<Standard> {
         Standard::ALL.into_iter().find(|standard| standard.as_str().eq_ignore_ascii_case(name))
     }
 
-    /// Its name.
+    /// The class name in the CIB.
     pub const fn as_str(self) -> &'static str {
         match self {
             Standard::Ocf => "ocf",
@@ -126,22 +120,22 @@ impl Standard {
         }
     }
 
-    /// Its agents come from several providers, which are part of their names.
+    /// Whether agent names include a provider.
     pub const fn has_providers(self) -> bool {
         matches!(self, Standard::Ocf)
     }
 
-    /// Its agents can be told parameters.
+    /// Whether the agents take parameters.
     pub const fn has_parameters(self) -> bool {
         matches!(self, Standard::Ocf | Standard::Stonith)
     }
 
-    /// People can have its agents do something, past the cluster.
+    /// Whether administrators may run the agents directly, bypassing the cluster.
     pub const fn is_for_people(self) -> bool {
         matches!(self, Standard::Ocf | Standard::Lsb)
     }
 
-    /// Whether this machine can have agents of it. That it can run OCF agents and init scripts needs no proof.
+    /// Whether the class is available on this host. `ocf`, `lsb` and `service` always are.
     pub async fn is_here(self, finder: &Finder) -> bool {
         match self {
             Standard::Ocf | Standard::Service | Standard::Lsb => true,
@@ -150,7 +144,7 @@ impl Standard {
         }
     }
 
-    /// The names of its agents here, those of one provider or of all.
+    /// Lists the installed agents of one provider, or of all if `provider` is `None`.
     pub async fn agents(self, finder: &Finder, provider: Option<&str>) -> Vec<String> {
         match (self, provider) {
             (Standard::Ocf, Some(provider)) => finder.ocf_agents(provider),
@@ -166,7 +160,7 @@ impl Standard {
         }
     }
 
-    /// The file that an agent is, or would be; none if it is no file of its own.
+    /// The agent's path, which may not exist; `None` for a systemd unit.
     pub(crate) fn file(
         self,
         finder: &Finder,
@@ -182,13 +176,14 @@ impl Standard {
         file.map(Some)
     }
 
-    /// Whether an agent is here.
+    /// Whether an agent is installed.
     pub async fn has(self, finder: &Finder, provider: &str, agent: &str) -> bool {
         let is_file = matches!(self.file(finder, provider, agent), Ok(Some(file)) if file.is_file());
         is_file || (matches!(self, Standard::Service | Standard::Systemd) && finder.units.has(agent).await)
     }
 
-    /// The standard that an agent really keeps. An init script counts more than a unit, as it is found without asking.
+    /// Resolves `service` to an agent's actual class. An init script takes precedence over a unit, because finding
+    /// it needs no D-Bus call.
     pub async fn resolved(self, finder: &Finder, agent: &str) -> Standard {
         let has_script = || finder.init_script(agent).is_ok_and(|file| file.exists());
         match self {
@@ -198,7 +193,7 @@ impl Standard {
         }
     }
 
-    /// What an agent says of itself, as text.
+    /// Fetches or generates an agent's metadata as XML text.
     pub async fn metadata(
         self,
         finder: &Finder,
@@ -225,7 +220,8 @@ impl Standard {
         }
     }
 
-    /// How a call is made of an agent, if it can be. Which standard `service` stands for is known before ([`Standard::resolved`]).
+    /// Returns the execution method for a call, or the result with which it is rejected. Resolve `service` first,
+    /// with [`Standard::resolved`].
     pub fn way(self, finder: &Finder, call: &Call<'_>) -> Result<Way, Verdict> {
         match self {
             Standard::Ocf if call.provider.is_empty() => {
@@ -248,7 +244,7 @@ impl Standard {
         }
     }
 
-    /// Has an agent do something, unless it is cancelled before.
+    /// Executes an action. Aborts it when `cancel` completes.
     pub async fn run(
         self,
         finder: &Finder,
@@ -269,7 +265,7 @@ impl Standard {
     }
 }
 
-/// What an agent prints that was asked what it is.
+/// Runs a metadata action, and returns its stdout.
 async fn printed(invocation: &Invocation, kind: &str) -> Result<String, DescribeError> {
     let outcome = run::run(invocation, std::future::pending()).await;
     if let Some(verdict) = verdict_without_code(kind, invocation, &outcome) {

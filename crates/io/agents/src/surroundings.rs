@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an agent finds around it whatever it is asked to do: language, log, folder.
+//! The environment common to all agents: locale, logging variables and working directory.
 //!
-//! Decides: the variables that agents of Pacemaker's daemons rely on (Pacemaker Administration, "Environment variables
-//! important to resource agents"). Given: the daemon and its log. Leaves to others: what only one agent is told.
+//! See Pacemaker Administration, "Environment variables important to resource agents".
 
 use crate::Invocation;
 use crate::run::Ledger;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-/// What belongs to the daemon alone: with these a service that an agent starts would talk to the init system in the daemon's
-/// name.
+/// Variables removed from an agent's environment. A service that inherited them would talk to systemd in the
+/// daemon's name.
 pub(crate) const PRIVATE: [&str; 6] =
     ["NOTIFY_SOCKET", "WATCHDOG_PID", "WATCHDOG_USEC", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"];
 
-/// The surroundings of all agents of one daemon.
+/// The execution environment shared by all agents of one daemon or tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Surroundings {
     variables: Vec<(String, String)>,
@@ -23,7 +22,7 @@ pub struct Surroundings {
 }
 
 impl Surroundings {
-    /// The same, with all that runs in them written down.
+    /// Records running agents in `ledger`.
     pub fn kept_in(self, ledger: Ledger) -> Surroundings {
         Surroundings { ledger: Some(ledger), ..self }
     }
@@ -32,12 +31,13 @@ impl Surroundings {
         self.ledger.as_ref()
     }
 
-    /// Of a daemon (`pacemaker-execd`) that logs into a file, if anywhere; `debug` if agents should say more.
+    /// The environment for a daemon such as `pacemaker-execd`. `log` is its log file, if any; `debug` enables the
+    /// agents' debug log.
     pub fn of_daemon(program: &str, log: Option<&Path>, debug: bool) -> Surroundings {
         Surroundings::from_lookup(program, log, debug, |name| std::env::var_os(name))
     }
 
-    /// Of a tool that runs agents for people: its own, and a few variables more.
+    /// The environment for a command-line tool: its own, plus `variables`.
     pub fn with(variables: Vec<(String, String)>) -> Surroundings {
         Surroundings { variables, folder: PathBuf::from("/"), ledger: None }
     }
@@ -61,7 +61,7 @@ impl Surroundings {
         };
         let facility = option("logfacility").unwrap_or_else(|| "daemon".to_owned());
         set("logfacility", &facility);
-        // By those in capitals agents know where to log; without them they complain on their standard error.
+        // Agents read the upper-case names, and log to stderr without them.
         if !facility.eq_ignore_ascii_case("none") && facility != "/dev/null" {
             set("LOGFACILITY", &facility);
         }
@@ -72,14 +72,14 @@ impl Surroundings {
                 set("DEBUGLOG", log);
             }
         }
-        // Where a daemon of the cluster leaves its core, so does an agent.
+        // Agents dump core in the same directory as the daemons.
         let root = lookup("SYSTOLE_ROOT").filter(|root| !root.is_empty());
         let cores = Path::new(&root.unwrap_or_else(|| "/".into())).join("var/lib/pacemaker/cores");
         let folder = if cores.is_dir() { cores } else { PathBuf::from("/") };
         Surroundings { variables, folder, ledger: None }
     }
 
-    /// Puts an agent into them. What it is told itself counts more.
+    /// Applies this environment to a command. The command's own variables take precedence.
     pub fn around(&self, mut invocation: Invocation) -> Invocation {
         invocation.environment = self.variables.iter().cloned().chain(invocation.environment).collect();
         invocation.folder.clone_from(&self.folder);

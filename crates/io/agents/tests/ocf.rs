@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The agents we ship really run: started, watched, stopped, told to fail; and what is no agent is refused by name.
+//! Runs the shipped agents through start, monitor, stop and injected failures, and tests the errors for invalid
+//! agents.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 use agents::run::Ledger;
@@ -11,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// A folder for one test: the agents we ship below `ocf/resource.d`, room for state beside.
+/// A temporary directory for one test's agents (`ocf/resource.d`) and their state.
 struct Lab {
     folder: TempDir,
     finder: Finder,
@@ -82,7 +83,7 @@ fn failed(rc: OcfCode, reason: &str) -> Verdict {
     Verdict { rc, status: ExecStatus::Done, reason: Some(reason.to_owned()) }
 }
 
-/// How many processes have this command line.
+/// Counts the processes with this command line.
 fn running(command: &str) -> usize {
     let wanted: Vec<u8> = command.split(' ').flat_map(|word| word.bytes().chain([0])).collect();
     let folders = std::fs::read_dir("/proc").unwrap().flatten();
@@ -143,11 +144,11 @@ async fn an_agent_that_hangs_is_killed_with_all_it_started() {
 #[tokio::test]
 async fn what_cannot_be_written_is_named_and_no_reason_to_stop_halfway() {
     let lab = Lab::new();
-    // The folder of the state does not exist yet: a slow look must not stumble over that.
+    // A slow monitor must tolerate a state directory that does not exist yet.
     let state = lab.path("not/yet/state").to_string_lossy().into_owned();
     let slow = [("op_sleep", "1"), ("state", state.as_str())];
     assert_eq!(lab.act(DUMMY, "monitor", &slow).await, done(OcfCode::NOT_RUNNING));
-    // A folder stands where the file should be.
+    // A directory occupies the state file's path.
     let taken = lab.path("taken");
     std::fs::create_dir_all(taken.join("state/x")).unwrap();
     let verdict = lab.act(PROCESS, "start", &[("command", "sleep 1"), ("pidfile", "/proc/no/pid")]).await;
@@ -179,7 +180,7 @@ async fn odd_ends_of_agents_are_told_apart() {
                   stop) echo ocf-exit-reason:no disk >&2;; esac\nexit 77\n",
         0o755,
     );
-    let reason = "Resource agent returned 77, which is no OCF exit code";
+    let reason = "Resource agent returned 77, which is not an OCF exit code";
     assert_eq!(lab.act(("test", "Odd"), "start", &[]).await, failed(OcfCode::UNKNOWN_ERROR, reason));
     assert_eq!(lab.act(("test", "Odd"), "stop", &[]).await, failed(OcfCode::UNKNOWN_ERROR, "no disk"));
     let verdict = lab.act(("test", "Odd"), "signal", &[]).await;
@@ -207,7 +208,7 @@ async fn output_is_limited_and_a_daemon_that_keeps_the_pipe_does_not_hold_us() {
     assert_eq!(outcome.stdout.len(), 1 << 20);
     let verdict = ocf::verdict(&invocation, &outcome);
     assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "told"));
-    // End what the agent has left behind.
+    // Kill the agent's remaining children.
     let group = i32::try_from(outcome.pid.unwrap()).unwrap();
     nix::sys::signal::killpg(nix::unistd::Pid::from_raw(group), nix::sys::signal::Signal::SIGKILL).unwrap();
 }
@@ -232,7 +233,7 @@ async fn what_an_agent_leaves_talking_is_not_listened_to_for_ever() {
     assert_eq!(outcome.stdout, "ab\u{fffd}[1mc\n", "as text that a message can have in it");
 }
 
-/// Resources that the cluster must not touch after a failure keep what the agent had started for them.
+/// With `on-fail=block`, the agent's children are not killed.
 #[tokio::test]
 async fn what_an_agent_has_started_is_spared_where_failures_block() {
     let lab = Lab::with_agent("Starter", "#!/bin/sh\nsleep 63 &\nsleep 64\n", 0o755);
@@ -250,7 +251,7 @@ async fn what_an_agent_has_started_is_spared_where_failures_block() {
     }
 }
 
-/// The daemon may be told to end; a half-done start must not be the price.
+/// A daemon's shutdown must not interrupt a start.
 #[tokio::test]
 async fn an_agent_outlives_who_runs_it() {
     let lab = Lab::with_agent("Slow", "#!/bin/sh\nsleep 0.5\ntouch \"$OCF_RESKEY_state\"\n", 0o755);
@@ -260,7 +261,7 @@ async fn an_agent_outlives_who_runs_it() {
     assert!(lab.path("state").exists());
 }
 
-/// Nobody knows any more of what a daemon that died had begun: it must not start a service after that was found stopped.
+/// An orphaned agent must not start a service after a probe has found it stopped.
 #[tokio::test]
 async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
     let lab = Lab::with_agent("Slow", "#!/bin/sh\nsleep 0.5\ntouch \"$OCF_RESKEY_state\"\n", 0o755);
@@ -283,7 +284,7 @@ async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
     assert_eq!(std::fs::read_dir(lab.path("ledger")).unwrap().count(), 0);
     tokio::time::sleep(Duration::from_millis(600)).await;
     assert!(!lab.path("state").exists());
-    // Whatever ends by itself is no orphan.
+    // An agent that exits normally leaves no orphan.
     let surroundings = Surroundings::with(Vec::new()).kept_in(open());
     let ended = Standard::Ocf.run(&lab.finder, &surroundings, &call, std::future::pending()).await;
     assert_eq!(ended.verdict.rc, OcfCode::OK);
@@ -414,7 +415,7 @@ async fn process_leaves_nothing_behind() {
     assert_eq!(lab.act(PROCESS, "start", &command).await, done(OcfCode::OK));
     let text = std::fs::read_to_string(lab.path("pid")).unwrap();
     let first: i32 = text.split_whitespace().next().unwrap().parse().unwrap();
-    // The process dies alone; what it has started goes on until it is stopped.
+    // Kill only the main process; its children run until the resource is stopped.
     nix::sys::signal::kill(nix::unistd::Pid::from_raw(first), nix::sys::signal::Signal::SIGKILL).unwrap();
     assert_eq!(running("sleep 62"), 1);
     assert_eq!(lab.act(PROCESS, "stop", &command).await, done(OcfCode::OK));
@@ -426,7 +427,7 @@ async fn process_leaves_nothing_behind() {
 async fn a_pid_file_from_before_the_machine_was_started_says_nothing() {
     let lab = Lab::new();
     let command = [("command", "sleep 300"), ("CRM_meta_interval", "1000")];
-    // This very process, as if it had been the resource's before.
+    // Simulate PID reuse with the test's own process.
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
     let born = stat.rsplit_once(')').unwrap().1.split_whitespace().nth(19).unwrap().to_owned();
     std::fs::write(lab.path("pid"), format!("{} {born}", std::process::id())).unwrap();
@@ -504,7 +505,7 @@ async fn an_agent_that_cannot_describe_itself_is_not_asked_each_time() {
     let error = ask().await;
     assert!(error.contains("test/Broken: meta-data is not XML"), "{error}");
     assert_eq!((ask().await, asked()), (error.clone(), 1));
-    // The file is another one: so may the answer be.
+    // A modified file invalidates the cached result.
     let file =
         std::fs::File::options().write(true).open(lab.finder.ocf_agent("test", "Broken").unwrap()).unwrap();
     file.set_modified(std::time::SystemTime::now() - Duration::from_secs(60)).unwrap();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An agent that the system does not let go: what it started writes to a frozen file system, and no signal ends it.
+//! Tests an agent whose child survives SIGKILL because it writes to a frozen file system.
 //!
 //! Needs root, a loop device, `mkfs.ext4` and `fsfreeze`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)] // helpers of tests count as tests

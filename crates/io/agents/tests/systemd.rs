@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources that are units, with something in systemd's place. Needs `dbus-daemon`.
+//! Tests systemd resources against a mock systemd. Needs `dbus-daemon`.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 #[path = "common/systemd.rs"]
@@ -65,7 +65,7 @@ async fn a_unit_is_started_watched_and_stopped() {
         assert_eq!(lab.unit(name, "stop").await, ok(), "{name}");
         assert!(!settings.exists());
         assert_eq!(lab.unit(name, "monitor").await, stopped, "{name}");
-        // Settings go first: they would have the unit wait for the cluster when the machine shuts down.
+        // The drop-in is removed first: at system shutdown it would make the unit wait for the cluster.
         assert_eq!(lab.systemd.asked(), format!("reload stop:{unit}"));
     }
 }
@@ -211,7 +211,7 @@ async fn without_systemd_nothing_is_there() {
         let surroundings = Surroundings::with(Vec::new());
         Standard::Systemd.run(finder, &surroundings, &call, std::future::pending()).await.verdict
     };
-    // It has not started this machine.
+    // systemd did not boot this host.
     let absent = at("run");
     let reason = "This machine was not started by systemd";
     let not_installed = verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
@@ -219,7 +219,7 @@ async fn without_systemd_nothing_is_there() {
     assert_eq!(act(&absent, "stop").await, ok());
     assert!(!Standard::Systemd.is_here(&absent).await);
     assert_eq!(Standard::Service.resolved(&absent, "web").await, Standard::Lsb);
-    // It has, but cannot be reached. That makes no service an init script.
+    // systemd booted the host but is unreachable. `service` must not resolve to `lsb`.
     let unreachable = at("");
     assert_eq!(Standard::Service.resolved(&unreachable, "web").await, Standard::Systemd);
     let verdict = act(&unreachable, "stop").await;

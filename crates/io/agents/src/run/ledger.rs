@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which agents run, written down where it outlives who has begun them.
+//! Records running agents on disk, so that a restarted daemon can kill its predecessor's orphans.
 //!
-//! A daemon that dies leaves its agents behind. They go on, and nobody knows of them: one that is about to start a service does
-//! so after the next daemon has found none, and after the cluster has started it elsewhere. So the next daemon reads here what
-//! there may be, ends it, and does nothing with the resource before that has gone.
+//! An orphaned agent could start a service after the new daemon has probed it as stopped and the cluster has
+//! started it elsewhere. The new daemon therefore kills all recorded agents, and runs no action on a resource until
+//! its orphan has exited.
 //!
-//! One file for each agent, by the number of its process, with a line: when the process began, whether it was killed (`k`) or
-//! runs (`r`), alone (`a`) or with its group (`g`), what it does, and the resource.
+//! Each agent has one file, named after its PID, with one line: the process's start time, `k` (killed) or `r`
+//! (running), `a` (kill it alone) or `g` (with its group), the action, and the resource.
 
 use super::process::{Process, has_living};
 use super::{Call, Remains};
@@ -17,11 +17,11 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The folder for it.
+/// A locked directory with a record of each running agent.
 #[derive(Clone, Debug)]
 pub struct Ledger {
     folder: PathBuf,
-    /// Held as long as the daemon lives: what another one has begun is no orphan.
+    /// Held for the daemon's lifetime, so that a second daemon cannot treat its agents as orphans.
     _lock: Arc<File>,
 }
 
@@ -33,7 +33,7 @@ impl PartialEq for Ledger {
 
 impl Eq for Ledger {}
 
-/// An agent that runs.
+/// The record of one agent.
 #[derive(Debug)]
 pub(super) struct Entry {
     file: PathBuf,
@@ -49,21 +49,19 @@ struct Line {
     resource: String,
 }
 
-/// An agent that a daemon has left behind.
+/// An agent left running by a previous daemon.
 #[derive(Debug)]
 pub struct Orphan {
-    /// Its process.
     pub pid: u32,
-    /// What it does.
     pub action: String,
-    /// With what.
     pub resource: String,
-    /// It is being killed.
+    /// The killed processes, whose exit can be awaited.
     pub remains: Remains,
 }
 
 impl Ledger {
-    /// In a folder, which is made for us alone: what stands there is killed.
+    /// Creates and locks the directory. Fails if it is locked, or if other users can write to it: any process
+    /// listed there gets killed.
     pub fn open(folder: PathBuf) -> io::Result<Ledger> {
         match std::fs::DirBuilder::new().mode(0o700).create(&folder) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -71,14 +69,15 @@ impl Ledger {
         }
         let found = std::fs::symlink_metadata(&folder)?;
         if !found.is_dir() || found.uid() != nix::unistd::geteuid().as_raw() || found.mode() & 0o022 != 0 {
-            return Err(io::Error::other("others can write there"));
+            return Err(io::Error::other("directory is writable by other users"));
         }
         let lock = File::open(&folder)?;
-        lock.try_lock().map_err(|error| io::Error::other(format!("another daemon uses it: {error}")))?;
+        lock.try_lock()
+            .map_err(|error| io::Error::other(format!("directory is locked by another daemon: {error}")))?;
         Ok(Ledger { folder, _lock: Arc::new(lock) })
     }
 
-    /// Ends all that is left of those who have written here before. To be asked before anything is begun.
+    /// Kills the agents left by previous daemons. Call this before running any agent.
     pub fn end_orphans(&self) -> Vec<Orphan> {
         let mut files: Vec<PathBuf> = std::fs::read_dir(&self.folder)
             .into_iter()
@@ -91,7 +90,7 @@ impl Ledger {
     }
 
     pub(super) fn begun(&self, pid: Pid, call: &Call<'_>) -> Option<Entry> {
-        // One that has ended already is there until we ask how.
+        // A child that has already exited stays in /proc until it is reaped.
         let began = Process::find(pid)?.began;
         let (action, resource) = (call.action.to_owned(), call.resource.to_owned());
         let line = Line { began, killed: false, alone: call.dies_alone(), action, resource };
@@ -101,14 +100,14 @@ impl Ledger {
     }
 }
 
-/// What a file tells of, if something of it is there. Otherwise the file goes.
+/// Kills and returns the orphan that a file records. Removes the file if no such process is left.
 fn orphan(file: &Path) -> Option<Orphan> {
     let line = std::fs::read_to_string(file).ok().and_then(|text| Line::parse(&text));
     let pid = file.file_name().and_then(|name| name.to_str()).and_then(|name| name.parse::<i32>().ok());
     let left = line.zip(pid.filter(|pid| *pid > 1).map(Pid::from_raw)).filter(|(line, pid)| {
         match Process::find(*pid) {
             Some(process) if process.is_alive => process.began == line.began && process.group == pid.as_raw(),
-            // The agent has ended. What it has left in its group is a service, unless it was to die with it.
+            // The agent has exited. The rest of its group is a service, unless the whole group was being killed.
             _ => line.killed && !line.alone && has_living(*pid),
         }
     });
@@ -124,21 +123,21 @@ fn orphan(file: &Path) -> Option<Orphan> {
 }
 
 impl Entry {
-    /// What is there of it from now on was to die.
+    /// Records that the agent is being killed.
     pub fn killed(mut self) -> Entry {
         self.line.killed = true;
         self.write();
         self
     }
 
-    /// Nothing is there of it.
+    /// Removes the record after the agent has exited.
     pub fn over(self) {
         let _ = std::fs::remove_file(&self.file);
     }
 
     fn write(&self) {
         if let Err(error) = std::fs::write(&self.file, self.line.to_string()) {
-            tracing::warn!("Cannot write down which agents run: {}: {error}", self.file.display());
+            tracing::warn!("Cannot record running agent in {}: {error}", self.file.display());
         }
     }
 }
@@ -176,7 +175,7 @@ mod tests {
         Command::new("sleep").arg("67").process_group(0).spawn().unwrap()
     }
 
-    /// Numbers of processes are used again, and the ledger may be older than the machine's last start.
+    /// PIDs are reused, and the ledger may predate the last boot.
     #[tokio::test]
     async fn only_the_very_process_is_killed() {
         let folder = tempfile::tempdir().unwrap();
@@ -200,7 +199,7 @@ mod tests {
         assert!(!child.wait().unwrap().success());
     }
 
-    /// Somebody may start a second daemon by hand: it must not end what the first one does.
+    /// A second daemon, started by hand, must not kill the first one's agents.
     #[test]
     fn what_belongs_to_a_living_daemon_is_out_of_reach() {
         let folder = tempfile::tempdir().unwrap();

@@ -1,29 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the kernel says of a process: proc(5), `/proc/PID/stat`.
+//! Parses `/proc/PID/stat`; see proc(5).
 
 use nix::unistd::Pid;
 use std::path::Path;
 
-/// A process that is there.
+/// An entry of the process table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Process {
-    /// More than an entry that nobody has collected yet.
+    /// False for a zombie.
     pub is_alive: bool,
-    /// Its process group.
     pub group: i32,
-    /// When it began, in the kernel's ticks: another one of the same number began at another time.
+    /// The start time in clock ticks, which distinguishes processes that reuse a PID.
     pub began: u64,
 }
 
 impl Process {
-    /// The one of a number.
     pub fn find(pid: Pid) -> Option<Process> {
         Process::read(&Path::new("/proc").join(pid.to_string()))
     }
 
     fn read(folder: &Path) -> Option<Process> {
         let stat = std::fs::read_to_string(folder.join("stat")).ok()?;
-        // After the name, which may hold anything: state, parent, group, and as the twentieth the beginning.
+        // The name may contain any character. After it come state, parent and group; the 20th field is the start
+        // time.
         let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
         Some(Process {
             is_alive: !matches!(*fields.first()?, "Z" | "X"),
@@ -33,7 +32,7 @@ impl Process {
     }
 }
 
-/// Whether a process group has living members. If that cannot be known, it has.
+/// Whether a process group has a live member. Assumes so if /proc is unreadable.
 pub(super) fn has_living(group: Pid) -> bool {
     let Ok(processes) = std::fs::read_dir("/proc") else { return true };
     let mut found = processes.flatten().filter_map(|entry| Process::read(&entry.path()));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is left of an agent that was killed.
+//! Waits for a killed agent's processes to exit.
 //!
-//! Decides: when nothing of it is there any more. Given: its process. A process that waits for a disk or a file server does
-//! not end before that answers, whoever kills it, and may then finish what it was about to do: mount a file system, say.
+//! A process in uninterruptible sleep on a disk or file server survives SIGKILL until the I/O completes, and may
+//! then finish its system call, such as a mount.
 
 use super::ledger::Entry;
 use super::process::{Process, has_living};
@@ -12,31 +12,31 @@ use nix::unistd::Pid;
 use std::time::Duration;
 use tokio::process::Child;
 
-/// Between two looks: at first, and at most.
+/// The initial and the maximum polling interval.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(2), Duration::from_secs(1));
 
-/// A killed agent, and what it had started.
+/// The processes of a killed agent, which may not have exited yet.
 #[derive(Debug)]
 pub struct Remains {
     leader: Leader,
-    /// Its process group; none if it was killed alone.
+    /// The process group; `None` if only the agent was killed.
     group: Option<Pid>,
     entry: Option<Entry>,
 }
 
-/// The process that is the agent.
+/// The agent's own process.
 #[derive(Debug)]
 enum Leader {
-    /// We have begun it.
+    /// A child of this daemon.
     Ours(Child),
-    /// Somebody before us has, at that time.
+    /// A child of a previous daemon, with its start time.
     Orphan(Pid, u64),
 }
 
 impl Remains {
-    /// Kills what we have begun: alone, or with all in its group.
+    /// Kills a child, with its process group unless `alone`.
     pub(super) fn killed(child: Child, alone: bool, entry: Option<Entry>) -> Remains {
-        // None if its end has been noticed already.
+        // `None` if the child has already been reaped.
         let pid = child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw);
         if let Some(pid) = pid {
             end(pid, alone);
@@ -44,7 +44,7 @@ impl Remains {
         Remains { leader: Leader::Ours(child), group: pid.filter(|_| !alone), entry }
     }
 
-    /// Kills what somebody before us has begun.
+    /// Kills an agent of a previous daemon.
     pub(super) fn of_orphan(pid: Pid, began: u64, alone: bool, entry: Entry) -> Remains {
         end(pid, alone);
         Remains {
@@ -54,10 +54,10 @@ impl Remains {
         }
     }
 
-    /// Waits until nothing of it is there. Nothing is lost if the future is dropped.
+    /// Waits until all killed processes have exited. Cancel-safe.
     pub async fn gone(&mut self) {
         match &mut self.leader {
-            // An error says that there is nobody to wait for.
+            // An error means that there is no child to wait for.
             Leader::Ours(child) => drop(child.wait().await),
             Leader::Orphan(pid, began) => {
                 let (pid, began) = (*pid, *began);
@@ -76,7 +76,7 @@ impl Remains {
 
 fn end(pid: Pid, alone: bool) {
     let result = if alone { kill(pid, Signal::SIGKILL) } else { killpg(pid, Signal::SIGKILL) };
-    // It may have gone by itself meanwhile.
+    // The process may have exited already.
     if let Err(error) = result.or_else(|error| if error == Errno::ESRCH { Ok(()) } else { Err(error) }) {
         tracing::error!("Could not kill process {pid}: {error}");
     }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is done with units.
-//!
-//! Decides: what an action asks of systemd, what the unit's state says of the resource. Given: a [`Call`].
+//! Maps resource actions to systemd jobs, and unit states to OCF results.
 
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
@@ -11,7 +9,8 @@ use model::{ExecStatus, OcfCode};
 use std::future::Future;
 use std::time::Duration;
 
-/// What systemd calls a service started is often no more than a new process. One that cannot work ends within this time.
+/// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
+/// process exists.
 const MOMENT: Duration = Duration::from_millis(100);
 
 fn is_between(state: &str) -> bool {
@@ -31,7 +30,7 @@ fn failed(reason: String) -> Verdict {
 }
 
 impl Units {
-    /// Does what is asked of a unit, unless it is cancelled before.
+    /// Executes an action on a unit. Stops waiting when `cancel` completes.
     pub(crate) async fn run(&self, call: &Call<'_>, cancel: impl Future<Output = ()>) -> Ended {
         let limit = async {
             match call.timeout_ms {
@@ -49,7 +48,7 @@ impl Units {
             biased;
             verdict = units.act(call) => verdict,
             () = cancel => Verdict { status: ExecStatus::Cancelled, ..ok() },
-            // systemd goes on with what it has begun. It does one thing after the other with a unit, so nothing has to wait.
+            // The job continues in systemd, which serializes jobs per unit, so later actions need not wait for it.
             () = limit => match units.bus.outage() {
                 Some(error) => refused(call.action, &full_name(call.agent, false), &error),
                 None => late(call),
@@ -61,7 +60,7 @@ impl Units {
     async fn act(&self, call: &Call<'_>) -> Verdict {
         let name = full_name(call.agent, false);
         if !is_name(&name) {
-            return not_installed(format!("'{}' cannot be the name of a systemd unit", call.agent));
+            return not_installed(format!("'{}' is not a valid systemd unit name", call.agent));
         }
         let done = match call.action {
             "monitor" | "status" => self.monitor(&name).await,
@@ -76,16 +75,17 @@ impl Units {
         match done {
             Ok(verdict) => verdict,
             Err(error) if self.is_in_charge() => refused(call.action, &name, &error),
-            // Nothing can run that only systemd starts.
+            // Without systemd, no unit can be running.
             Err(_) if call.action == "stop" => ok(),
             Err(_) => not_installed("This machine was not started by systemd".to_owned()),
         }
     }
 
-    /// Has systemd read what is new for a unit. It goes on without, but may start it again behind the cluster's back.
+    /// Reloads systemd's configuration. A failure is only logged, although systemd may then restart the unit on its
+    /// own.
     async fn reload(&self) {
         if let Err(error) = self.bus.reload().await {
-            tracing::warn!("systemd has not read its settings anew: {}", bus::explained(&error));
+            tracing::warn!("Could not reload the systemd configuration: {}", bus::explained(&error));
         }
     }
 
@@ -112,13 +112,13 @@ impl Units {
     }
 
     async fn stop(&self, name: &str) -> zbus::Result<Verdict> {
-        // First of all: when the machine shuts down, the unit waits for the cluster to end, and the cluster for the unit.
+        // Remove the drop-in first: during system shutdown, the unit and the cluster would wait for each other.
         if drop_in::remove(&self.folder, name) {
             self.reload().await;
         }
         let unit = self.bus.unit(name).await?;
         match self.job("stop", &unit).await {
-            // What is not known does not run.
+            // An unknown unit is not running.
             Err(error) if bus::is_unknown_unit(&error) => Ok(ok()),
             verdict => verdict,
         }
@@ -129,7 +129,7 @@ impl Units {
         self.job("restart", &unit).await
     }
 
-    /// Has systemd do something with a unit, and looks at what has become of it.
+    /// Runs a systemd job, then checks the unit's state.
     async fn job(&self, action: &str, unit: &Unit) -> zbus::Result<Verdict> {
         let name = unit.name();
         match unit.job(action).await?.as_deref() {
@@ -156,22 +156,21 @@ impl Units {
     }
 }
 
-/// What the state of a unit says of the resource that it is, once systemd has done what an action asks: `state` is its
-/// `ActiveState`, `kind` the `Type` of a service.
+/// Maps a unit's state after an action to a result. `state` is its `ActiveState`, and `kind` a service's `Type`.
 pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
     match (action, is_up(state)) {
-        ("stop", true) => failed(format!("systemd unit {name} was started again while it was stopped")),
+        ("stop", true) => failed(format!("systemd unit {name} was started again while it was being stopped")),
         (_, true) | ("stop", false) => ok(),
         ("monitor" | "status", false) => {
             Verdict { rc: OcfCode::NOT_RUNNING, status: ExecStatus::Done, reason: Some(state.to_owned()) }
         }
-        // What does one thing and is done with it has done it.
+        // A oneshot service is inactive after it has succeeded.
         _ if state == "inactive" && kind == "oneshot" => ok(),
         _ => failed(format!("systemd unit {name} is {state} after its {action}")),
     }
 }
 
-/// What it means that systemd has not done it in time.
+/// The result of an action that timed out.
 pub fn late(call: &Call<'_>) -> Verdict {
     let (action, name, limit) = (call.action, full_name(call.agent, false), readable_span(call.timeout_ms));
     Verdict {
@@ -184,7 +183,7 @@ fn not_installed(reason: String) -> Verdict {
     Verdict { rc: OcfCode::NOT_INSTALLED, status: ExecStatus::NotInstalled, reason: Some(reason) }
 }
 
-/// systemd would not even begin.
+/// The result of a failed D-Bus call.
 fn refused(action: &str, name: &str, error: &zbus::Error) -> Verdict {
     if bus::is_unknown_unit(error) {
         return not_installed(format!("systemd unit {name} not found"));

@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Talking with systemd over D-Bus.
+//! The D-Bus client for systemd: detects job completion and retries calls. The caller applies all timeouts.
 //!
-//! Decides: when a job has ended, and which calls are repeated. Given: names of units. Leaves to others: what it means, and
-//! all timeouts.
-//!
-//! `systemctl daemon-reexec` keeps units and jobs (systemctl(1)), but systemd closes its bus connection without flushing it
-//! (`destroy_bus` in its `src/core/dbus.c`). Replies and signals are lost then, and its name has no owner for a while. So every
-//! call is repeated until systemd answers, and no wait depends on a signal alone.
+//! `systemctl daemon-reexec` keeps units and jobs (systemctl(1)), but systemd closes its bus connection without
+//! flushing it (`destroy_bus` in its `src/core/dbus.c`). Replies and signals are lost then, and its name has no
+//! owner for a while. So every call is retried until systemd replies, and no wait depends on a signal alone.
 
 use super::KINDS;
 use crate::Verdict;
@@ -23,7 +20,8 @@ use zbus::{Connection, Error, Message, ObjectPath, OwnedObjectPath, Proxy, Resul
 /// The pause before a call that systemd did not answer is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often a job or state is queried while waiting for its signal. Bounds the delay that a lost signal causes.
+/// The interval at which a job or state is polled while waiting for its signal. Bounds the delay that a lost signal
+/// causes.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 const SYSTEMD: &str = "org.freedesktop.systemd1";
@@ -31,17 +29,17 @@ const MANAGER: (&str, &str) = ("/org/freedesktop/systemd1", "org.freedesktop.sys
 const UNIT: &str = "org.freedesktop.systemd1.Unit";
 const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 
-/// The way to systemd.
+/// A shared connection to systemd, opened on demand.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Bus {
-    /// If not the system's own bus.
+    /// The D-Bus address; `None` for the system bus.
     address: Option<String>,
     connection: Arc<Mutex<Option<Connection>>>,
     /// The error of the call that is being repeated. The outer `None` means that calls are not repeated.
     outage: Option<Arc<std::sync::Mutex<Option<Error>>>>,
 }
 
-/// A unit that systemd knows, or would know if it were there.
+/// A unit's D-Bus object. The unit file may not exist.
 #[derive(Debug)]
 pub(super) struct Unit {
     name: String,
@@ -58,7 +56,7 @@ async fn next(signals: &mut SignalStream<'_>) -> Message {
 }
 
 async fn proxy<'p>(connection: &Connection, path: ObjectPath<'p>, interface: &'p str) -> Result<Proxy<'p>> {
-    // Without a cache: it would ask for all properties of a unit, of which there are hundreds.
+    // A cache would fetch all of a unit's hundreds of properties.
     let builder = zbus::proxy::Builder::new(connection).destination(SYSTEMD).path(path).interface(interface);
     builder.cache_properties(CacheProperties::No).build().await
 }
@@ -104,7 +102,7 @@ impl Bus {
             None => zbus::connection::Builder::system(),
         };
         let connection = builder.build().await?;
-        // Signals are sent only if somebody wants them.
+        // systemd emits signals only while it has a subscriber.
         manager(&connection).await?.call::<_, _, ()>("Subscribe", &()).await?;
         *shared = Some(connection.clone());
         Ok(connection)
@@ -122,7 +120,7 @@ impl Bus {
         Ok(Unit { name: name.to_owned(), path, bus: self.clone() })
     }
 
-    /// Has systemd read its settings, and waits until it has.
+    /// Reloads systemd's configuration, and waits for completion.
     pub async fn reload(&self) -> Result<()> {
         self.call(|bus| async move { manager(&bus).await?.call("Reload", &()).await }).await
     }
@@ -139,7 +137,7 @@ impl Unit {
 
     /// Starts, stops or restarts the unit. Returns the job's result; `None` if the job has ended but its signal was lost.
     pub async fn job(&self, action: &str) -> Result<Option<String>> {
-        // A unit may be asked for by another name than it tells.
+        // The name may be an alias, but signals carry the primary ID.
         let id = &self.get("Id").await?;
         let method = match action {
             "start" => "StartUnit",
@@ -177,7 +175,7 @@ impl Unit {
         }
     }
 
-    /// A property that all units have.
+    /// Reads a property of the generic unit interface.
     pub async fn get(&self, name: &str) -> Result<String> {
         self.property(UNIT, name).await
     }
@@ -188,27 +186,27 @@ impl Unit {
         self.bus.call(get).await
     }
 
-    /// Whether systemd has yet to do something with it.
+    /// Whether the unit has a pending job.
     async fn has_job(&self) -> Result<bool> {
         let get = |bus| async move { proxy(&bus, self.path.as_ref(), UNIT).await?.get_property("Job").await };
         let (number, _): (u32, OwnedObjectPath) = self.bus.call(get).await?;
         Ok(number != 0)
     }
 
-    /// A property that only units of its kind have.
+    /// Reads a property of the type-specific interface, such as `Service`.
     async fn own(&self, name: &str) -> Result<String> {
         let kind =
             KINDS.iter().find(|(ending, _)| self.name.ends_with(ending)).map_or("Service", |(_, kind)| kind);
         self.property(&format!("{SYSTEMD}.{kind}"), name).await
     }
 
-    /// How a service tells that it has started; nothing for other units.
+    /// A service's `Type`; empty for other units.
     pub async fn service_type(&self) -> String {
         let is_service = self.name.ends_with(".service");
         if is_service { self.own("Type").await.unwrap_or_default() } else { String::new() }
     }
 
-    /// A verdict with what systemd says of its reason, if that is any.
+    /// Appends the unit's `Result` to the exit reason, unless it is `success`.
     pub async fn with_result(&self, mut verdict: Verdict) -> Verdict {
         if let Some(reason) = &mut verdict.reason
             && let Ok(result) = self.own("Result").await
@@ -219,7 +217,7 @@ impl Unit {
         verdict
     }
 
-    /// Waits for a state.
+    /// Waits until `ActiveState` satisfies the predicate, and returns it.
     pub async fn until(&self, wanted: impl Fn(&str) -> bool) -> Result<String> {
         let state = self.get("ActiveState").await?;
         if wanted(&state) {
@@ -231,7 +229,7 @@ impl Unit {
         };
         let mut changes: SignalStream<'_> = self.bus.call(listen).await?;
         loop {
-            // It may have changed before anybody listened.
+            // The state may have changed before the subscription.
             let state = self.get("ActiveState").await?;
             if wanted(&state) {
                 return Ok(state);
@@ -241,7 +239,7 @@ impl Unit {
     }
 }
 
-/// The name of an error that systemd or the bus has answered with.
+/// The D-Bus name of a method error.
 fn name_of(error: &Error) -> Option<&str> {
     match error {
         Error::MethodError(name, _, _) => Some(name.as_str()),
@@ -255,12 +253,12 @@ pub(super) fn is_unknown_unit(error: &Error) -> bool {
     matches!(name, Some("NoSuchUnit" | "LoadFailed" | "InvalidName"))
 }
 
-/// We may not.
+/// Whether the call was not authorized.
 pub(super) fn is_denied(error: &Error) -> bool {
     matches!(error, Error::FDO(error) if matches!(**error, fdo::Error::AccessDenied(_) | fdo::Error::InteractiveAuthorizationRequired(_)))
 }
 
-/// systemd or the bus is not there, but may be in a moment.
+/// Whether systemd or the bus is temporarily unavailable.
 fn is_absence(error: &Error) -> bool {
     match error {
         Error::InputOutput(_) | Error::Connection(..) | Error::Handshake(_) => true,
@@ -278,7 +276,7 @@ fn is_absence(error: &Error) -> bool {
     }
 }
 
-/// In words for people.
+/// Formats an error for users.
 pub(super) fn explained(error: &Error) -> String {
     match error {
         Error::MethodError(_, Some(text), _) => text.trim_end_matches('.').to_owned(),

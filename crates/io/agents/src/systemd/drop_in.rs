@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What systemd is told of a unit as long as the cluster has it: not to start it again by itself, and not to stop it at
-//! shutdown before the cluster has.
-//!
-//! Decides: the file and its text. Leaves to others: having systemd read it.
+//! The drop-in file for a cluster-managed unit. It disables automatic restarts, and keeps systemd from stopping the
+//! unit before the cluster at shutdown. The caller must reload systemd.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -26,25 +24,25 @@ fn text(unit: &str) -> String {
     text
 }
 
-/// Writes it below systemd's runtime settings.
+/// Writes the drop-in below systemd's runtime directory.
 pub(super) fn write(runtime: &Path, unit: &str) -> io::Result<()> {
     let folder = folder_of(runtime, unit);
     let file = folder.join(FILE);
     fs::create_dir_all(&folder)?;
     let written = fs::write(&file, text(unit)).and_then(|()| {
-        // Whatever the daemon's umask says: systemd complains of settings that not everybody can read.
+        // Override the umask: systemd warns about configuration that is not world-readable.
         fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
         fs::set_permissions(&file, Permissions::from_mode(0o644))
     });
-    // Half a file is worse than none.
+    // Do not leave a partial file.
     written.inspect_err(|_| drop(fs::remove_file(&file)))
 }
 
-/// Removes it. Whether there was one.
+/// Removes the drop-in, and returns whether a file was removed.
 pub(super) fn remove(runtime: &Path, unit: &str) -> bool {
     let folder = folder_of(runtime, unit);
     let removed = fs::remove_file(folder.join(FILE));
-    // Other settings may be there, which is no error.
+    // Fails harmlessly if the directory has other drop-ins.
     let _ = fs::remove_dir(folder);
     match removed {
         Ok(()) => true,

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Units of systemd, for resources of class `systemd`.
+//! The `systemd` resource class: unit names, listing and metadata.
 //!
-//! Decides: which unit a name means, which there are, what is said of one. Leaves to others: what an action asks of systemd
-//! (`acts`), talking with it (`bus`), a unit's settings as long as the cluster has it (`drop_in`).
-//!
-//! What is assumed of systemd is in org.freedesktop.systemd1(5): a job has ended when `JobRemoved` says so, and what became
-//! of the unit is in its properties.
+//! As specified in org.freedesktop.systemd1(5), `JobRemoved` signals the end of a job, and the unit's properties
+//! give its resulting state.
 
 mod acts;
 mod bus;
@@ -20,10 +17,10 @@ use std::time::Duration;
 
 pub use acts::{late, verdict};
 
-/// How long systemd may take to say what it knows.
+/// The timeout of read-only queries.
 const SOON: Duration = Duration::from_secs(10);
 
-/// The kinds of units that can be resources.
+/// The unit types that can be resources: name suffix and D-Bus interface.
 const KINDS: [(&str, &str); 5] = [
     (".service", "Service"),
     (".socket", "Socket"),
@@ -32,11 +29,11 @@ const KINDS: [(&str, &str); 5] = [
     (".path", "Path"),
 ];
 
-/// The units of a machine. Clones share a connection.
+/// Access to the host's systemd units. Clones share a connection.
 #[derive(Clone, Debug)]
 pub struct Units {
     bus: Bus,
-    /// Where settings are that last until the machine ends; there only if systemd has started it.
+    /// systemd's runtime unit directory, which exists only if systemd booted the host.
     folder: PathBuf,
 }
 
@@ -48,37 +45,37 @@ impl Default for Units {
     }
 }
 
-/// Splits a name at its ending, if it has one of a kind that can be a resource.
+/// Splits off the suffix of a supported unit type, if there is one.
 fn split(name: &str) -> (&str, Option<&'static str>) {
     let ending = KINDS.iter().find_map(|(ending, _)| Some((name.strip_suffix(ending)?, *ending)));
     ending.map_or((name, None), |(stem, ending)| (stem, Some(ending)))
 }
 
-/// The whole name of a unit. A template has no state, so an instance of it stands for it where one is looked for.
+/// The unit name with its suffix. A template has no state, so lookups use the instance `pacemaker`.
 fn full_name(name: &str, is_search: bool) -> String {
     let (stem, ending) = split(name);
     let instance = if stem.ends_with('@') && (is_search || ending.is_some()) { "pacemaker" } else { "" };
     format!("{stem}{instance}{}", ending.unwrap_or(".service"))
 }
 
-/// Names become files, too.
+/// Whether a unit name is safe to use as a file name.
 fn is_name(unit: &str) -> bool {
     !unit.starts_with('.') && unit.len() < 256 && !unit.contains(|c: char| c == '/' || c.is_control())
 }
 
-/// An answer that systemd has at hand, if it answers at all.
+/// Applies [`SOON`] to a query.
 async fn soon<T>(answer: impl Future<Output = zbus::Result<T>>) -> zbus::Result<T> {
-    let late = |_| zbus::fdo::Error::TimedOut("systemd does not answer".to_owned());
+    let late = |_| zbus::fdo::Error::TimedOut("systemd did not respond".to_owned());
     tokio::time::timeout(SOON, answer).await.map_err(late)?
 }
 
 impl Units {
-    /// Of a systemd that is reached at an address of D-Bus, with its runtime settings in a folder.
+    /// Uses the given D-Bus address and runtime unit directory.
     pub fn at(address: &str, folder: PathBuf) -> Units {
         Units { bus: Bus::at(address), folder }
     }
 
-    /// Names of all that can be resources, without `.service`. None if there is no systemd.
+    /// Lists the units that can be resources, without `.service`. Empty if systemd is unavailable.
     pub async fn names(&self) -> Vec<String> {
         let files = soon(self.bus.unit_files()).await.unwrap_or_default();
         let name = |file: &String| {
@@ -91,17 +88,18 @@ impl Units {
         names
     }
 
-    /// Whether there is a unit, be it masked.
+    /// Whether a unit exists, even if it is masked.
     pub async fn has(&self, name: &str) -> bool {
         self.known(name).await.is_ok_and(|unit| unit.is_some())
     }
 
-    /// Whether there may be one: systemd may be out of reach for a moment, which makes no unit anything else.
+    /// Like [`Units::has`], but true while systemd is temporarily unreachable, so that an outage cannot change a
+    /// resource's class.
     pub async fn may_have(&self, name: &str) -> bool {
         self.known(name).await.map_or_else(|_| self.is_in_charge(), |unit| unit.is_some())
     }
 
-    /// Whether systemd has started this machine (sd_booted(3)).
+    /// Whether systemd booted this host (sd_booted(3)).
     fn is_in_charge(&self) -> bool {
         self.folder.is_dir()
     }
@@ -115,7 +113,7 @@ impl Units {
         .await
     }
 
-    /// What is said of a unit in the form of agents' meta-data.
+    /// Generates agent metadata for a unit.
     pub async fn metadata(&self, name: &str) -> Result<String, DescribeError> {
         let unit = self.known(name).await.map_err(|error| DescribeError::NotRun(bus::explained(&error)))?;
         let unit = unit.ok_or_else(|| DescribeError::NotRun(format!("systemd unit {name} not found")))?;

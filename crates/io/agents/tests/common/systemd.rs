@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Something that behaves like systemd on a D-Bus of its own, in a folder of its own. What a unit does is in its name.
+//! A mock systemd on a private D-Bus, in a temporary directory. A unit's name determines its behaviour.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use zbus::object_server::SignalEmitter;
 use zbus::{Connection, ObjectPath, OwnedObjectPath, fdo, interface};
 
-/// The units there are: their files, how they tell that they have started.
+/// The mock's unit files and their service types.
 const UNITS: [(&str, &str); 9] = [
     ("good.service", "notify"),
     ("plain.service", "simple"),
@@ -25,7 +25,7 @@ const UNITS: [(&str, &str); 9] = [
     ("many@.service", "simple"),
 ];
 
-/// Ends with its bus.
+/// The mock systemd and its bus daemon.
 pub struct Systemd {
     folder: TempDir,
     bus: Child,
@@ -41,7 +41,7 @@ impl Drop for Systemd {
     }
 }
 
-/// What systemd does to its clients when it re-executes.
+/// The faults that clients see when systemd re-executes.
 #[derive(Default)]
 struct Faults {
     /// No signal is sent.
