@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What lies between messages and the network: encryption, or nothing.
+//! The layer between frames and the TCP stream: TLS or clear text.
 
 use sys::{TlsError, TlsSession};
 
-/// One connection's.
+/// A connection's byte buffers, with or without encryption.
 #[derive(Debug)]
 pub(crate) enum Channel {
-    /// Encrypted.
     Tls(TlsSession),
-    /// As it is.
     Clear {
-        /// Come, and not looked at yet.
+        /// Bytes received, but not read yet.
         incoming: Vec<u8>,
-        /// Nothing more will come.
+        /// Whether the peer has sent EOF.
         ended: bool,
-        /// To go out.
+        /// Bytes to send.
         outgoing: Vec<u8>,
     },
 }
@@ -22,7 +20,7 @@ pub(crate) enum Channel {
 impl Channel {
     pub const CLEAR: Channel = Channel::Clear { incoming: Vec::new(), ended: false, outgoing: Vec::new() };
 
-    /// Introduces the sides; says whether that is over.
+    /// Advances the handshake, and returns whether it is complete.
     pub fn shake_hands(&mut self) -> Result<bool, TlsError> {
         match self {
             Channel::Tls(session) => session.shake_hands(),
@@ -30,7 +28,7 @@ impl Channel {
         }
     }
 
-    /// Takes in what has come; nothing at all is the end.
+    /// Feeds in bytes from the network. An empty slice means EOF.
     pub fn received(&mut self, bytes: &[u8]) {
         match self {
             Channel::Tls(session) => session.received(bytes),
@@ -41,7 +39,7 @@ impl Channel {
         }
     }
 
-    /// What is to go out; whoever has sent a part takes that out.
+    /// The bytes to write to the network. The caller drains those that it has sent.
     pub fn outgoing(&mut self) -> &mut Vec<u8> {
         match self {
             Channel::Tls(session) => session.outgoing(),
@@ -59,7 +57,7 @@ impl Channel {
         }
     }
 
-    /// What was said: how much, `None` if more has to come first. Zero is the end.
+    /// Reads plaintext, and returns its length: zero at EOF, `None` if more input is needed.
     pub fn read(&mut self, into: &mut [u8]) -> Result<Option<usize>, TlsError> {
         match self {
             Channel::Tls(session) => session.read(into),
@@ -73,7 +71,7 @@ impl Channel {
         }
     }
 
-    /// Says that nothing more will follow.
+    /// Queues a TLS `close_notify`, if the channel is encrypted.
     pub fn finish(&mut self) {
         if let Channel::Tls(session) = self {
             session.finish();

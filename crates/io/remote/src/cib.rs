@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a CIB manager and a tool on another machine know each other, before anybody logs in: by certificates, by a key for each
-//! user, or, if nothing of that is there, not at all.
+//! TLS credentials for remote CIB access, before login: certificates, a pre-shared key per user, or else anonymous
+//! TLS.
 //!
-//! A key that is there but open to others is an error. To go on without one would give up protection that somebody has asked for.
+//! A key file that other users can access is an error, because a fallback would silently drop the configured
+//! protection.
 
 use crate::settings::{Settings, SettingsError};
 use std::io::Read;
@@ -11,14 +12,16 @@ use std::path::Path;
 use std::sync::Arc;
 use sys::{TlsCredentials, TlsSide};
 
-/// Where a CIB manager has the users' keys, in the form of GnuTLS's `psktool`: `NAME:KEY`, keys in hexadecimal digits.
+/// The CIB manager's file of user keys, in the format of GnuTLS's `psktool`: `NAME:KEY` lines with hexadecimal
+/// keys.
 pub const CIB_KEYS: &str = "etc/pacemaker/cib-credentials";
 
-/// No file of keys is longer.
+/// Limits the bytes read from a key file.
 const KEYS_BYTES_MAX: u64 = 1 << 20;
 
 impl Settings {
-    /// From the environment of a tool: `CIB_ca_file` and its like, before those of the daemons.
+    /// Reads a tool's environment, where `CIB_ca_file` and the other TLS file variables override their `PCMK_`
+    /// equivalents.
     pub fn of_cib_client() -> Settings {
         let set = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let own = ["ca_file", "cert_file", "key_file", "crl_file"];
@@ -28,7 +31,7 @@ impl Settings {
         })
     }
 
-    /// By what a CIB manager knows its clients. Reads files.
+    /// Loads the CIB manager's credentials, with `keys` as the file of user keys. Blocks on file I/O.
     pub fn cib_server(&self, keys: &Path) -> Result<Arc<TlsCredentials>, SettingsError> {
         if let Some(credentials) = self.certificates(TlsSide::Server)? {
             return Ok(credentials);
@@ -38,7 +41,7 @@ impl Settings {
         };
         let wrong = |line: usize| {
             let problem =
-                format!("line {line} is no NAME:KEY with a key in hexadecimal digits (psktool writes such)");
+                format!("line {line} is invalid (expected NAME:KEY with a hexadecimal key, as from psktool)");
             SettingsError::Credentials(keys.to_owned(), problem)
         };
         let mut known = Vec::new();
@@ -50,7 +53,8 @@ impl Settings {
         Ok(Arc::new(TlsCredentials::known_keys(known)?))
     }
 
-    /// By what a user shows a CIB manager who calls: `key` is the file of the user's key, if there is one. Reads files.
+    /// Loads a remote CIB client's credentials. `key` is the path of the user's pre-shared key, if any. Blocks on
+    /// file I/O.
     pub fn cib_client(&self, user: &str, key: Option<&Path>) -> Result<Arc<TlsCredentials>, SettingsError> {
         if let Some(credentials) = self.certificates(TlsSide::Client)? {
             return Ok(credentials);
@@ -68,7 +72,7 @@ impl Settings {
     }
 }
 
-/// Reads what only its owner may, who has to be us. `None` if it is not there.
+/// Reads a file that the current user owns and no other user can access; `None` if it does not exist.
 fn read_private(path: &Path) -> Result<Option<String>, SettingsError> {
     let refuse = |problem: String| Err(SettingsError::Credentials(path.to_owned(), problem));
     let file = match std::fs::File::open(path) {

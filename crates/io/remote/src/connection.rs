@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One connection: introduces itself, sends and takes messages.
+//! A remote connection: the TLS handshake, and sending and receiving messages.
 
 use crate::channel::Channel;
 use crate::frame::{Assembler, FrameError, HEADER, encode};
@@ -14,50 +14,48 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use xml::Element;
 
-/// So much a peer may leave untaken before it counts as gone.
+/// The send backlog at which the connection counts as failed.
 const UNSENT_BYTES_MAX: usize = 128 << 20;
 
-/// Why a connection has ended, or has never come about.
+/// The reason why a connection failed or closed.
 #[derive(Debug, thiserror::Error)]
 pub enum LinkError {
-    /// The network.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// Encryption: another key, say.
+    /// A TLS error, such as a key mismatch.
     #[error("TLS: {0}")]
     Tls(#[from] TlsError),
-    /// The other side talks nonsense.
     #[error(transparent)]
     Frame(#[from] FrameError),
-    /// It took too long to introduce itself.
-    #[error("no introduction within {} s", .0.as_secs())]
+    /// The TLS handshake timed out.
+    #[error("TLS handshake timed out after {} s", .0.as_secs())]
     Silent(Duration),
-    /// The other side has hung up on a client before both knew each other. Who has another key may do that without a word.
-    #[error("the other side has refused the connection")]
+    /// The server closed the connection during the handshake, which may be the only sign of a key mismatch.
+    #[error("connection refused by peer during the TLS handshake")]
     Refused,
-    /// The other side has hung up.
-    #[error("the other side has closed the connection")]
+    /// The peer closed the connection.
+    #[error("connection closed by peer")]
     Closed,
-    /// The other side does not listen.
-    #[error("{0} bytes wait to be taken by the other side")]
+    /// The send backlog, given in bytes, exceeds its limit.
+    #[error("peer is not reading ({0} bytes queued)")]
     Stuck(usize),
 }
 
-/// A connection that has been agreed on by both sides.
+/// An established connection that carries XML messages.
 #[derive(Debug)]
 pub struct Connection {
     stream: TcpStream,
     session: Channel,
     assembler: Assembler,
     last_id: u64,
-    /// What has come and is not looked at yet.
+    /// Whether received bytes may hold another message.
     may_have_more: bool,
     /// Notifications for the local side about proxy sessions that [`Connection::send`] has closed.
     closed_sessions: VecDeque<Element>,
 }
 
 impl Connection {
-    /// Introduces both sides to each other.
+    /// Performs the TLS handshake, failing if it takes longer than `patience`.
     pub async fn agree(
         stream: TcpStream,
         side: TlsSide,
@@ -75,13 +73,13 @@ impl Connection {
         }
     }
 
-    /// One that anybody between the two sides can read and change.
+    /// Wraps a stream without encryption or integrity protection.
     pub fn in_clear_text(stream: TcpStream) -> Result<Connection, LinkError> {
         Connection::over(stream, Channel::CLEAR)
     }
 
     fn over(stream: TcpStream, session: Channel) -> Result<Connection, LinkError> {
-        // Messages are small and waited for.
+        // Messages are small and latency-sensitive.
         stream.set_nodelay(true)?;
         Ok(Connection {
             stream,
@@ -93,7 +91,7 @@ impl Connection {
         })
     }
 
-    /// Believes no larger messages from now on.
+    /// Sets the maximum payload size of received messages.
     pub fn limit(&mut self, bytes_max: usize) {
         self.assembler.limit(bytes_max);
     }
@@ -101,7 +99,7 @@ impl Connection {
     async fn shake_hands(&mut self) -> Result<(), LinkError> {
         loop {
             let done = self.session.shake_hands();
-            // Also if it has failed: the other side is told why.
+            // Flush after a failure too, so that the peer learns the reason.
             while !self.session.outgoing().is_empty() {
                 self.stream.writable().await?;
                 self.flush()?;
@@ -143,15 +141,15 @@ impl Connection {
             }
         };
         let (header, text) = frame.split_at(HEADER);
-        // Each encrypted by itself: Pacemaker reads the header first, and then waits for the network to bring more, also when
-        // the text has come with it.
+        // Use separate TLS records: after reading the header, Pacemaker waits for more network input even if the
+        // payload was in the same record.
         self.session.write(header)?;
         self.session.write(text)?;
         let waiting = self.session.outgoing().len();
         if waiting > UNSENT_BYTES_MAX { Err(LinkError::Stuck(waiting)) } else { Ok(()) }
     }
 
-    /// Sends what is queued, and waits for a message. Nothing is lost if nobody waits for it any longer.
+    /// Sends queued data while waiting for the next message. Cancel-safe.
     pub async fn next_message(&mut self) -> Result<Element, LinkError> {
         if let Some(destroy) = self.closed_sessions.pop_front() {
             return Ok(destroy);
@@ -177,7 +175,7 @@ impl Connection {
         }
     }
 
-    /// Sends all that is queued, and says goodbye.
+    /// Flushes queued data, and closes the connection gracefully.
     pub async fn close(mut self) {
         self.session.finish();
         while !self.session.outgoing().is_empty() {
@@ -187,7 +185,7 @@ impl Connection {
         }
     }
 
-    /// The next message among what has come.
+    /// Returns the next complete message from the buffered input.
     fn read(&mut self) -> Result<Option<Element>, LinkError> {
         let mut room = [0; 16 << 10];
         loop {
@@ -202,7 +200,7 @@ impl Connection {
         }
     }
 
-    /// Takes what has come by the network; false if that has ended.
+    /// Reads available bytes from the socket. Returns false at EOF.
     fn pull(&mut self) -> Result<bool, LinkError> {
         let mut room = [0; 16 << 10];
         match self.stream.try_read(&mut room) {
@@ -278,7 +276,7 @@ mod tests {
             }
         });
         for size in [0, 100, 3_000_000] {
-            // Both have more to say than the network holds.
+            // Both sides send more than the socket buffers hold.
             client.send(&message(size)).unwrap();
             client.send(&message(1)).unwrap();
             for expected in [size, 1] {

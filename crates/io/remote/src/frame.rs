@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemaker's frame for connections between machines: 40 bytes, then the text of a tree and a NUL.
+//! Pacemaker's framing for remote connections: a 40-byte header, then NUL-terminated XML.
 //!
 //! We add one bit to the header's `flags`, a field that Pacemaker sends as zero and never reads: [`ACCEPTS_LARGE`].
 
@@ -13,34 +13,34 @@ const PACEMAKER_BYTES_MAX: usize = (20 << 20) - HEADER;
 /// The sender accepts messages up to [`MESSAGE_BYTES_MAX`]. The highest bit, in case Pacemaker defines flags of its own.
 const ACCEPTS_LARGE: u64 = 1 << 63;
 
-/// Says in which order the sender's machine has the bytes of numbers.
+/// Identifies the protocol and the sender's byte order.
 const MAGIC: u32 = 0xBADA_DBBD;
 const VERSION: u32 = 1;
-/// Bytes before the text.
+/// The header size in bytes.
 pub(crate) const HEADER: usize = 40;
 
-/// What has come is no message.
+/// An error from encoding or decoding a frame.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// It begins with something else.
-    #[error("this is no Pacemaker connection: a message begins with {0:#010x}, expected {MAGIC:#010x}")]
+    /// The frame has the wrong magic number.
+    #[error("not a Pacemaker connection: magic number is {0:#010x}, expected {MAGIC:#010x}")]
     Magic(u32),
-    /// Its sizes contradict each other.
-    #[error("the header of a message does not fit together: {0}")]
+    /// The sizes in the header are inconsistent.
+    #[error("inconsistent message header: {0}")]
     Sizes(String),
     /// Larger than the receiver accepts.
     #[error("a message of {bytes} bytes is too large (the limit is {max})")]
     TooLarge {
-        /// The size of its text.
+        /// The payload size.
         bytes: usize,
         /// The receiver's limit.
         max: usize,
     },
-    /// Nobody compresses.
-    #[error("a message is compressed, which no version of Pacemaker does")]
+    /// The payload is compressed, which no Pacemaker release does.
+    #[error("compressed messages are not supported (no Pacemaker release sends them)")]
     Compressed,
-    /// Its text is no tree.
-    #[error("a message cannot be read: {0}")]
+    /// The payload is not UTF-8 or not well-formed XML.
+    #[error("cannot parse message: {0}")]
     Text(String),
 }
 
@@ -66,11 +66,11 @@ pub fn encode(id: u64, message: &Element, max: usize) -> Result<Vec<u8>, FrameEr
     Ok(frame)
 }
 
-/// Finds messages in what comes.
+/// Splits a byte stream into messages.
 #[derive(Debug)]
 pub struct Assembler {
     held: Vec<u8>,
-    /// The largest message that is waited for.
+    /// The maximum payload size.
     bytes_max: usize,
     /// The peer's last frame had [`ACCEPTS_LARGE`].
     peer_accepts_large: bool,
@@ -83,7 +83,7 @@ impl Default for Assembler {
 }
 
 impl Assembler {
-    /// Believes no larger messages from now on.
+    /// Sets the maximum payload size, capped at [`MESSAGE_BYTES_MAX`].
     pub fn limit(&mut self, bytes_max: usize) {
         self.bytes_max = bytes_max.min(MESSAGE_BYTES_MAX);
     }
@@ -93,7 +93,7 @@ impl Assembler {
         if self.peer_accepts_large { MESSAGE_BYTES_MAX } else { PACEMAKER_BYTES_MAX }
     }
 
-    /// Takes some bytes in.
+    /// Appends received bytes.
     pub fn take(&mut self, bytes: &[u8]) {
         self.held.extend_from_slice(bytes);
     }
@@ -112,7 +112,7 @@ impl Assembler {
         xml::parse(text).map(Some).map_err(|error| FrameError::Text(error.to_string()))
     }
 
-    /// How many bytes the message has with its header, once that is there.
+    /// Validates the header and returns the frame's total size; `None` until the header is complete.
     fn total(&self) -> Result<Option<usize>, FrameError> {
         let number = |at: usize| {
             let bytes = self.held.get(at..at + 4)?;
@@ -134,7 +134,7 @@ impl Assembler {
             return Err(FrameError::TooLarge { bytes: plain, max: self.bytes_max });
         }
         if offset != HEADER || total != offset + plain {
-            let text = format!("{total} bytes, of which {plain} of text after {offset} others");
+            let text = format!("total size {total}, payload size {plain}, payload offset {offset}");
             return Err(FrameError::Sizes(text));
         }
         Ok(Some(total))

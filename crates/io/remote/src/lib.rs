@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Connections between machines: of a controller with the executor of a remote node, of a tool with the CIB manager of another
-//! machine. Pacemaker's frames, mostly over TLS.
+//! TCP connections in Pacemaker's remote framing, normally over TLS: from a controller to a remote node's executor,
+//! and from a tool to the CIB manager of another host.
 //!
-//! Decides: what a frame is, who is believed, how long an introduction may take, who may log in. Given: sockets, and what
-//! `/etc/default/pacemaker` or a tool's environment says ([`Settings`]). Leaves to others: what is said (`messages`), encryption
-//! and passwords (`memory`).
+//! [`Settings`] reads credentials from the environment (`/etc/default/pacemaker` for daemons), and [`login`] checks
+//! users. The `sys` crate provides TLS and PAM.
 
 mod channel;
 mod cib;

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who may log in from another machine: users of this one who administer the cluster.
+//! User checks for remote logins, which are limited to local members of haclient.
 //!
-//! Decides: who administers it. Leaves to others: whether a password is right (PAM, by `memory`), and what the user may do (the
-//! daemons, by the CIB's ACLs).
+//! PAM verifies the password, and the daemons enforce the CIB's ACLs.
 
 use nix::unistd::Group;
 
 pub use nix::unistd::User;
 pub use sys::{PamError, authenticate};
 
-/// Whose members administer the cluster: the daemons talk with nobody else.
+/// The group of cluster administrators, to which the daemons restrict access.
 pub const ADMINISTRATORS: &str = "haclient";
 
-/// A user of this machine, and whether they administer the cluster. `None` if there is no such user. It may take as long as a
-/// directory service does.
+/// Returns a local user and whether they belong to [`ADMINISTRATORS`]; `None` if there is no such user. May block
+/// on a directory service.
 pub fn user(name: &str) -> Option<(User, bool)> {
     let user = User::from_name(name).ok().flatten()?;
     let group = Group::from_name(ADMINISTRATORS).ok().flatten();

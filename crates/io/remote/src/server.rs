@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A daemon that is called from other machines: listens, has strangers looked at, keeps the connections of those who were let in.
-//!
-//! Decides: how many strangers may knock, and how many guests there may be, at the same time. Given: a [`Host`]. Leaves to
-//! others: who is let in, and what is said.
+//! A TCP listener for remote clients. It limits the number of unauthenticated and of authenticated connections; a
+//! [`Host`] authenticates clients and handles their messages.
 
 use crate::Connection;
 use std::collections::BTreeMap;
@@ -15,50 +13,50 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use xml::Element;
 
-/// More strangers than that wait outside.
+/// The maximum number of unauthenticated connections. Further ones wait in the listen backlog.
 const STRANGERS_MAX: usize = 64;
-/// More guests than that are not let in.
+/// The maximum number of authenticated connections. Further ones are refused.
 const GUESTS_MAX: usize = 1000;
-/// Who was hung up on may take so long to hear the last words.
+/// The time that a client has to read its queued messages when the server closes the connection.
 const FAREWELL: Duration = Duration::from_secs(5);
 
-/// Who receives guests.
+/// A daemon's callbacks for a remote listener.
 pub trait Host: Send + Sync + 'static {
-    /// What is known of somebody who was let in.
+    /// The identity of an authenticated client.
     type Guest: Send;
 
-    /// It is listened at an address, or why it cannot be.
+    /// Reports the bound address, or the reason why binding failed.
     fn listening(&self, outcome: Result<SocketAddr, String>);
 
-    /// Looks at a stranger. It must not take for ever: others wait.
+    /// Authenticates a new connection. Must apply a timeout, because it occupies one of a limited number of slots.
     fn admit(
         &self,
         stream: TcpStream,
         from: SocketAddr,
     ) -> impl Future<Output = Result<(Connection, Self::Guest), String>> + Send;
 
-    /// Somebody was let in, and goes by this number from now on.
+    /// Reports an authenticated client, which `link` identifies in later calls.
     fn connected(&self, link: u64, from: SocketAddr, guest: Self::Guest) -> impl Future<Output = ()> + Send;
 
-    /// They say something. As long as this takes, nothing more is read of them.
+    /// Handles a client's message. Nothing more is read from that client until this completes.
     fn said(&self, link: u64, message: Element) -> impl Future<Output = ()> + Send;
 
-    /// They are gone.
+    /// Reports that a client's connection has closed.
     fn gone(&self, link: u64, reason: String) -> impl Future<Output = ()> + Send;
 }
 
 type Mouths = Arc<Mutex<BTreeMap<u64, mpsc::UnboundedSender<Element>>>>;
 
-/// All connections of one listener.
+/// A remote listener and its connections.
 #[derive(Debug, Default)]
 pub struct Guests {
-    /// By these it is said what is to be sent.
+    /// The send queue of each connection.
     mouths: Mouths,
     listener: Option<JoinHandle<()>>,
 }
 
 impl Guests {
-    /// Takes connections from now on, numbered from `first`. `address`: one of this machine; all without it.
+    /// Starts listening, and numbers connections from `first`. An `address` of `None` means all local addresses.
     pub fn receive<H: Host>(&mut self, address: Option<String>, port: u16, first: u64, host: H) {
         self.stop_listening();
         let (mouths, host) = (Arc::clone(&self.mouths), Arc::new(host));
@@ -73,32 +71,32 @@ impl Guests {
         }));
     }
 
-    /// Who is there stays.
+    /// Stops accepting connections. Existing ones stay open.
     pub fn stop_listening(&mut self) {
         if let Some(listener) = self.listener.take() {
             listener.abort();
         }
     }
 
-    /// Whether there is somebody of that number.
+    /// Whether a connection with this ID is open.
     pub fn has(&self, link: u64) -> bool {
         lock(&self.mouths).contains_key(&link)
     }
 
-    /// Says something to one.
+    /// Queues a message for a client.
     pub fn send(&self, to: u64, message: Element) {
         if let Some(mouth) = lock(&self.mouths).get(&to) {
-            // Who is gone has been told of, or will be.
+            // A closed connection is reported by its own task.
             let _ = mouth.send(message);
         }
     }
 
-    /// Ends a connection when all is said.
+    /// Closes a connection after flushing its queue.
     pub fn hang_up(&self, on: u64) {
         lock(&self.mouths).remove(&on);
     }
 
-    /// Ends all of them, likewise.
+    /// Closes all connections after flushing their queues.
     pub fn hang_up_on_all(&self) {
         lock(&self.mouths).clear();
     }
@@ -114,18 +112,18 @@ fn lock(mouths: &Mouths) -> MutexGuard<'_, BTreeMap<u64, mpsc::UnboundedSender<E
     mouths.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Listens at the first address that can be had: one of IPv6 if possible, which takes both. `name`: an address of this machine;
-/// all without it.
+/// Binds the first usable address of `name`, or the wildcard address for `None`. Prefers IPv6, which also accepts
+/// IPv4.
 async fn bind(name: Option<&str>, port: u16) -> Result<(TcpListener, SocketAddr), String> {
     let mut addresses: Vec<SocketAddr> = match name {
         None => vec![([0_u16; 8], port).into(), ([0_u8; 4], port).into()],
         Some(name) => match lookup_host((name, port)).await {
             Ok(found) => found.collect(),
-            Err(error) => return Err(format!("'{name}' is no address of this machine: {error}")),
+            Err(error) => return Err(format!("cannot resolve listen address '{name}': {error}")),
         },
     };
     addresses.sort_by_key(|address| !address.is_ipv6());
-    let mut reason = "there is no address".to_owned();
+    let mut reason = "no address to listen on".to_owned();
     for address in addresses {
         match TcpListener::bind(address).await {
             Ok(listener) => return Ok((listener, address)),
@@ -143,13 +141,13 @@ async fn welcome<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, mou
         let (stream, from) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
-                // Out of descriptors, say: those who are connected go on.
+                // Probably out of descriptors: keep serving existing clients.
                 tracing::warn!("Could not accept a remote connection: {error}");
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 continue;
             }
         };
-        // Who comes by IPv4 is not to look as if by IPv6.
+        // Report IPv4-mapped addresses as IPv4.
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
         let link = next;
         next += 1;
@@ -162,7 +160,7 @@ async fn welcome<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, mou
                     serve(link, from, connection, guest, &*host, &mouths).await;
                 }
                 Ok(_) => {
-                    tracing::error!("Refused a remote client from {from}: there are {GUESTS_MAX} already")
+                    tracing::error!("Refused a remote client from {from}: limit of {GUESTS_MAX} reached")
                 }
                 Err(reason) => tracing::error!("Refused a remote client from {from}: {reason}"),
             }
@@ -170,7 +168,7 @@ async fn welcome<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, mou
     }
 }
 
-/// Keeps a connection to its end.
+/// Serves a connection until it closes.
 async fn serve<H: Host>(
     link: u64,
     from: SocketAddr,
@@ -192,7 +190,7 @@ async fn serve<H: Host>(
                 Some(message) => if let Err(end) = connection.send(&message) { break end.to_string() },
                 None => {
                     let _ = tokio::time::timeout(FAREWELL, connection.close()).await;
-                    break "this node has hung up".to_owned();
+                    break "connection closed by the local node".to_owned();
                 }
             },
         }

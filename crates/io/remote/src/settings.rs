@@ -1,57 +1,56 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What `/etc/default/pacemaker` says of connections between machines: port, address, key or certificates.
+//! Remote connection settings from `/etc/default/pacemaker`: address, port, and key or certificates.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use sys::{CertificateFiles, TlsCredentials, TlsSide, TlsTrust};
 
-/// The port that remote nodes listen on unless somebody says otherwise.
+/// The default port of Pacemaker Remote.
 pub const PORT: u16 = 3121;
 
-/// Where the key is unless somebody says otherwise.
+/// The default path of the pre-shared key.
 const KEY: &str = "/etc/pacemaker/authkey";
 
-/// The name that the key goes by, the same for all.
+/// The PSK identity, which is the same on all nodes.
 const IDENTITY: &str = "lrmd";
 
-/// No key is longer. Pacemaker's manual makes one of 4096 bytes.
+/// The maximum key size. Pacemaker's manual uses 4096 bytes.
 const KEY_BYTES_MAX: u64 = 1 << 16;
 
-/// Something is wrong with what is set, or with the files it names.
+/// An error from loading TLS credentials.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SettingsError {
-    /// No key.
+    /// The Pacemaker Remote key is missing or invalid.
     #[error(
-        "there is no key to know remote nodes by: {0}. All nodes need the same one: make it with \
-         'dd if=/dev/urandom of={KEY} bs=4096 count=1', and copy it to the others"
+        "cannot load the Pacemaker Remote key: {0}. All nodes need the same key: create it with \
+         'dd if=/dev/urandom of={KEY} bs=4096 count=1', and copy it to the other nodes"
     )]
     Key(String),
-    /// A key for CIBs cannot be used.
+    /// A key file for remote CIB access is unusable.
     #[error("{0}: {1}")]
     Credentials(PathBuf, String),
-    /// TLS cannot be had so.
     #[error(transparent)]
     Tls(#[from] sys::TlsError),
 }
 
-/// The settings.
+/// The network and TLS settings for remote connections.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// `PCMK_remote_address`: where a remote node listens; everywhere without it.
+    /// `PCMK_remote_address`: a remote node's listen address; `None` means all addresses.
     pub address: Option<String>,
     /// `PCMK_remote_port`.
     pub port: Option<u16>,
     priorities: Option<String>,
     min_prime_bits: Option<u32>,
     key: Option<PathBuf>,
-    /// Authority, certificate, its key.
+    /// The paths of the CA certificate, the local certificate and its private key.
     certificates: Option<[PathBuf; 3]>,
     revoked: Option<PathBuf>,
 }
 
 impl Settings {
-    /// From the environment.
+    /// Reads the `PCMK_*` environment variables, falling back to `HA_*`.
     pub fn load() -> Settings {
         Settings::read(|name| {
             let found =
@@ -75,7 +74,7 @@ impl Settings {
             priorities: setting("tls_priorities"),
             min_prime_bits: setting("dh_min_bits").and_then(|text| text.trim().parse().ok()),
             key: path("authkey_location"),
-            // One without the others is none, as in Pacemaker.
+            // Certificates are used only if all three files are set, as in Pacemaker.
             certificates: match certificates {
                 (Some(authority), Some(certificate), Some(key)) => Some([authority, certificate, key]),
                 _ => None,
@@ -105,7 +104,8 @@ impl Settings {
         self.min_prime_bits.filter(|_| side == TlsSide::Client)
     }
 
-    /// By what the other side is known. Reads files.
+    /// Loads the Pacemaker Remote credentials: certificates if configured, otherwise the pre-shared key. Blocks on
+    /// file I/O.
     pub fn credentials(&self, side: TlsSide) -> Result<Arc<TlsCredentials>, SettingsError> {
         if let Some(credentials) = self.certificates(side)? {
             return Ok(credentials);
@@ -118,7 +118,7 @@ impl Settings {
 }
 
 impl Settings {
-    /// The certificates, if there are any.
+    /// Loads the certificates; `None` if they are not configured.
     pub(crate) fn certificates(&self, side: TlsSide) -> Result<Option<Arc<TlsCredentials>>, SettingsError> {
         let Some([authority, certificate, key]) = &self.certificates else { return Ok(None) };
         let files = CertificateFiles { authority, certificate, key, revoked: self.revoked.as_deref() };
@@ -134,7 +134,7 @@ fn read_key(file: &Path) -> std::io::Result<Vec<u8>> {
     }
     if about.mode() & 0o007 != 0 {
         tracing::warn!(
-            "Everybody on this machine may read or change {}, and with it command remote nodes: mend that with \
+            "Key file {} is accessible to all local users, who could use it to control remote nodes: run \
              'chmod o= {0}'",
             file.display()
         );
