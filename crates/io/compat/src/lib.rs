@@ -24,10 +24,10 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// The most that is read of a settings file or script, in bytes.
+/// Limits the bytes read from a settings file or script.
 const TEXT_BYTES_MAX: u64 = 1 << 20;
 
-/// The most that is searched for the CIB's root element, in bytes.
+/// Limits the bytes searched for the CIB's root element.
 const CIB_HEAD_BYTES: u64 = 16 << 10;
 
 /// A machine's files below a root directory.
@@ -70,7 +70,7 @@ impl Host {
         self.stored_level().unwrap_or_else(|| self.distribution_level())
     }
 
-    /// The level of the node that this machine is, or `None` if it has neither a CIB nor Systole's package.
+    /// The local node's level; `None` if the host has neither a CIB nor Systole's package.
     pub fn node_level(&self) -> Option<CompatLevel> {
         self.stored_level()
             .or_else(|| self.path("usr/share/systole").is_dir().then(|| self.distribution_level()))

@@ -4,7 +4,7 @@
 use crate::{Host, read};
 use model::{CompatLevel, FeatureSet};
 
-/// The most that is read of a library, in bytes.
+/// Limits the bytes read from a library.
 const LIBRARY_BYTES_MAX: u64 = 32 << 20;
 
 impl Host {

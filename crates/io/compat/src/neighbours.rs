@@ -14,12 +14,12 @@ pub enum Severity {
     Unsafe,
 }
 
-/// Why a neighbour does not work at a level.
+/// An incompatibility between a neighbour and a compatibility level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The neighbour's name.
     pub neighbour: &'static str,
-    /// Whether the node may run all the same.
+    /// Whether the node may still run.
     pub severity: Severity,
     /// The limit and its consequence, as one sentence without a full stop.
     pub fact: String,
@@ -169,7 +169,7 @@ impl Host {
                 highest_level: if knows_schema_4 { CompatLevel::NEWEST } else { CompatLevel::V2_1_10 },
                 severity: Severity::Degraded,
                 consequence: "commands that write the syntax of Pacemaker 2 can fail",
-                remedy: "Use a release of it for Pacemaker 3 (crmsh 5, pcs 0.12)",
+                remedy: "Use a release that supports Pacemaker 3 (crmsh 5, pcs 0.12)",
             }
         })
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Finds the SBD that runs on a host, and tells Systole's from ClusterLabs'.
+//! Finds the SBD that runs on a host, and distinguishes Systole's from ClusterLabs'.
 
 use crate::Host;
 use std::fs;
