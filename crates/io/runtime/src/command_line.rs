@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What all daemons' command lines have in common.
-//!
-//! Decides: the options every daemon has, how help and version read, what a wrong command line is answered. Given: the
-//! daemon's own options. Leaves to others: what those mean.
+//! The command-line options, help and usage errors that all daemons share.
 
 use crate::Environment;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -13,8 +10,11 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::path::PathBuf;
 
-/// Reads a daemon's command line: its own options, and those all daemons have, which go into `environment`. `Err` is
-/// what the process should exit with: the line was wrong, or asked only for help or the version.
+/// Parses a daemon's `own` options and the common ones, which update `environment`.
+///
+/// # Errors
+///
+/// The code to exit with, after printing a usage error, the help or the version.
 pub fn command_line(
     service: Service,
     about: &'static str,
@@ -37,14 +37,20 @@ pub fn command_line(
                 .value_parser(clap::value_parser!(PathBuf))
                 .help("Send the log to this file"),
         )
-        .arg(Arg::new("verbose").short('V').long("verbose").action(ArgAction::Count).help("Log more"))
+        .arg(
+            Arg::new("verbose")
+                .short('V')
+                .long("verbose")
+                .action(ArgAction::Count)
+                .help("Log debug messages"),
+        )
         .arg(
             Arg::new("help")
                 .short('?')
                 .short_alias('h')
                 .long("help")
                 .action(ArgAction::Help)
-                .help("Show this and exit"),
+                .help("Show this help and exit"),
         )
         .arg(
             Arg::new("version")
@@ -54,7 +60,7 @@ pub fn command_line(
                 .help("Show the version and exit"),
         );
     let matches = command.try_get_matches_from(args).map_err(|error| {
-        // If it cannot be printed, the exit code has to do.
+        // If printing fails, the exit code must suffice.
         if error.use_stderr() {
             let _ = writeln!(io::stderr(), "{program}: {}", words(&error));
             return ExitCode::USAGE;
@@ -63,7 +69,7 @@ pub fn command_line(
         ExitCode::OK
     })?;
     if matches.get_flag("version") {
-        // Whoever reads it may have gone.
+        // Ignore a closed stdout.
         let _ = writeln!(io::stdout(), "Pacemaker {}", environment.level.release());
         return Err(ExitCode::OK);
     }
@@ -76,14 +82,14 @@ pub fn command_line(
     Ok(matches)
 }
 
-/// What is wrong with a command line, in the words of all of Pacemaker's programs.
+/// Formats a usage error as Pacemaker's programs do.
 fn words(error: &clap::Error) -> String {
     let context = |kind| match error.get(kind) {
         Some(ContextValue::String(text)) => text.as_str(),
         _ => "",
     };
     let named = context(ContextKind::InvalidArg);
-    // The parser shows an option with what it takes, `--logfile <FILE>`.
+    // clap includes the value name, as in `--logfile <FILE>`.
     let option = named.split([' ', '=']).next().unwrap_or(named);
     match error.kind() {
         ErrorKind::UnknownArgument if named.starts_with('-') => format!("Unknown option {option}"),
@@ -99,8 +105,8 @@ fn words(error: &clap::Error) -> String {
     }
 }
 
-/// Prints an answer if the command line asks for nothing but that, in a word: front-ends ask daemons for their `metadata`
-/// (which options they read) and the controller for its `version`.
+/// If the first argument is `question`, prints the answer and returns the exit code. Front-ends query daemons in
+/// this way for their `metadata`, and the controller for its `version`.
 pub fn answer(args: &[OsString], question: &str, answer: impl FnOnce() -> String) -> Option<ExitCode> {
     if args.get(1)? != question {
         return None;
@@ -110,7 +116,7 @@ pub fn answer(args: &[OsString], question: &str, answer: impl FnOnce() -> String
     Some(if written.is_ok() { ExitCode::OK } else { ExitCode::IOERR })
 }
 
-/// An option that is there or not.
+/// Defines an option that takes no value.
 pub fn flag(short: char, long: &'static str, help: &'static str) -> Arg {
     Arg::new(long).short(short).long(long).action(ArgAction::SetTrue).help(help)
 }

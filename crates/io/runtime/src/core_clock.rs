@@ -13,7 +13,7 @@ use std::time::Duration;
 pub struct CoreClock {
     /// The total of all finished pauses.
     lag: Duration,
-    /// When the current pause began, in the process's time.
+    /// The start of the current pause, in the process's time.
     paused_at: Option<Instant>,
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The loop: wait for one thing, feed it, do what the core says, set one timer.
+//! The event loop: waits for one input, feeds it to the core, executes the outputs, and resets the timer.
 
 use crate::core_clock::CoreClock;
 use crate::group::Group;
@@ -16,11 +16,11 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
-/// How long the one who served our name before may take to go.
+/// The time to wait for a previous instance to release the IPC name.
 const NAME_PATIENCE: Duration = Duration::from_secs(5);
-/// What guests say may wait for the daemon; more has to wait for the network.
+/// The remote client events queued for the daemon before backpressure applies.
 const GUESTS_WAIT_MAX: usize = 16;
-/// How long what was said may take to be on its way when the daemon ends.
+/// The timeout for flushing each kind of outgoing message at exit.
 const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
 
 /// A running daemon.
@@ -41,7 +41,7 @@ pub struct Driver<C: Core, E> {
     exit: Option<ExitCode>,
 }
 
-/// What the system may tell us.
+/// The signals that a daemon handles.
 struct Signals {
     terminate: Signal,
     interrupt: Signal,
@@ -51,14 +51,14 @@ struct Signals {
     trap: Signal,
 }
 
-/// What a signal wants.
+/// The action that a signal requests.
 enum Told {
     End,
     Log {
         debug: bool,
     },
     ReopenLog,
-    /// The blackbox is written.
+    /// Dump the blackbox.
     Record,
 }
 
@@ -87,7 +87,7 @@ impl Signals {
 }
 
 impl<C: Core, E: Effects<C>> Driver<C, E> {
-    /// Listens and starts connecting.
+    /// Starts the IPC server, and begins connecting to the cluster and the other daemons.
     pub async fn start(
         guise: Guise,
         daemon: Daemon,
@@ -101,7 +101,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             ExitCode::FATAL
         };
         let signals =
-            Signals::listen().map_err(|error| fatal(format!("Cannot listen for signals: {error}")))?;
+            Signals::listen().map_err(|error| fatal(format!("Cannot install signal handlers: {error}")))?;
         let (mut server, clients) = Server::new(environment.server_options());
         for name in guise.ipc_names {
             listen(&mut server, name).await.map_err(|error| fatal(format!("Cannot start: {error}")))?;
@@ -137,7 +137,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
         })
     }
 
-    /// Runs to the end.
+    /// Runs until the core exits.
     pub async fn run(mut self) -> ExitCode {
         self.drain();
         loop {
@@ -149,7 +149,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
         }
     }
 
-    /// Waits for one thing and feeds it.
+    /// Waits for one input, and feeds it to the core.
     async fn step(&mut self) {
         let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
         let alarm = alarm.map(|instant| Instant::from_std(self.clock.moment(instant)));
@@ -166,7 +166,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             }
             event = self.group.next() => match from_cluster(event, &self.log) {
                 Some(input) => input,
-                // The next process would not get any further; pacemakerd takes this node out.
+                // A respawn would fail too; this code makes pacemakerd stop the node.
                 None => return self.exit = Some(ExitCode::FATAL),
             },
             told = self.signals.next() => match told {
@@ -187,7 +187,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
 
     fn drain(&mut self) {
         while let Some(output) = self.core.poll() {
-            // After its last word, a core may only finish what it began.
+            // After `Exit`, only effects and log messages are still executed.
             if self.exit.is_none() || matches!(output, Output::Effect { .. } | Output::Log { .. }) {
                 self.perform(output);
             }
@@ -223,7 +223,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     async fn end(mut self, code: ExitCode) -> ExitCode {
         let _ = timeout(FLUSH_PATIENCE, self.group.flush()).await;
         let _ = timeout(FLUSH_PATIENCE, self.services.flush()).await;
-        // Nobody listens any more: those who still talk must not wait for us.
+        // The core takes no more input, so connection tasks must not block on this channel.
         self.clients.close();
         self.server.close(FLUSH_PATIENCE).await;
         code
@@ -263,7 +263,7 @@ fn from_service<E>(service: messages::core::Service, event: ServiceEvent) -> Inp
     }
 }
 
-/// None if there is no cluster to be had.
+/// Converts a cluster event; `None` if the configuration prevents joining.
 fn from_cluster<E>(event: ClusterEvent, log: &Log) -> Option<Input<E>> {
     Some(match event {
         ClusterEvent::Joined { local } => Input::ClusterJoined { local },
@@ -272,7 +272,7 @@ fn from_cluster<E>(event: ClusterEvent, log: &Log) -> Option<Input<E>> {
         ClusterEvent::Membership(membership) => Input::Membership(membership),
         ClusterEvent::Message { from, message } => Input::ClusterMessage { from, message },
         ClusterEvent::Lost { reason } => {
-            log.write("shell", Level::Error, &format!("Lost the cluster: {reason}"));
+            log.write("shell", Level::Error, &format!("Lost connection to the cluster layer: {reason}"));
             Input::ClusterLost
         }
         ClusterEvent::Misconfigured { reason } => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a daemon is told by its environment: where things are, who it is, which Pacemaker it passes for.
+//! A daemon's settings from its environment: paths, node name, logging and compatibility level.
 
 use crate::{SyslogOptions, Traced};
 use ipc::{ClientOptions, ServerOptions};
@@ -8,29 +8,29 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Where a node's files are.
+/// The locations of a node's files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Paths {
-    /// The folder before all the others; empty on a real node.
+    /// The prefix of all other paths; empty on a real node.
     pub root: PathBuf,
     /// The CIB and its backups.
     pub cib: PathBuf,
     /// Saved scheduler inputs.
     pub pengine: PathBuf,
-    /// What lives as long as the daemons: process ids, agents' state.
+    /// Runtime state, such as PID files and agent state.
     pub run: PathBuf,
-    /// The folders of IPC connections.
+    /// The parent of the IPC connection directories.
     pub ipc: PathBuf,
-    /// The log, unless the environment names another.
+    /// The default log file.
     pub log: PathBuf,
-    /// Blackboxes.
+    /// Blackbox dumps.
     pub blackbox: PathBuf,
     /// Core files.
     pub cores: PathBuf,
 }
 
 impl Paths {
-    /// Pacemaker's own paths below `root`; an empty `root` means exactly Pacemaker's own.
+    /// Pacemaker's standard paths below `root`. An empty `root` leaves them unchanged.
     pub fn below(root: &Path) -> Paths {
         let under = |path: &str| {
             if root.as_os_str().is_empty() { Path::new("/").join(path) } else { root.join(path) }
@@ -48,28 +48,28 @@ impl Paths {
     }
 }
 
-/// Where the log goes and how much of it.
+/// Log destinations and verbosity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogOptions {
-    /// The file; `None` for none.
+    /// The log file; `None` disables it.
     pub file: Option<PathBuf>,
-    /// The file's mode if it is new.
+    /// The permissions of a newly created log file; `None` means 0660.
     pub mode: Option<u32>,
-    /// Also to the system's log.
+    /// The syslog settings; `None` disables syslog.
     pub syslog: Option<SyslogOptions>,
-    /// Also to the standard error.
+    /// Whether to also log to stderr.
     pub stderr: bool,
-    /// Also what is only for finding faults.
+    /// Whether to log debug messages.
     pub debug: bool,
-    /// Of that, these in any case.
+    /// The debug messages to log even without `debug`.
     pub traced: Traced,
-    /// The folder for blackboxes; `None` for none.
+    /// The directory for blackbox dumps; `None` disables them.
     pub blackbox: Option<PathBuf>,
-    /// The blackbox is on from the beginning.
+    /// Whether the blackbox is enabled at start.
     pub records: bool,
 }
 
-/// The clock that cores are told the time from.
+/// The source of the timestamps that cores receive.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     origin: std::time::Instant,
@@ -82,7 +82,7 @@ impl Default for Clock {
 }
 
 impl Clock {
-    /// The time now, on both clocks, and the processor time this process has used in user mode.
+    /// Reads the monotonic clock, the wall clock and the process's user CPU time.
     pub fn now(&self) -> Now {
         Now {
             instant: Instant::since_origin(self.origin.elapsed()),
@@ -91,7 +91,7 @@ impl Clock {
         }
     }
 
-    /// The moment an [`Instant`] of this clock is.
+    /// Converts an [`Instant`] of this clock to the standard library's type.
     pub fn moment(&self, instant: Instant) -> std::time::Instant {
         self.origin + instant.elapsed()
     }
@@ -110,10 +110,10 @@ fn cpu_time() -> Duration {
         + Duration::from_micros(u64::try_from(spent.tv_usec()).unwrap_or(0))
 }
 
-/// Everything a daemon is told by its environment.
+/// A daemon's settings from its environment variables and its host.
 #[derive(Clone, Debug)]
 pub struct Environment {
-    /// Where things are (`SYSTOLE_ROOT`).
+    /// The node's paths, below `SYSTOLE_ROOT`.
     pub paths: Paths,
     /// The compatibility level at start: by `SYSTOLE_PROFILE`, the CIB on disk, or the distribution.
     pub level: CompatLevel,
@@ -121,30 +121,29 @@ pub struct Environment {
     pub pin: compat::Pin,
     /// The host's files below [`Paths::root`].
     pub host: compat::Host,
-    /// This node's name (`SYSTOLE_NODE`), if the environment says.
+    /// The node name from `SYSTOLE_NODE`, if set.
     pub node_name: Option<String>,
-    /// Put before IPC names (`SYSTOLE_IPC_PREFIX`).
+    /// The prefix of IPC names (`SYSTOLE_IPC_PREFIX`).
     pub ipc_prefix: String,
     /// The cluster's address (`SYSTOLE_CLUSTER`), such as `local:/path/to/socket`.
     pub cluster: Option<String>,
-    /// Where OCF agents are looked for (`OCF_ROOT`).
+    /// The root directory of OCF agents (`OCF_ROOT`).
     pub ocf_root: PathBuf,
-    /// Where fence agents are looked for, in order (`SYSTOLE_FENCE_PATH`, then `/usr/sbin`).
+    /// The search path for fence agents (`SYSTOLE_FENCE_PATH`, then `/usr/sbin`).
     pub fence_path: Vec<PathBuf>,
     /// The log (`PCMK_logfile`, `PCMK_logfile_mode`, `PCMK_logfacility`, `PCMK_logpriority`, `PCMK_stderr`, `PCMK_debug`,
     /// `PCMK_trace_...`, `PCMK_blackbox`).
     pub log: LogOptions,
-    /// The daemon was started again after its end (`PCMK_respawned`).
+    /// Whether the daemon was restarted after an exit (`PCMK_respawned`).
     pub respawned: bool,
-    /// Pacemakerd has started it (`PCMK_mcp`).
+    /// Whether pacemakerd started the daemon (`PCMK_mcp`).
     pub is_subdaemon: bool,
-    /// The clock.
     pub clock: Clock,
 }
 
 impl Environment {
-    /// Reads it all. `program` (such as `pacemaker-based`) is for settings that name daemons. What cannot be
-    /// understood is as if it was not there.
+    /// Reads the environment, ignoring invalid values. `program` (such as `pacemaker-based`) is matched against
+    /// settings that list daemons.
     pub fn load(program: &str) -> Environment {
         Environment::from_lookup(program, |name| env::var(name).ok().filter(|value| !value.is_empty()))
     }
@@ -183,7 +182,7 @@ impl Environment {
             log: LogOptions {
                 file: log_file,
                 mode: pcmk("logfile_mode").and_then(|mode| u32::from_str_radix(&mode, 8).ok()),
-                // A node in a folder has its log there, and only there unless somebody wants it otherwise.
+                // A node below `SYSTOLE_ROOT` uses syslog only if a facility is set.
                 syslog: (is_machine || pcmk("logfacility").is_some())
                     .then(|| {
                         SyslogOptions::read(pcmk("logfacility").as_deref(), pcmk("logpriority").as_deref())
@@ -215,12 +214,12 @@ impl Environment {
         }
     }
 
-    /// How this daemon connects to others.
+    /// The IPC options for connecting to other daemons.
     pub fn client_options(&self) -> ClientOptions {
         ClientOptions { name_prefix: self.ipc_prefix.clone(), ..ClientOptions::default() }
     }
 
-    /// How this daemon listens.
+    /// The IPC options for this daemon's server.
     pub fn server_options(&self) -> ServerOptions {
         ServerOptions {
             name_prefix: self.ipc_prefix.clone(),
@@ -229,12 +228,11 @@ impl Environment {
         }
     }
 
-    /// The time now.
     pub fn now(&self) -> Now {
         self.clock.now()
     }
 
-    /// This node's name: as the environment says, else the machine's.
+    /// The node name from `SYSTOLE_NODE`, or else the host name.
     pub fn local_node_name(&self) -> String {
         let machine = || nix::unistd::gethostname().ok().map(|name| name.to_string_lossy().into_owned());
         self.node_name.clone().or_else(machine).unwrap_or_else(|| "localhost".to_owned())

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemon's place in the cluster: joining its group, with patience, and then what happens there.
+//! Joins the daemon's cluster group, retrying while the cluster layer starts, and relays its events.
 
 use crate::Environment;
 use cluster::{Address, AddressError, Cluster, ClusterEvent, JoinError};
@@ -8,20 +8,18 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use xml::Element;
 
-/// How long the cluster layer may take to come up.
+/// The time to wait for the cluster layer to start.
 const JOIN_PATIENCE: Duration = Duration::from_secs(30);
-/// The pause between tries.
+/// The delay between attempts.
 const JOIN_PAUSE: Duration = Duration::from_millis(200);
 
-/// A daemon's place in the cluster.
+/// The state of a daemon's connection to the cluster layer.
 pub enum Group {
-    /// It has none.
+    /// The daemon does not use the cluster layer.
     Alone,
-    /// It is joining.
     Joining(JoinHandle<Result<Box<dyn Cluster>, JoinError>>),
-    /// It is in.
     Joined(Box<dyn Cluster>),
-    /// It was in, or could not get in; that has been told.
+    /// Joining failed or the connection was lost, and this has been reported.
     Lost,
 }
 
@@ -33,7 +31,7 @@ impl Group {
         Group::Joining(tokio::spawn(join(address, node, group)))
     }
 
-    /// Waits for what happens next; for ever if there is no cluster. Nothing is lost if the future is dropped.
+    /// Waits for the next event; never completes without a cluster. Cancel-safe.
     pub async fn next(&mut self) -> ClusterEvent {
         loop {
             let lost = match self {
@@ -60,7 +58,7 @@ impl Group {
         }
     }
 
-    /// Says something to one node or to all; the problem if it cannot be said.
+    /// Queues a message for one node, or for all if `to` is `None`.
     pub fn send(&mut self, to: Option<&Arc<str>>, message: &Element) -> Result<(), String> {
         match self {
             Group::Joined(cluster) => {
@@ -72,7 +70,7 @@ impl Group {
         }
     }
 
-    /// Waits until everything said is on its way.
+    /// Waits until all queued messages have been sent.
     pub async fn flush(&mut self) {
         if let Group::Joined(cluster) = self {
             cluster.flush().await;

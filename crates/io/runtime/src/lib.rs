@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The loop that drives a daemon's core: its IPC servers, its connections to other daemons, the cluster, one timer,
-//! signals and the log.
+//! The event loop that drives a daemon's core: its IPC server, connections to other daemons, cluster group, timer,
+//! signals and log.
 //!
-//! Decides nothing about the cluster: it waits for one thing, feeds it to the core, does what the core says. Given: a
-//! core, and how to do what only that daemon does ([`Effects`]). Leaves to others: every decision (the cores).
+//! The loop makes no cluster decisions. It feeds inputs to the core and executes the outputs, passing
+//! daemon-specific ones to an implementation of [`Effects`].
 
 mod command_line;
 mod core_clock;

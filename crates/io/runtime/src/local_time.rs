@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How this machine's clocks on the wall go, for cores, which never read the time zone.
+//! Reads the system's time zone on behalf of the cores.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-/// So many changes of the clocks are known ahead: those of some ten years, where they are changed twice a year.
+/// The number of future offset changes to load: about ten years of daylight saving time.
 const CHANGES: usize = 20;
 
-/// The offsets from UTC that hold here from now on: from which moment (seconds since the epoch), and how many seconds. A new
-/// time zone is heard of when the daemon is started again.
+/// Returns the current and upcoming UTC offsets, as pairs of start (Unix time) and offset in seconds. A change of
+/// time zone takes effect when the daemon restarts.
 pub fn utc_offsets() -> Vec<(i64, i32)> {
     let (zone, now) = (TimeZone::system(), Timestamp::now());
     let first = (now.as_second(), zone.to_offset(now).seconds());

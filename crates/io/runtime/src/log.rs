@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The log, in the very form of Pacemaker's: other people's tools look for its lines.
+//! The detail log, in Pacemaker's exact format because third-party tools parse it.
 //!
 //! `Nov 22 00:40:07.237 node pacemaker-based     [32616] (core) <TAB>info: what happened | details`
 
@@ -18,12 +18,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
-/// For the group that all daemons are in.
+/// The default log file mode, writable by the daemons' group.
 const FILE_MODE: u32 = 0o660;
-/// The longest line, in bytes; the rest is cut off, as Pacemaker does.
+/// Longer lines are truncated, as in Pacemaker.
 const LINE_BYTES_MAX: usize = 800;
 
-/// Where a daemon's lines go. Cheap to clone.
+/// A daemon's logger. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Log(Arc<Inner>);
 
@@ -38,22 +38,22 @@ struct Inner {
     stderr: bool,
     debug: AtomicBool,
     traced: Traced,
-    /// The last messages, and how the files begin that they are written to.
+    /// The path prefix for blackbox dumps, and the recent messages.
     blackbox: Option<(PathBuf, Mutex<Recorder>)>,
     records: AtomicBool,
 }
 
-/// Why a blackbox is written.
+/// The trigger of a blackbox dump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// Somebody wants it.
+    /// An explicit request (SIGTRAP).
     Asked,
-    /// Something has gone wrong.
+    /// A critical message.
     Problem,
 }
 
 impl Log {
-    /// Opens it. If the file cannot be opened, says so and writes to the standard error.
+    /// Opens the log. If the file cannot be opened, warns and falls back to stderr.
     pub fn open(options: &LogOptions, node: &str, program: &'static str) -> Log {
         let mode = options.mode.unwrap_or(FILE_MODE);
         let file = options.file.as_deref().map(|path| (path, open_file(path, mode)));
@@ -86,13 +86,13 @@ impl Log {
         log
     }
 
-    /// Makes it the place where the libraries' lines of this process go, too. Only the first of a process does.
+    /// Routes the process's `tracing` events to this log. Only the first call in a process has an effect.
     pub fn adopt_libraries(&self) {
         let subscriber = tracing_subscriber::registry().with(Libraries(self.clone()));
         let _ = tracing::subscriber::set_global_default(subscriber);
     }
 
-    /// Goes on in the file that has the name now: the old one was put away.
+    /// Reopens the log file after rotation.
     pub fn reopen(&self) {
         let (Some(path), Some(file)) = (&self.0.path, &self.0.file) else { return };
         match open_file(path, self.0.mode) {
@@ -103,7 +103,7 @@ impl Log {
         }
     }
 
-    /// Turns the lines that are only for finding faults on or off.
+    /// Enables or disables debug messages.
     pub fn set_debug(&self, debug: bool) {
         self.0.debug.store(debug, Ordering::Relaxed);
     }
@@ -113,17 +113,14 @@ impl Log {
         self.0.records.store(records, Ordering::Relaxed);
     }
 
-    /// Writes the last messages to a file, if they were kept; says so in the log. If they were not, they are from now on.
+    /// Dumps the blackbox, and logs the file's path. If the blackbox is off, an explicit request enables it
+    /// instead.
     pub fn write_blackbox(&self, reason: Reason) {
         let Some((prefix, recorder)) = &self.0.blackbox else { return };
         if !self.0.records.load(Ordering::Relaxed) {
             if reason == Reason::Asked {
                 self.set_recording(true);
-                self.write(
-                    "shell",
-                    Level::Notice,
-                    "The blackbox is on from now on; the next SIGTRAP writes it",
-                );
+                self.write("shell", Level::Notice, "Blackbox enabled; send SIGTRAP again to dump it");
             }
             return;
         }
@@ -137,7 +134,7 @@ impl Log {
         match written {
             Ok(Some(path)) => {
                 let text =
-                    format!("{why}, please see {} for contents | qb-blackbox reads it", path.display());
+                    format!("{why}, please see {} for contents | read it with qb-blackbox", path.display());
                 self.write("shell", Level::Notice, &text);
             }
             Ok(None) => {}
@@ -148,7 +145,7 @@ impl Log {
         }
     }
 
-    /// Writes a line (or several, if there are line feeds). `origin` is what Pacemaker has the function's name for.
+    /// Logs each line of `text`. `origin` takes the place of Pacemaker's function name.
     pub fn write(&self, origin: &str, level: Level, text: &str) {
         if let Some((_, recorder)) = &self.0.blackbox
             && self.0.records.load(Ordering::Relaxed)
@@ -211,7 +208,7 @@ fn word(level: Level) -> &'static str {
     }
 }
 
-/// What the libraries say.
+/// Forwards `tracing` events to the log.
 struct Libraries(Log);
 
 impl<S: tracing::Subscriber> Layer<S> for Libraries {

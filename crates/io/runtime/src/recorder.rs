@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The blackbox: the last messages of a daemon, all severities, kept in memory and written to a file when something has gone
-//! wrong or somebody asks.
+//! The blackbox: an in-memory buffer of a daemon's recent messages at all levels, dumped on request or after a
+//! critical error.
 //!
-//! Files are those that `qb-blackbox` reads: a dump of libqb's ring buffer (`ringbuffer.c`) with libqb's records in it
-//! (`log_blackbox.c`), as of libqb 2.0.
+//! Files are those that `qb-blackbox` reads: a dump of libqb's ring buffer (`ringbuffer.c`) with libqb's records in
+//! it (`log_blackbox.c`), as of libqb 2.0.
 
 use crate::syslog::severity;
 use messages::core::Level;
@@ -14,32 +14,32 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The oldest messages give way to new ones beyond this.
+/// The buffer size. The oldest messages are dropped beyond it.
 const BYTES_MAX: usize = 4 << 20;
-/// libqb reads no longer messages (`QB_LOG_MAX_LEN`, less the format and the ends of two texts).
+/// The longest message that libqb reads: `QB_LOG_MAX_LEN` minus the format string and two NULs.
 const TEXT_MAX: usize = 512 - 4;
-/// Names are short; a record has to fit into twice `QB_LOG_MAX_LEN`.
+/// Limits the origin, because a record must fit into twice `QB_LOG_MAX_LEN`.
 const ORIGIN_MAX: usize = 64;
-/// Before the ring buffer, where records have times with nanoseconds.
+/// The file header of the format with nanosecond timestamps.
 const HEADER: [u32; 5] = [0, 0xCCBB_CCBB, 0xBBCC_BBCC, 2, 0];
-/// Before each record, after its size.
+/// The magic number between each record's size and its data.
 const CHUNK: u32 = 0xA1A1_A1A1;
 /// libqb's buffers are whole pages.
 const PAGE_WORDS: usize = 1024;
 
-/// The last messages.
+/// A bounded buffer of recent log messages.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
-    /// As they go into the file.
+    /// The records, already in the file format.
     records: VecDeque<Vec<u8>>,
     bytes: usize,
-    /// How many files were written.
+    /// The number of dumps so far.
     files: u32,
     last: Option<Duration>,
 }
 
 impl Recorder {
-    /// Keeps a message. `at` is the time since 1970.
+    /// Records a message. `at` is the time since the Unix epoch.
     pub fn keep(&mut self, at: Duration, origin: &str, level: Level, text: &str) {
         for line in text.lines() {
             let record = record(at, origin, level, line);
@@ -53,8 +53,8 @@ impl Recorder {
         }
     }
 
-    /// Writes all of them to a new file, `PREFIX.1` and so on, and begins anew; says which. Not more than once a second,
-    /// unless somebody has asked for it.
+    /// Writes the buffer to the next `PREFIX.N`, clears it, and returns the path. Unless `asked`, does nothing and
+    /// returns `None` within a second of the last dump.
     pub fn write(&mut self, prefix: &Path, at: Duration, asked: bool) -> io::Result<Option<PathBuf>> {
         if !asked && self.last.is_some_and(|last| at.abs_diff(last) < Duration::from_secs(1)) {
             return Ok(None);
@@ -64,7 +64,7 @@ impl Recorder {
         let mut path = prefix.as_os_str().to_owned();
         path.push(format!(".{}", self.files));
         let path = PathBuf::from(path);
-        // What is in there may be secret.
+        // The messages may contain secrets.
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
         file.and_then(|mut file| file.write_all(&self.dump()))?;
         self.records.clear();
@@ -81,7 +81,7 @@ impl Recorder {
             words.resize(words.len().next_multiple_of(4), 0);
         }
         let end = words.len() / 4;
-        // A buffer that is full to the last word would pass for an empty one.
+        // A completely full ring would be read as empty.
         let count = (end + 1).next_multiple_of(PAGE_WORDS);
         words.resize(count * 4, 0);
         let (count, written, read, version) = (size(count), size(end), 0, 1);
@@ -91,12 +91,12 @@ impl Recorder {
     }
 }
 
-/// No buffer is so large that this would be cut.
+/// Converts a length. No buffer is large enough to saturate.
 fn size(length: usize) -> u32 {
     u32::try_from(length).unwrap_or(u32::MAX)
 }
 
-/// Line and tags (which libqb has from the C source), severity, who, when, and a format with what belongs into it.
+/// Encodes a record: source line and tags (both zero), severity, origin, timestamp, format string and argument.
 fn record(at: Duration, origin: &str, level: Level, text: &str) -> Vec<u8> {
     let (origin, text) = (cut(origin, ORIGIN_MAX), cut(text, TEXT_MAX));
     let mut record = vec![0; 8];
@@ -107,7 +107,7 @@ fn record(at: Duration, origin: &str, level: Level, text: &str) -> Vec<u8> {
     record.extend(u64::from(at.subsec_nanos()).to_ne_bytes());
     record.extend(size(3 + text.len() + 1).to_ne_bytes());
     record.extend(b"%s\0");
-    // A text ends at the first such byte.
+    // An embedded NUL would end the string.
     record.extend(text.bytes().map(|byte| if byte == 0 { b'?' } else { byte }).chain([0]));
     record
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a daemon's `main` calls.
+//! The entry point for a daemon's `main`.
 
 use crate::Environment;
 use crate::driver::Driver;
@@ -10,42 +10,41 @@ use model::ExitCode;
 use tokio::sync::mpsc;
 use xml::Element;
 
-/// Which daemon it is, and what it needs.
+/// A daemon and the connections that it needs.
 #[derive(Clone, Copy, Debug)]
 pub struct Daemon {
-    /// What it serves.
     pub service: Service,
-    /// The daemons it is a client of.
+    /// The daemons to connect to.
     pub clients_of: &'static [Service],
-    /// Whether it talks with its like on other nodes.
+    /// Whether to join the daemon's cluster group.
     pub cluster: bool,
 }
 
 impl Daemon {
-    /// A daemon among its like.
+    /// The standard connections of a daemon on a cluster node.
     pub const fn of(service: Service) -> Daemon {
         Daemon { service, clients_of: service.clients_of(), cluster: service.group().is_some() }
     }
 
-    /// The same without the others, if it is told to stand alone.
+    /// Drops the connections to other local daemons if `stands_alone` is true.
     pub fn alone(self, stands_alone: bool) -> Daemon {
         if stands_alone { Daemon { clients_of: &[], ..self } } else { self }
     }
 }
 
-/// What a daemon goes by.
+/// The names under which a daemon runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Guise {
-    /// The file name of its program.
+    /// The executable's name.
     pub program: &'static str,
-    /// What the log calls it.
+    /// The daemon's description in log messages.
     pub description: &'static str,
-    /// The names of its sockets.
+    /// The IPC names to listen on.
     pub ipc_names: &'static [&'static str],
 }
 
 impl Guise {
-    /// As on any cluster node.
+    /// The standard names on a cluster node.
     const fn of(service: Service) -> Guise {
         Guise {
             program: service.program(),
@@ -55,31 +54,31 @@ impl Guise {
     }
 }
 
-/// How to do what only one daemon does.
+/// Executes a daemon's own effects.
 ///
-/// Called inside a current-thread Tokio runtime with a local task set: [`tokio::spawn`] and [`tokio::task::spawn_local`]
-/// work, blocking does not (use [`tokio::task::spawn_blocking`]).
+/// Called inside a current-thread Tokio runtime with a local task set: [`tokio::spawn`] and
+/// [`tokio::task::spawn_local`] work, blocking does not (use [`tokio::task::spawn_blocking`]).
 pub trait Effects<C: Core> {
-    /// Starts an effect. Must not block; what becomes of it is sent to `outcomes`, now or later.
+    /// Starts an effect without blocking. Results go to `outcomes`, immediately or later.
     fn start(&mut self, id: EffectId, effect: C::Effect, outcomes: &Outcomes<C::Event>);
 
-    /// Called once, before anything else. Clients may also come by another way than this machine's sockets: `guests` is told of them
-    /// as of others. Their numbers begin with [`FIRST_GUEST`].
+    /// Called once, before any other method. A daemon with remote clients sends their events to `guests`, using
+    /// client IDs from [`FIRST_GUEST`] up.
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
         drop(guests);
     }
 
-    /// Says something to such a client.
+    /// Sends a message to a remote client.
     fn tell_guest(&mut self, _guest: ClientId, _message: Element) {}
 
-    /// Hangs up on such a client.
+    /// Disconnects a remote client.
     fn dismiss_guest(&mut self, _guest: ClientId) {}
 }
 
-/// The first number of clients that do not come by this machine's sockets.
+/// The lowest ID of remote clients. Local IPC clients have smaller ones.
 pub const FIRST_GUEST: u64 = 1 << 62;
 
-/// Where the outcomes of effects go. Cheap to clone.
+/// The channel that returns effect results to the core. Cheap to clone.
 #[derive(Debug)]
 pub struct Outcomes<E>(pub(crate) mpsc::UnboundedSender<(EffectId, E)>);
 
@@ -90,13 +89,13 @@ impl<E> Clone for Outcomes<E> {
 }
 
 impl<E> Outcomes<E> {
-    /// Tells the core. After the daemon's end, nobody listens.
+    /// Sends a result to the core. It is discarded if the daemon has exited.
     pub fn send(&self, id: EffectId, event: E) {
         let _ = self.0.send((id, event));
     }
 }
 
-/// Runs a daemon to its end, and says what its process should exit with.
+/// Runs a daemon, and returns its exit code.
 pub fn run<C: Core, E: Effects<C>>(
     daemon: Daemon,
     environment: &Environment,
@@ -106,7 +105,7 @@ pub fn run<C: Core, E: Effects<C>>(
     run_as(Guise::of(daemon.service), daemon, environment, core, effects)
 }
 
-/// The same for one that is not called as it usually is.
+/// Runs a daemon under non-standard names, and returns its exit code.
 pub fn run_as<C: Core, E: Effects<C>>(
     guise: Guise,
     daemon: Daemon,
@@ -116,7 +115,7 @@ pub fn run_as<C: Core, E: Effects<C>>(
 ) -> ExitCode {
     let program = guise.program;
     if environment.is_subdaemon {
-        // So that what ends pacemakerd's terminal does not end this. It fails only where it is done already.
+        // Detach from pacemakerd's terminal. This fails only if the process already leads its group.
         let _ = nix::unistd::setsid();
     }
     raise_file_limit();
@@ -140,36 +139,36 @@ pub fn run_as<C: Core, E: Effects<C>>(
         }
     }));
     drop(tasks);
-    // An effect that still blocks must not keep the process.
+    // A blocked effect must not delay the exit.
     runtime.shutdown_background();
     let status = format!("with status {} ({})", code.value(), code.as_str());
     log.write("shell", Level::Info, &format!("Exiting {program} | {status}"));
     code
 }
 
-/// A mistake of ours leaves a trace that those who mend it can use.
+/// Installs a panic hook that writes to the log, for bug reports.
 fn tell_of_panics(log: &Log) {
     let (log, usual) = (log.clone(), std::panic::take_hook());
     std::panic::set_hook(Box::new(move |panic| {
-        log.write("shell", Level::Critical, &format!("This should not happen: {panic}"));
+        log.write("shell", Level::Critical, &format!("Internal error (bug): {panic}"));
         usual(panic);
     }));
 }
 
-/// Every client needs several descriptors; the usual limit is for programs with few. Not raised to the last: agents that
-/// inherit it may go through all there could be.
+/// Raises the open file limit, because each client needs several descriptors. It stays moderate because agents
+/// inherit it, and may iterate over all possible descriptors.
 fn raise_file_limit() {
     use nix::sys::resource::{Resource, getrlimit, setrlimit};
     const WANTED: u64 = 8192;
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE)
         && soft < WANTED.min(hard)
     {
-        // Without it, fewer clients can be served.
+        // A failure only reduces the number of clients that can be served.
         let _ = setrlimit(Resource::RLIMIT_NOFILE, WANTED.min(hard), hard);
     }
 }
 
-/// What Pacemaker's log calls a daemon.
+/// A daemon's description in Pacemaker's log messages.
 const fn description(service: Service) -> &'static str {
     match service {
         Service::Pacemakerd => "daemon",

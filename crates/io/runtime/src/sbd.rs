@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether SBD watches over this node, and what its settings mean for Pacemaker's daemons.
+//! Detects the local SBD, and reads the SBD settings that affect the daemons.
 
 use crate::Paths;
 use compat::{Host, RunningSbd, SbdFiles};
@@ -52,8 +52,8 @@ pub fn state_by_settings(setting: impl Fn(&str) -> String) -> SbdState {
     }
 }
 
-/// Whether Pacemaker and SBD start and stop in step (`SBD_SYNC_RESOURCE_STARTUP`). Debian's SBD expects that unless told
-/// otherwise, and would end the machine if Pacemaker just disappeared.
+/// Whether Pacemaker and SBD synchronize their start and stop (`SBD_SYNC_RESOURCE_STARTUP`). Defaults to true, like
+/// Debian's SBD, which resets the host if Pacemaker exits without the handshake.
 pub fn syncs_startup() -> bool {
     let text = std::env::var("SBD_SYNC_RESOURCE_STARTUP").unwrap_or_default();
     model::parse_bool(text.trim()).unwrap_or(true)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemons this one is a client of: connected as long as they are there, connected again when they are back.
+//! Client connections to the other local daemons, with automatic reconnection.
 
 use ipc::{Client, ClientEvent, ClientOptions, ConnectError};
 use messages::core::Service;
@@ -8,29 +8,29 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// The first pause before another try to connect; doubled with every one, up to the last.
+/// The initial reconnect backoff, which doubles up to [`PAUSE_LAST`].
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 const PAUSE_LAST: Duration = Duration::from_secs(1);
-/// What may wait for the core before a daemon has to.
+/// The events queued for the core before backpressure applies.
 const HAPPENINGS_MAX: usize = 64;
 
-/// What happens with a daemon this one is a client of.
+/// An event on the connection to another daemon.
 #[derive(Debug)]
 pub enum ServiceEvent {
-    /// It can be talked to.
+    /// The connection is established.
     Up,
-    /// It cannot be talked to any more.
+    /// The connection is lost.
     Down,
-    /// It answers a call.
+    /// The response to a call.
     Response { call: i32, message: Element },
-    /// It says something else.
+    /// A notification or an asynchronous reply.
     Event(Element),
 }
 
 #[derive(Debug)]
 enum Command {
     Call {
-        /// Which of the connections, in order, it is meant for: what was said to one is not repeated to the next.
+        /// The connection generation, so that a stale request is not sent after a reconnect.
         connection: u64,
         call: i32,
         respond: bool,
@@ -42,12 +42,12 @@ enum Command {
 #[derive(Debug)]
 struct Link {
     commands: mpsc::UnboundedSender<Command>,
-    /// The connections the core has been told of.
+    /// The last connection generation reported to the core.
     connection: u64,
     up: bool,
 }
 
-/// All of them.
+/// The connections to all daemons that this one uses.
 #[derive(Debug)]
 pub struct Services {
     links: BTreeMap<Service, Link>,
@@ -66,7 +66,7 @@ impl Services {
         Services { links: services.iter().map(link).collect(), happenings }
     }
 
-    /// Waits for what happens next; for ever if there is none. Nothing is lost if the future is dropped.
+    /// Waits for the next event; never completes if there are no services. Cancel-safe.
     pub async fn next(&mut self) -> (Service, ServiceEvent) {
         let Some((service, event)) = self.happenings.recv().await else {
             return std::future::pending().await;
@@ -84,14 +84,14 @@ impl Services {
         (service, event)
     }
 
-    /// Says something. Lost if the core knows that the daemon is down; or does not know it yet.
+    /// Queues a request. It is dropped if the daemon is down, even if the core does not know that yet.
     pub fn call(&mut self, service: Service, call: i32, respond: bool, message: Element) {
         if let Some(link) = self.links.get(&service).filter(|link| link.up) {
             let _ = link.commands.send(Command::Call { connection: link.connection, call, respond, message });
         }
     }
 
-    /// Waits until everything said is on its way.
+    /// Waits until all queued requests have been sent.
     pub async fn flush(&mut self) {
         for link in self.links.values().filter(|link| link.up) {
             let (done, is_done) = oneshot::channel();
@@ -127,7 +127,7 @@ async fn keep_connected(
         loop {
             tokio::select! {
                 () = &mut retry => break,
-                // There is nobody to say it to.
+                // Requests are dropped while disconnected.
                 command = commands.recv() => if command.is_none() { return },
             }
         }
@@ -135,7 +135,8 @@ async fn keep_connected(
     }
 }
 
-/// That a daemon is not up yet is nothing to speak of; anything else is, once.
+/// Logs a connection error: at debug level if the daemon is not running yet, otherwise as a warning, without
+/// repeats.
 fn complain(service: Service, error: &ConnectError, last: &mut String) {
     let text = error.to_string();
     match error {
@@ -146,7 +147,7 @@ fn complain(service: Service, error: &ConnectError, last: &mut String) {
     *last = text;
 }
 
-/// Talks until the daemon is gone; `None` if nobody listens to us any more.
+/// Relays messages until the connection closes. Returns `None` if the event loop has exited.
 async fn talk(
     service: Service,
     mut client: Client,
@@ -163,7 +164,7 @@ async fn talk(
                         continue;
                     }
                     if let Err(error) = client.send_numbered(call, respond, &message).await {
-                        tracing::warn!("Could not talk to {}: {error}", service.program());
+                        tracing::warn!("Could not send a request to {}: {error}", service.program());
                         break;
                     }
                 }

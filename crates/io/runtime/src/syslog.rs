@@ -1,33 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The system's log, where administrators look first: what is important enough, without the details.
+//! Sends messages of sufficient severity to syslog, without their debugging details.
 //!
-//! Lines go to `/dev/log` as syslog(3) writes them; journald listens there, too. Where nobody does, nothing is said.
+//! Lines go to `/dev/log` in the format of syslog(3), which journald also accepts. They are dropped if nothing
+//! listens there.
 
 use messages::core::Level;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 
-/// Where the system's log is reached.
 const SOCKET: &str = "/dev/log";
 
-/// What goes there (`PCMK_logfacility`, `PCMK_logpriority`).
+/// The syslog settings (`PCMK_logfacility`, `PCMK_logpriority`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SyslogOptions {
     /// The number of the facility, see syslog(3).
     pub facility: u8,
-    /// The number of the least important severity.
+    /// The number of the least severe level that is logged.
     pub severity: u8,
 }
 
 impl Default for SyslogOptions {
-    /// What daemons say that is worth a notice.
+    /// Facility `daemon` and priority `notice`.
     fn default() -> SyslogOptions {
         SyslogOptions { facility: 3, severity: severity(Level::Notice) }
     }
 }
 
 impl SyslogOptions {
-    /// From the environment's words. `None` if nothing is to go there; words without a meaning are as if they were not there.
+    /// Parses facility and priority names, using the defaults for unknown ones. Returns `None` if syslog is
+    /// disabled.
     pub fn read(facility: Option<&str>, priority: Option<&str>) -> Option<SyslogOptions> {
         const FACILITIES: [&str; 24] = [
             "kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp", "cron", "authpriv",
@@ -51,7 +52,7 @@ impl SyslogOptions {
     }
 }
 
-/// A daemon's way there.
+/// A socket for sending to syslog.
 #[derive(Debug)]
 pub struct Syslog {
     options: SyslogOptions,
@@ -59,15 +60,15 @@ pub struct Syslog {
 }
 
 impl Syslog {
-    /// `None` if no socket can be had.
+    /// Returns `None` if the socket cannot be created.
     pub fn open(options: SyslogOptions) -> Option<Syslog> {
         let socket = UnixDatagram::unbound().ok()?;
-        // A log that is busy must not hold up a cluster.
+        // A slow syslog daemon must not block the cluster.
         socket.set_nonblocking(true).ok()?;
         Some(Syslog { options, socket })
     }
 
-    /// Says a line, if it is important enough.
+    /// Sends a line, unless its level is filtered out.
     pub fn write(&self, program: &str, level: Level, word: &str, line: &str) {
         if severity(level) > self.options.severity {
             return;
@@ -78,13 +79,13 @@ impl Syslog {
 
     fn line(&self, program: &str, level: Level, word: &str, line: &str) -> String {
         let priority = u16::from(self.options.facility) * 8 + u16::from(severity(level));
-        // What comes behind is for finding faults.
+        // Omit the debugging details.
         let text = line.split(" | ").next().unwrap_or(line);
         format!("<{priority}>{program}[{}]:  {word}: {text}", std::process::id())
     }
 }
 
-/// Its number, see syslog(3).
+/// A level's number in syslog(3).
 pub(crate) const fn severity(level: Level) -> u8 {
     match level {
         Level::Critical => 2,

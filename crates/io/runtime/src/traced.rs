@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which messages for finding faults are written although the others are not (`PCMK_trace_functions`, `..._files`,
-//! `..._formats`, `..._tags`).
+//! Selects debug messages to log while debugging is off (`PCMK_trace_functions`, `..._files`, `..._formats`,
+//! `..._tags`).
 
-/// What they are known by.
+/// Filters for debug messages. A message is logged if any filter matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Traced {
-    /// Where they come from: what the log has in parentheses. In Pacemaker these are functions, and files of its source.
+    /// Origins, as shown in parentheses in the log. They replace Pacemaker's function and source file names.
     pub origins: Vec<String>,
-    /// What they say: texts, with `%s` and the like for what may be anything.
+    /// Message patterns, in which `%s` and other `printf` specifiers are wildcards.
     pub formats: Vec<String>,
-    /// What they are about: words, such as the names of resources.
+    /// Whole words to match, such as resource IDs.
     pub tags: Vec<String>,
 }
 
 impl Traced {
-    /// From lists with commas.
+    /// Parses comma-separated lists.
     pub fn read(
         functions: Option<String>,
         files: Option<String>,
@@ -30,7 +30,7 @@ impl Traced {
         Traced { origins, formats: list(formats), tags: list(tags) }
     }
 
-    /// Whether a message is one of them.
+    /// Whether a message matches any filter.
     pub fn has(&self, origin: &str, text: &str) -> bool {
         let is_part_of_a_name = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
         self.origins.iter().any(|wanted| wanted == origin)
@@ -42,11 +42,11 @@ impl Traced {
     }
 }
 
-/// Whether all that a format says stands in a text, in that order.
+/// Whether the text contains the format's literal parts in order.
 fn fits(format: &str, text: &str) -> bool {
     let mut rest = text;
     let mut parts = format.split('%');
-    // What follows a '%' up to its letter says how something is written.
+    // Skip each specifier, from its '%' to its conversion letter.
     let first = parts.next().unwrap_or_default();
     let others = parts.map(|part| {
         let letter = part.find(|c: char| c.is_ascii_alphabetic() && !matches!(c, 'l' | 'z' | 'h'));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whole daemons in threads of this process: clients, other daemons, the cluster, effects, timers, the end.
+//! Runs whole daemons in threads, to test clients, other daemons, the cluster, effects, timers and exit.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use cluster::local::{Hub, HubOptions};
@@ -13,7 +13,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 use xml::Element;
 
-/// Does what clients tell it, and tells the one who said `watch` what happens.
+/// A core that executes its clients' commands, and reports its inputs to the client that sent `watch`.
 #[derive(Default)]
 struct Puppet {
     outputs: VecDeque<Output<&'static str>>,
