@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Transient node attributes with a meaning of their own.
+//! Transient node attributes with special meaning.
 
 /// The XML attribute with which the attribute writer of Pacemaker up to 2.1.6 marks a value for deletion.
 pub const DELETE_MARKER: &str = "__delete__";

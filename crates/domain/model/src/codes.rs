@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The number languages: what agents exit with, how an execution ended, what tools exit with, what daemons answer, what
-//! functions return.
+//! Result codes: OCF exit codes, execution statuses, tool exit codes, and legacy and standard return codes.
 
 mod errno;
 mod standard;
@@ -9,22 +8,22 @@ pub use standard::StandardRc;
 
 use std::fmt;
 
-/// What an OCF agent's exit code says.
+/// An OCF agent's exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OcfCode(i32);
 
 impl OcfCode {
     /// Success; for a monitor, running.
     pub const OK: OcfCode = OcfCode(0);
-    /// Failed, no more is known.
+    /// An unspecified failure.
     pub const UNKNOWN_ERROR: OcfCode = OcfCode(1);
     /// The parameters are wrong on this node.
     pub const INVALID_PARAM: OcfCode = OcfCode(2);
-    /// The agent does not know this action.
+    /// The agent does not implement the action.
     pub const UNIMPLEMENT_FEATURE: OcfCode = OcfCode(3);
-    /// Not allowed.
+    /// Insufficient privileges.
     pub const INSUFFICIENT_PRIV: OcfCode = OcfCode(4);
-    /// The software is not on this node.
+    /// Required software is missing on this node.
     pub const NOT_INSTALLED: OcfCode = OcfCode(5);
     /// The parameters are wrong on any node.
     pub const NOT_CONFIGURED: OcfCode = OcfCode(6);
@@ -34,24 +33,22 @@ impl OcfCode {
     pub const RUNNING_PROMOTED: OcfCode = OcfCode(8);
     /// Was promoted, and failed.
     pub const FAILED_PROMOTED: OcfCode = OcfCode(9);
-    /// Running, soon not.
+    /// Running, but likely to fail soon.
     pub const DEGRADED: OcfCode = OcfCode(190);
-    /// Running promoted, soon not.
+    /// Promoted, but likely to fail soon.
     pub const DEGRADED_PROMOTED: OcfCode = OcfCode(191);
-    /// Not an agent's: the operation has no result (yet).
+    /// The operation has no result yet. Agents do not return this code.
     pub const UNKNOWN: OcfCode = OcfCode(193);
 
-    /// Any exit code.
     pub const fn new(code: i32) -> OcfCode {
         OcfCode(code)
     }
 
-    /// The number.
     pub const fn value(self) -> i32 {
         self.0
     }
 
-    /// The words tools print for it: agents' codes share the language of exit codes.
+    /// The description that tools print, shared with [`ExitCode`].
     pub const fn as_str(self) -> &'static str {
         ExitCode(self.0).as_str()
     }
@@ -63,17 +60,16 @@ impl fmt::Display for OcfCode {
     }
 }
 
-/// How an execution ended, apart from what the agent said.
+/// The execution status of an operation, as distinct from the agent's exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i32)]
 pub enum ExecStatus {
-    /// Nothing is known.
     Unknown = -2,
     /// Still running.
     Pending = -1,
-    /// It ran to its end.
+    /// The agent ran to completion.
     Done = 0,
-    /// Cancelled before its end.
+    /// Cancelled before completion.
     Cancelled = 1,
     /// Killed at its timeout.
     Timeout = 2,
@@ -89,7 +85,7 @@ pub enum ExecStatus {
     NotInstalled = 7,
     /// The executor could not be reached.
     NotConnected = 8,
-    /// The request made no sense.
+    /// The request is invalid.
     Invalid = 9,
     /// No device can fence the target.
     NoFenceDevice = 10,
@@ -103,7 +99,7 @@ impl ExecStatus {
         self as i32
     }
 
-    /// From the number on the wire; numbers nobody knows are `Unknown`.
+    /// Decodes the wire value. Unrecognized values become `Unknown`.
     pub const fn from_value(value: i32) -> ExecStatus {
         match value {
             -1 => ExecStatus::Pending,
@@ -123,7 +119,7 @@ impl ExecStatus {
         }
     }
 
-    /// The words tools print for it.
+    /// The description that tools print.
     pub const fn as_str(self) -> &'static str {
         match self {
             ExecStatus::Unknown => "Unrecognized status (bug?)",
@@ -150,7 +146,7 @@ impl fmt::Display for ExecStatus {
     }
 }
 
-/// What a program exits with (Pacemaker's `CRM_EX_*`).
+/// A process exit code (Pacemaker's `CRM_EX_*`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ExitCode(i32);
 
@@ -159,18 +155,18 @@ macro_rules! exit_codes {
         impl ExitCode {
             $($(#[doc = $doc])+ pub const $name: ExitCode = ExitCode($value);)+
 
-            /// What `crm_error --exit` prints for it.
+            /// The description that `crm_error --exit` prints.
             pub const fn as_str(self) -> &'static str {
                 match self.0 {
                     $($value => $text,)+
-                    // As shells tell of a program that a signal ended.
+                    // Shells report death by a signal as 128 plus its number.
                     129..255 => "Interrupted by signal",
                     255 => "Error occurred",
                     _ => "Unknown exit status",
                 }
             }
 
-            /// Its name (`CRM_EX_USAGE`), if it has one.
+            /// The symbolic name (`CRM_EX_USAGE`), if there is one.
             pub const fn name(self) -> Option<&'static str> {
                 match self.0 {
                     $($value => Some(concat!("CRM_EX_", stringify!($name))),)+
@@ -178,7 +174,7 @@ macro_rules! exit_codes {
                 }
             }
 
-            /// All that have names, rising.
+            /// All named codes, in ascending order.
             pub const ALL: &[ExitCode] = &[$(ExitCode::$name,)+];
         }
     };
@@ -187,7 +183,7 @@ macro_rules! exit_codes {
 exit_codes! {
     /// Success.
     OK = 0, "OK";
-    /// Something failed.
+    /// An unspecified failure.
     ERROR = 1, "Error occurred";
     /// The parameter is wrong.
     INVALID_PARAM = 2, "Invalid parameter";
@@ -219,7 +215,7 @@ exit_codes! {
     UNAVAILABLE = 69, "Necessary service unavailable";
     /// A bug.
     SOFTWARE = 70, "Internal software bug";
-    /// The system refused.
+    /// An operating system error.
     OSERR = 71, "Operating system error occurred";
     /// A system file is wrong.
     OSFILE = 72, "System file not available";
@@ -229,19 +225,19 @@ exit_codes! {
     IOERR = 74, "I/O error occurred";
     /// Try again later.
     TEMPFAIL = 75, "Temporary failure, try again";
-    /// The peer does not speak our protocol.
+    /// The peer violated the protocol.
     PROTOCOL = 76, "Protocol violated";
     /// Not allowed.
     NOPERM = 77, "Insufficient privileges";
     /// The configuration is wrong.
     CONFIG = 78, "Invalid configuration";
-    /// Do not start again.
+    /// A fatal error: do not respawn.
     FATAL = 100, "Fatal error occurred, will not respawn";
     /// Panic the host.
     PANIC = 101, "System panic required";
     /// The connection is gone.
     DISCONNECT = 102, "Not connected";
-    /// The update is older than what is there.
+    /// The update is older than the current CIB.
     OLD = 103, "Update was older than existing configuration";
     /// The digests differ.
     DIGEST = 104, "Digest mismatch";
@@ -251,15 +247,15 @@ exit_codes! {
     QUORUM = 106, "Quorum required";
     /// Not safe without force.
     UNSAFE = 107, "Operation not safe";
-    /// It exists.
+    /// The item already exists.
     EXISTS = 108, "Requested item already exists";
-    /// Several match.
+    /// Multiple items match.
     MULTIPLE = 109, "Multiple items match request";
     /// Expired.
     EXPIRED = 110, "Requested item has expired";
     /// Not yet in effect.
     NOT_YET_IN_EFFECT = 111, "Requested item is not yet in effect";
-    /// Not known.
+    /// The status could not be determined.
     INDETERMINATE = 112, "Could not determine status";
     /// A requirement is not met.
     UNSATISFIED = 113, "Not applicable under current conditions";
@@ -267,24 +263,22 @@ exit_codes! {
     NO_DC = 114, "DC is not yet elected";
     /// Timed out.
     TIMEOUT = 124, "Timeout occurred";
-    /// Running, soon not.
+    /// Running, but likely to fail soon.
     DEGRADED = 190, "Service is active but might fail soon";
-    /// Running promoted, soon not.
+    /// Promoted, but likely to fail soon.
     DEGRADED_PROMOTED = 191, "Service is promoted but might fail soon";
     /// There is no exit status.
     NONE = 193, "No exit status available";
 }
 
 impl ExitCode {
-    /// The highest a program can end with.
+    /// The highest possible exit code.
     pub const MAX: ExitCode = ExitCode(255);
 
-    /// Any exit code.
     pub const fn new(code: i32) -> ExitCode {
         ExitCode(code)
     }
 
-    /// The number.
     pub const fn value(self) -> i32 {
         self.0
     }
@@ -296,7 +290,8 @@ impl fmt::Display for ExitCode {
     }
 }
 
-/// What daemons answer in `cib_rc`, `st_rc`, `lrmd_rc`: zero, a negative errno, or a negative number from 201 on.
+/// A legacy return code, as in `cib_rc`, `st_rc` and `lrmd_rc`: zero, a negative errno, or a Pacemaker code from
+/// -201 down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LegacyRc(i32);
 
@@ -307,13 +302,13 @@ impl LegacyRc {
     pub const EPERM: LegacyRc = LegacyRc(-1);
     /// Input/output error.
     pub const EIO: LegacyRc = LegacyRc(-5);
-    /// Not there (ENXIO is what the CIB says of a missing object).
+    /// The CIB has no such object.
     pub const ENXIO: LegacyRc = LegacyRc(-6);
     /// Try again (EAGAIN).
     pub const EAGAIN: LegacyRc = LegacyRc(-11);
     /// Access denied (EACCES).
     pub const EACCES: LegacyRc = LegacyRc(-13);
-    /// It exists (EEXIST).
+    /// The object already exists.
     pub const EEXIST: LegacyRc = LegacyRc(-17);
     /// No such device (ENODEV).
     pub const ENODEV: LegacyRc = LegacyRc(-19);
@@ -321,7 +316,7 @@ impl LegacyRc {
     pub const EINVAL: LegacyRc = LegacyRc(-22);
     /// The peer's protocol is wrong (EPROTO).
     pub const EPROTO: LegacyRc = LegacyRc(-71);
-    /// Not known (EOPNOTSUPP).
+    /// The operation is not supported.
     pub const EOPNOTSUPP: LegacyRc = LegacyRc(-95);
     /// The CIB's feature set is newer than ours (EPROTONOSUPPORT).
     pub const EPROTONOSUPPORT: LegacyRc = LegacyRc(-93);
@@ -329,26 +324,25 @@ impl LegacyRc {
     pub const ENOTCONN: LegacyRc = LegacyRc(-107);
     /// Timed out (ETIME).
     pub const ETIME: LegacyRc = LegacyRc(-62);
-    /// Nobody could be reached (EHOSTUNREACH).
+    /// No peer is reachable.
     pub const EHOSTUNREACH: LegacyRc = LegacyRc(-113);
-    /// Failed, no more is known.
+    /// An unspecified failure.
     pub const ERROR_GENERIC: LegacyRc = LegacyRc(-201);
     /// No quorum.
     pub const NO_QUORUM: LegacyRc = LegacyRc(-202);
-    /// The schema refuses it.
+    /// Schema validation failed.
     pub const SCHEMA_VALIDATION: LegacyRc = LegacyRc(-203);
     /// The schema transform failed.
     pub const TRANSFORM_FAILED: LegacyRc = LegacyRc(-204);
-    /// It is older than what is there.
+    /// The update is older than the current CIB.
     pub const OLD_DATA: LegacyRc = LegacyRc(-205);
     /// The patch does not apply.
     pub const DIFF_FAILED: LegacyRc = LegacyRc(-206);
-    /// The patch is not for this version; ask for the whole.
+    /// The patch is for another version; a full sync is needed.
     pub const DIFF_RESYNC: LegacyRc = LegacyRc(-207);
     /// Corrupt.
     pub const CIB_CORRUPT: LegacyRc = LegacyRc(-212);
 
-    /// Any code.
     pub const fn new(code: i32) -> LegacyRc {
         LegacyRc(code)
     }
@@ -358,24 +352,23 @@ impl LegacyRc {
         self.0
     }
 
-    /// True for success.
     pub const fn is_ok(self) -> bool {
         self.0 >= 0
     }
 
-    /// What the number stands for.
+    /// The equivalent standard return code.
     pub fn standard(self) -> StandardRc {
         let number = self.0.saturating_abs();
         let own = standard::LEGACY.iter().find(|(known, ..)| *known == number);
         own.map_or(StandardRc::new(number), |(_, standard, _)| *standard)
     }
 
-    /// The words tools print for it.
+    /// The description that tools print.
     pub fn text(self) -> String {
         self.standard().text().into_owned()
     }
 
-    /// Its name (`pcmk_err_old_data`, `EACCES`), if it has one.
+    /// The symbolic name (`pcmk_err_old_data`, `EACCES`), if there is one.
     pub fn name(self) -> Option<&'static str> {
         let number = self.0.saturating_abs();
         match standard::LEGACY.iter().find(|(known, ..)| *known == number) {
@@ -384,14 +377,14 @@ impl LegacyRc {
         }
     }
 
-    /// All that have names, as positive numbers, rising.
+    /// All named codes, as positive numbers in ascending order.
     pub fn all() -> impl Iterator<Item = LegacyRc> {
         let own = standard::LEGACY.iter().filter(|(.., name)| !name.is_empty());
         let own = own.map(|(number, ..)| LegacyRc(*number));
         StandardRc::all().filter(|code| code.value() >= 0).map(|code| LegacyRc(code.value())).chain(own)
     }
 
-    /// The exit code a tool ends with when a daemon answered this.
+    /// The exit code of a tool that receives this code from a daemon.
     pub fn exit_code(self) -> ExitCode {
         self.standard().exit_code()
     }

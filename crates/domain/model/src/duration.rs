@@ -1,29 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Durations as ISO 8601 writes them: years, months, days and seconds, which have no common measure until they are added
-//! to a date.
+//! ISO 8601 durations. Years, months, days and seconds stay separate until the duration is added to a date.
 
 use std::fmt;
 
-/// A span of time as the calendar counts it. Each part may be negative.
+/// A calendar duration. Each component may be negative.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Duration {
-    /// Years.
     pub years: i64,
-    /// Months.
     pub months: i64,
-    /// Days, weeks being seven of them.
+    /// Days, including weeks.
     pub days: i64,
-    /// Seconds, minutes and hours being sixty and 3,600 of them.
+    /// Seconds, including minutes and hours.
     pub seconds: i64,
 }
 
-/// Amounts are limited to this, and the sums of those of one kind to 32 bits.
+/// The limit for each amount. The total of each component must also fit in 32 bits.
 const MOST: i64 = i32::MAX as i64;
 
-/// Why a text is no duration. The words are those of Pacemaker, which scripts and people know.
+/// An error from parsing a duration. The messages match Pacemaker's, for scripts that rely on them.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DurationProblem {
-    /// There is no text.
     #[error("it is empty")]
     Missing,
     /// Durations begin with `P`.
@@ -38,35 +34,34 @@ pub enum DurationProblem {
     /// The sum is too large.
     #[error("integer at '{at}' is too {}", if *.large { "large" } else { "small" })]
     Overflow {
-        /// From where on.
+        /// The remaining input, from the offending amount on.
         at: String,
-        /// Else too small.
+        /// True for overflow, false for underflow.
         large: bool,
     },
-    /// It ends after a number.
+    /// The input ends after a number.
     #[error("no units after {0}")]
     NoUnit(i64),
-    /// There is no such unit.
     #[error("'{0}' is not a valid time unit")]
     Unit(char),
-    /// It lasts no time at all.
+    /// The duration is zero.
     #[error("no amounts and units given")]
     Nothing,
 }
 
 impl Duration {
-    /// Reads an ISO 8601 duration such as `P1Y2M3DT4H5M6S` or `P2W`. It ends at a blank or a `/`.
+    /// Parses an ISO 8601 duration such as `P1Y2M3DT4H5M6S` or `P2W`, up to whitespace or a `/`.
     ///
-    /// More is taken than the standard asks for: signs, units in any order, and the `T` may be missing where no minutes
-    /// are meant. Fractions are refused, and so is a duration of no time.
+    /// Beyond the standard, this accepts signs, units in any order, and a missing `T` except before minutes. It
+    /// rejects fractions and zero durations.
     pub fn parse(text: &str) -> Result<Duration, DurationProblem> {
         read(text)
     }
 
-    /// How long Pacemaker takes it to be where it has no beginning, in seconds: for intervals.
+    /// The length in seconds that Pacemaker assumes without a start date, as for intervals.
     ///
-    /// That is the time from the first second of the year 1 to the moment whose parts it has. So the first year and the
-    /// first day are no time, negative years, months and days count for nothing, and a month has 30 days.
+    /// Pacemaker treats the components as a date, and counts from the start of year 1. The first year and the first
+    /// day therefore count as zero, as do negative years, months and days. A month has 30 days.
     pub fn seconds_without_start(&self) -> i64 {
         let years = (self.years - 1).max(0);
         let leap_days = years / 4 - years / 100 + years / 400;
@@ -106,7 +101,7 @@ fn read(text: &str) -> Result<Duration, DurationProblem> {
             'S' => (&mut span.seconds, 1),
             other => return Err(DurationProblem::Unit(other)),
         };
-        // Of years and months the last word counts; the others add up.
+        // Repeated years or months replace the earlier value; other units accumulate.
         let sum = if factor == 0 { amount } else { *part + amount * factor };
         if i32::try_from(sum).is_err() {
             return Err(DurationProblem::Overflow { at: rest.to_owned(), large: sum > 0 });
@@ -117,12 +112,12 @@ fn read(text: &str) -> Result<Duration, DurationProblem> {
     if span == Duration::default() { Err(DurationProblem::Nothing) } else { Ok(span) }
 }
 
-/// What C's `isspace` calls so.
+/// Matches C's `isspace`.
 fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t'..=b'\r')
 }
 
-/// A number, and what follows it.
+/// Returns the leading number and the remaining text.
 fn amount(text: &str) -> Option<(i64, &str)> {
     let (negative, digits) = match text.as_bytes().first()? {
         b'-' => (true, text.get(1..)?),
@@ -139,7 +134,7 @@ fn plural(amount: i64) -> &'static str {
 }
 
 impl fmt::Display for Duration {
-    /// As Pacemaker's tools write it, to the blank: `   2 years  5 months 360 seconds (6 minutes)`.
+    /// Matches Pacemaker's tools, including the padding: ` 2 years 5 months 360 seconds (6 minutes)`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Duration { years, months, days, seconds } = *self;
         if years != 0 {

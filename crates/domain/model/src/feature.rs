@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Feature sets: what a node's software can do, as one version.
+//! CRM feature sets: the version number of a node's capabilities.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,16 +7,15 @@ use std::str::FromStr;
 /// A feature set such as `3.20.5`. Ordered by its numbers, not its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FeatureSet {
-    /// Differs: cannot be in one cluster.
+    /// Must be equal on all nodes of a cluster.
     pub major: u32,
     /// A joining node's must be at least the DC's.
     pub minor: u32,
-    /// Informative.
+    /// Does not affect joining.
     pub patch: u32,
 }
 
 impl FeatureSet {
-    /// From its three numbers.
     pub const fn new(major: u32, minor: u32, patch: u32) -> FeatureSet {
         FeatureSet { major, minor, patch }
     }
@@ -41,7 +40,7 @@ pub struct ParseFeatureSetError(pub String);
 impl FromStr for FeatureSet {
     type Err = ParseFeatureSetError;
 
-    /// Reads one to three numbers; missing ones are zero, as old CIBs have only two.
+    /// Parses one to three numbers. Missing ones are zero, because old CIBs have only two.
     fn from_str(text: &str) -> Result<FeatureSet, ParseFeatureSetError> {
         let mut numbers = [0u32; 3];
         let mut parts = text.split('.');

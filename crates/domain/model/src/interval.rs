@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Intervals and timeouts as configurations write them: `10s`, `2min`, `500ms`, `PT1H`, or bare seconds.
+//! Interval and timeout specifications: `10s`, `2min`, `500ms`, `PT1H`, or plain seconds.
 
 use crate::lenient;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-/// A span of time, in whole milliseconds. Zero means "not recurring" where it is an operation's interval.
+/// A duration in whole milliseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Interval(u64);
 
 impl Interval {
-    /// Not recurring; no time at all.
+    /// The interval of a non-recurring operation.
     pub const ZERO: Interval = Interval(0);
 
-    /// From milliseconds.
     pub const fn from_ms(ms: u64) -> Interval {
         Interval(ms)
     }
@@ -24,7 +23,6 @@ impl Interval {
         Interval(secs.saturating_mul(1000))
     }
 
-    /// In milliseconds.
     pub const fn as_ms(self) -> u64 {
         self.0
     }
@@ -34,7 +32,7 @@ impl Interval {
         self.0 / 1000
     }
 
-    /// As people read it: `1m30s`.
+    /// Formats the interval for display, such as `1m30s`.
     pub fn readable(self) -> String {
         const UNITS_MS: [(u64, &str); 3] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m")];
         let mut ms = self.0;
@@ -57,7 +55,6 @@ impl Interval {
         text
     }
 
-    /// True if it is no time at all.
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
@@ -86,7 +83,7 @@ pub struct ParseIntervalError(pub String);
 impl FromStr for Interval {
     type Err = ParseIntervalError;
 
-    /// As leniently as configurations have it, see [`lenient`].
+    /// Parses leniently; see [`lenient`].
     fn from_str(text: &str) -> Result<Interval, ParseIntervalError> {
         lenient::parse_interval(text).ok_or_else(|| ParseIntervalError(text.to_owned()))
     }

@@ -1,41 +1,41 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Numbers, scores and spans of time, read as leniently as Pacemaker reads them: what follows a number is not looked at.
+//! Parses numbers, scores and durations as leniently as Pacemaker does, ignoring trailing text.
 //!
-//! A configuration that works has to go on working, so what was written carelessly and taken is taken here too.
+//! A configuration that Pacemaker accepts must keep working, even if its values are malformed.
 
 use crate::{Duration, Interval, Score};
 
-/// The whole number a text begins with, as it is written there, and what follows it.
+/// Splits text into its leading integer and the rest.
 fn split_number(text: &str) -> Option<(&str, &str)> {
-    // Most begin at once.
+    // Fast path: most values have no leading whitespace.
     let text = if text.starts_with(|c: char| c.is_ascii_digit()) { text } else { text.trim_start() };
     let sign = usize::from(text.starts_with(['+', '-']));
     let digits = text.bytes().skip(sign).take_while(u8::is_ascii_digit).count();
     if digits == 0 { None } else { text.split_at_checked(sign + digits) }
 }
 
-/// The whole number that a text begins with; `None` if there is none, or it is too large for 64 bits.
+/// Parses the leading integer; `None` if there is none, or it overflows 64 bits.
 pub fn exact_integer(text: &str) -> Option<i64> {
     split_number(text)?.0.parse().ok()
 }
 
 fn clipped(number: &str) -> i64 {
-    // Only a sign and digits: a failure to parse is an overflow. The limits are such that either has its negative.
+    // With only a sign and digits, an error means overflow. The limits are symmetric, so negation is safe.
     number.parse().unwrap_or(if number.starts_with('-') { -i64::MAX } else { i64::MAX })
 }
 
-/// The whole number that a text begins with, cut off at what 64 bits hold.
+/// Parses the leading integer, saturating at 64 bits; `None` if there is none.
 pub fn integer(text: &str) -> Option<i64> {
     if let [digit @ b'0'..=b'9'] = text.as_bytes() {
-        // So are most of the numbers of a history.
+        // Fast path: most numbers in the operation history have one digit.
         return Some(i64::from(digit - b'0'));
     }
     split_number(text).map(|(number, _)| clipped(number))
 }
 
-/// A score: infinity by its names, else a number.
+/// Parses `INFINITY`, `+INFINITY`, `-INFINITY` or a leading integer.
 ///
-/// The colour words of node health are no scores of their own: whoever knows the cluster options reads them.
+/// The caller must resolve the node health colours, whose values are cluster options.
 pub fn parse_score(text: &str) -> Option<Score> {
     match text {
         "INFINITY" | "+INFINITY" => Some(Score::INFINITY),
@@ -44,13 +44,13 @@ pub fn parse_score(text: &str) -> Option<Score> {
     }
 }
 
-/// A span in milliseconds: a number, whose fraction does not count, and a unit (else it is seconds), of which only the
-/// first letters are looked at. What 64 bits do not hold is cut off there.
+/// Parses a number and an optional unit (default: seconds) into milliseconds, saturating at 64 bits. Fractions are
+/// ignored, and only the unit's first letters count.
 pub fn timeout_ms(text: &str) -> Option<i64> {
     span(text).map(|(ms, _)| ms)
 }
 
-/// And whether its number was cut off.
+/// Like [`timeout_ms`], but also returns whether the number overflowed.
 fn span(text: &str) -> Option<(i64, bool)> {
     let (number, rest) = split_number(text)?;
     let value = clipped(number);
@@ -70,14 +70,14 @@ fn span(text: &str) -> Option<(i64, bool)> {
     Some((ms, number.parse::<i64>().is_err()))
 }
 
-/// An operation's interval: a span, or an ISO 8601 duration (for how long that is, see
-/// [`Duration::seconds_without_start`]). What is longer than 32 bits of milliseconds is cut off there; less than nothing
-/// is none.
+/// Parses an operation interval: a number with a unit, or an ISO 8601 duration (see
+/// [`Duration::seconds_without_start`]). Saturates at 32 bits of milliseconds. Returns `None` if invalid or
+/// negative.
 pub fn parse_interval(text: &str) -> Option<Interval> {
     interval(text).map(|(interval, _)| interval)
 }
 
-/// The same, but none if its number is too large to be read: where it has to be exact.
+/// Like [`parse_interval`], but returns `None` if the number overflows 64 bits.
 pub fn exact_interval(text: &str) -> Option<Interval> {
     interval(text).and_then(|(interval, was_cut_off)| (!was_cut_off).then_some(interval))
 }
@@ -85,7 +85,7 @@ pub fn exact_interval(text: &str) -> Option<Interval> {
 fn interval(text: &str) -> Option<(Interval, bool)> {
     const MAX_MS: i64 = u32::MAX as i64;
     let (ms, was_cut_off) = if text.starts_with('P') {
-        // In whole seconds, also where it is cut off.
+        // The limit is rounded down to whole seconds too.
         (Duration::parse(text).ok()?.seconds_without_start().min(MAX_MS / 1000) * 1000, false)
     } else {
         span(text)?

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How important a line of the log is.
+//! Log levels.
 
-/// How important a line of the log is.
+/// The severity of a log message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Something must be done about it now.
+    /// Requires immediate action.
     Critical,
     /// Something failed.
     Error,
     /// Something may fail.
     Warning,
-    /// Worth reading.
+    /// A normal but significant event.
     Notice,
-    /// What happens.
+    /// Routine activity.
     Info,
-    /// For finding faults in the software.
+    /// Details for debugging.
     Debug,
 }

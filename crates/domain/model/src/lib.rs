@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The words of the field: what every other crate means by a score, a role, a result, a key, a moment.
+//! Value types shared by all crates: scores, roles, intervals, result codes, operation keys, timestamps and
+//! compatibility levels.
 //!
-//! Decides: how these values are read from text, compared, combined and written. Given: text and numbers.
-//! Leaves to others: everything that has a place (nodes, resources, the CIB). No I/O, no clock.
+//! The types parse, compare and format as in Pacemaker. This crate does no I/O and reads no clock.
+//!
+//! ```
+//! use model::{Interval, OpKey, Score};
+//!
+//! // A ban overrides any preference.
+//! assert_eq!("INFINITY".parse::<Score>()? + Score::MINUS_INFINITY, Score::MINUS_INFINITY);
+//!
+//! let interval: Interval = "10s".parse()?;
+//! assert_eq!(OpKey::new("web", "monitor", interval).to_string(), "web_monitor_10000");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 mod attribute;
 mod codes;
@@ -41,9 +52,9 @@ pub use score::{ParseScoreError, Score};
 pub use table_order::table_order;
 pub use time::{Instant, Now, WallTime};
 
-/// Reads one of the words Pacemaker accepts for a boolean (`true on yes y 1` / `false off no n 0`), in any case.
+/// Parses a Pacemaker boolean (`true on yes y 1` or `false off no n 0`), ignoring case.
 ///
-/// Anything else is `None`: what that means (usually the option's default) is the caller's to say.
+/// Returns `None` for any other text; callers usually fall back to the option's default.
 pub fn parse_bool(text: &str) -> Option<bool> {
     const TRUE: [&str; 5] = ["true", "on", "yes", "y", "1"];
     const FALSE: [&str; 5] = ["false", "off", "no", "n", "0"];

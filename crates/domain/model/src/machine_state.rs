@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The states of the daemons' machines, by name: what a core answers when it is asked where it stands.
+//! Names for the states of the daemons' state machines.
 //!
-//! Nothing is decided by them. The simulator counts which of them its runs have reached.
+//! The simulator uses them to measure state coverage. No behaviour depends on them.
 
 macro_rules! machines {
     ($($machine:literal { $($state:ident, $name:literal;)* })*) => {
-        /// A state of one machine. A daemon has several machines, and some of them once for each node or operation.
+        /// A state of one state machine. A daemon has several machines, some of them per node or per operation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum MachineState {
             $($(#[doc = concat!($machine, ": ", $name)] $state,)*)*
         }
 
         impl MachineState {
-            /// What each machine is called, and its states.
+            /// The name and states of each machine.
             pub const MACHINES: &[(&str, &[MachineState])] = &[$(($machine, &[$(MachineState::$state,)*]),)*];
 
-            /// What it is called among those of its machine.
+            /// The display name, unique within the machine.
             pub const fn name(self) -> &'static str {
                 match self { $($(MachineState::$state => $name,)*)* }
             }
@@ -29,13 +29,13 @@ machines! {
         WaitsForDc, "waits for a DC";
         Follows, "follows a DC";
         Leads, "is DC";
-        WantsToLeave, "wants to leave";
+        WantsToLeave, "requests shutdown";
         Ending, "ends";
     }
     "election" {
         NoVote, "no vote";
         Votes, "votes";
-        DcStandsAgain, "the DC stands again";
+        DcStandsAgain, "the DC votes again";
         Won, "won";
         Lost, "lost";
     }
@@ -46,10 +46,10 @@ machines! {
         WriterLost, "lost";
     }
     "join" {
-        Integration, "offers are out";
+        Integration, "offers sent";
         JoinStalled, "waits for a transition";
-        JoinSyncs, "the best CIB is fetched";
-        Finalization, "histories are collected";
+        JoinSyncs, "syncs the best CIB";
+        Finalization, "collects resource history";
     }
     "node in a join" {
         Offered, "waits for the DC's answer";
@@ -65,11 +65,11 @@ machines! {
         WaitsForNodes, "waits for nodes";
         Pauses, "pauses after failures";
         ReadsCib, "reads the CIB";
-        SchedulerAsked, "the scheduler is asked";
+        SchedulerAsked, "waits for the scheduler";
         Idle, "idle";
     }
     "transition" {
-        Walks, "under way";
+        Walks, "in progress";
         AgentAwaited, "waits for an agent";
         FencingAwaited, "waits for a fencing";
         ActionFailed, "an action has failed";
@@ -79,12 +79,12 @@ machines! {
         Terminated, "ended terminated";
     }
     "fencing" {
-        Relayed, "passed on to a peer";
-        Query, "a device is looked for";
-        Exec, "a device is at work";
+        Relayed, "relayed to a peer";
+        Query, "queries devices";
+        Exec, "executes on a device";
         Overdue, "a peer is overdue";
-        Duplicate, "merged with another";
-        TargetBack, "the target is back";
+        Duplicate, "merged as a duplicate";
+        TargetBack, "the target has rejoined";
         Remapped, "reboot as off and on";
         Fenced, "the last one succeeded";
         FencingFailed, "the last one failed";

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names of operations: the key of an operation, the key of its place in a transition, and the record of its end.
+//! Operation keys, transition keys and transition magic.
 
 use crate::{ExecStatus, Interval, OcfCode};
 use std::fmt;
 use std::str::FromStr;
 
-/// The text was not a key of the wanted kind.
+/// The text is not a key of the expected kind.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{text}' is not {expected}")]
 pub struct ParseKeyError {
@@ -13,7 +13,7 @@ pub struct ParseKeyError {
     expected: &'static str,
 }
 
-/// Whether a parameter of an operation is one that the cluster adds, and none of the resource's own.
+/// Whether an operation parameter is a meta-attribute that the cluster adds, rather than a resource parameter.
 pub fn is_meta(parameter: &str) -> bool {
     parameter.starts_with("CRM_meta_")
 }
@@ -30,7 +30,6 @@ pub struct OpKey {
 }
 
 impl OpKey {
-    /// From its parts.
     pub fn new(resource: impl Into<String>, operation: impl Into<String>, interval: Interval) -> OpKey {
         OpKey { resource: resource.into(), operation: operation.into(), interval }
     }
@@ -45,8 +44,8 @@ impl fmt::Display for OpKey {
 impl FromStr for OpKey {
     type Err = ParseKeyError;
 
-    /// Reads from the right, as resource ids may hold underscores. Migrations have one in the operation; notify
-    /// operations have their kind between resource and operation, which belongs to neither.
+    /// Parses from the right, because resource IDs may contain underscores. So do `migrate_to` and `migrate_from`.
+    /// The infix of notifications (such as `_pre_notify`) is dropped.
     fn from_str(text: &str) -> Result<OpKey, ParseKeyError> {
         let bad = || ParseKeyError {
             text: text.to_owned(),
@@ -75,16 +74,16 @@ impl FromStr for OpKey {
     }
 }
 
-/// Where in which transition an action stands, and what it should return: `5:12:0:<uuid>`.
+/// Identifies an action in a transition, and its expected result: `5:12:0:<uuid>`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransitionKey {
     /// The action's number in its graph.
     pub action: i32,
-    /// The transition's number; -1 for results that nobody scheduled.
+    /// The transition's number; -1 for unscheduled operations.
     pub transition: i32,
-    /// What the agent should return.
+    /// The expected exit code.
     pub target_rc: OcfCode,
-    /// Which controller made the transition.
+    /// The UUID of the controller that ran the transition.
     pub uuid: String,
 }
 
@@ -95,7 +94,7 @@ impl fmt::Display for TransitionKey {
 }
 
 impl TransitionKey {
-    /// Only what the agent should return, for those who read thousands of keys; `None` if the text is no key.
+    /// Extracts the expected exit code without allocating; `None` if the text is not a transition key.
     pub fn target_rc_of(text: &str) -> Option<OcfCode> {
         TransitionKey::parts(text).map(|(_, _, rc, _)| OcfCode::new(rc))
     }
@@ -128,11 +127,9 @@ impl FromStr for TransitionKey {
 /// A transition key with the result in front: `0:7;5:12:7:<uuid>`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransitionMagic {
-    /// How the execution ended.
     pub status: ExecStatus,
-    /// What the agent returned.
+    /// The agent's exit code.
     pub rc: OcfCode,
-    /// Which action this was.
     pub key: TransitionKey,
 }
 

@@ -1,27 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Roles: what an instance of a resource is doing on a node.
+//! Resource roles.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// What a resource instance does, in ascending order of activity.
+/// The role of a resource instance, ordered from least to most active.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Role {
-    /// Nothing is known.
     #[default]
     Unknown,
     /// Not running.
     Stopped,
     /// Running (and not promotable).
     Started,
-    /// Running as a secondary of a promotable clone.
+    /// Running as an unpromoted instance of a promotable clone.
     Unpromoted,
-    /// Running as the promoted one of a promotable clone.
+    /// Running as a promoted instance of a promotable clone.
     Promoted,
 }
 
 impl Role {
-    /// The word used in the configuration and in every tool's output.
+    /// The name in the configuration and in tool output.
     pub const fn as_str(self) -> &'static str {
         match self {
             Role::Unknown => "Unknown",
@@ -32,7 +31,7 @@ impl Role {
         }
     }
 
-    /// True if something runs in this role.
+    /// Whether a resource in this role is running.
     pub const fn is_active(self) -> bool {
         matches!(self, Role::Started | Role::Unpromoted | Role::Promoted)
     }
@@ -52,7 +51,7 @@ pub struct ParseRoleError(pub String);
 impl FromStr for Role {
     type Err = ParseRoleError;
 
-    /// Reads a role in any case, the old words `Slave` and `Master` included.
+    /// Parses a role, ignoring case. Accepts the legacy names `Slave` and `Master`.
     fn from_str(text: &str) -> Result<Role, ParseRoleError> {
         const WORDS: [(&str, Role); 7] = [
             ("Unknown", Role::Unknown),

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Scores: how much a resource wants, or must not have, a node.
-//!
-//! Decides: saturation at plus and minus infinity, and which of the two wins (minus, always).
+//! Placement scores. Arithmetic saturates at `INFINITY` and `-INFINITY`, and `-INFINITY` takes precedence.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,21 +12,21 @@ use std::str::FromStr;
 pub struct Score(i32);
 
 impl Score {
-    /// "Must run here", and the point beyond which every number means the same.
+    /// "Must run here". Larger values saturate to this.
     pub const INFINITY: Score = Score(1_000_000);
     /// "Must not run here"; beats everything.
     pub const MINUS_INFINITY: Score = Score(-1_000_000);
     /// No preference.
     pub const ZERO: Score = Score(0);
 
-    /// A score from a number of any size, cut off at both infinities.
+    /// Creates a score, clamped to the two infinities.
     pub fn new(value: i64) -> Score {
         let limit = i64::from(Self::INFINITY.0);
         // The clamp keeps the value inside i32.
         Score(value.clamp(-limit, limit) as i32)
     }
 
-    /// The number behind it, -1000000 to 1000000.
+    /// The numeric value, from -1000000 to 1000000.
     pub const fn value(self) -> i32 {
         self.0
     }
@@ -83,10 +81,10 @@ pub struct ParseScoreError(pub String);
 impl FromStr for Score {
     type Err = ParseScoreError;
 
-    /// Reads `INFINITY`, `+INFINITY`, `-INFINITY` or an integer of any length; larger numbers saturate.
+    /// Parses `INFINITY`, `+INFINITY`, `-INFINITY` or an integer of any length, which saturates.
     ///
-    /// The colour words of node health (`red`, `yellow`, `green`) are no scores of their own: their values are
-    /// cluster options, so whoever knows these options reads them.
+    /// The caller must resolve the node health colours (`red`, `yellow`, `green`), whose values are cluster
+    /// options.
     fn from_str(text: &str) -> Result<Score, ParseScoreError> {
         let text = text.trim();
         match text {

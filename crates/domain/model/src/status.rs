@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the words of a status say of nodes and resources, for all who have to conclude the same from them.
+//! Interprets values in the CIB's status section, so that all components draw the same conclusions.
 
 use crate::{Interval, OcfCode, lenient};
 
@@ -9,8 +9,8 @@ pub const FENCE_REASON: &str = "systole-fence-reason";
 /// The attribute of a remote node's `<lrm_resource>` whose operations were erased while the resource may have been active.
 pub const UNPROBED: &str = "systole-unprobed";
 
-/// Since when a node's controller is there, in seconds since 1970, as `crmd` has it; zero if it is not. Before Pacemaker 2.1.7
-/// it was a word, which tells no time.
+/// Parses the `crmd` attribute: the Unix time since which the controller has been online, or 0 if it is offline.
+/// Returns 1 for `online`, which Pacemaker wrote before 2.1.7.
 pub fn online_since(crmd: &str) -> i64 {
     if crmd.eq_ignore_ascii_case("online") {
         return 1;
@@ -18,20 +18,21 @@ pub fn online_since(crmd: &str) -> i64 {
     lenient::integer(crmd).unwrap_or(0).max(0)
 }
 
-/// Whether a node is said not to be there, and that it should not be: by `join` and `expected`.
+/// Whether a node's `join` and `expected` attributes are both `down`.
 pub fn is_called_down(join: Option<&str>, expected: Option<&str>) -> bool {
     [join, expected] == [Some("down"); 2]
 }
 
-/// Whether an action makes a resource active somewhere, or promoted.
+/// Whether an action starts, promotes or migrates a resource.
 pub fn brings_up(action: &str) -> bool {
     matches!(action, "start" | "promote" | "migrate_to" | "migrate_from")
 }
 
-/// Whether a resource may run on a node where this came of the last that was done to it, or seen of it.
+/// Whether a resource may be active on a node where its latest operation had this result.
 pub fn may_run_after(action: &str, interval: Interval, rc: OcfCode) -> bool {
     let has_ended = rc == OcfCode::OK && matches!(action, "stop" | "migrate_to");
-    // Without its agent or a configuration it never began. Only what ran can be stopped, or watched.
+    // Without an agent or a valid configuration, the resource never started. A stop or recurring monitor implies
+    // that it had.
     let never_began = interval.is_zero()
         && action != "stop"
         && matches!(rc, OcfCode::NOT_INSTALLED | OcfCode::NOT_CONFIGURED);

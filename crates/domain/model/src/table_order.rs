@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The order in which Pacemaker walks its tables of names, which shows in what its tools print: GLib's hash table of
-//! strings (with the hash that GLib had of old), walked from the first slot to the last.
+//! Reproduces the iteration order of Pacemaker's string hash tables (GLib's `GHashTable` with its old string hash).
 //!
-//! Decides: the order. Given: names in the order in which they came into the table, each once; none ever left it.
-//! Leaves to others: whether anybody cares; only output that people compare does.
+//! The order matters only where it shows in tool output. Keys must be unique, and removals are not modelled.
 
-/// A slot that may hold the hash and the place (among the names) of one of them.
+/// The hash and insertion index of a key; `None` if the slot is free.
 type Slot = Option<(u32, usize)>;
 
-/// Sizes are powers of two, from this one on; a hash finds its slot by the largest prime below.
+/// The binary logarithm of the smallest table size. Hashes are reduced modulo the largest prime below the size.
 const SHIFT_MIN: u32 = 3;
 const PRIMES: [u32; 32] = [
     1,
@@ -45,7 +43,7 @@ const PRIMES: [u32; 32] = [
     2_147_483_647,
 ];
 
-/// The places of the names, in the order of the walk.
+/// Takes names in insertion order, and returns their indices in iteration order.
 pub fn table_order<'n>(names: impl IntoIterator<Item = &'n str>) -> Vec<usize> {
     let mut table = Table::new();
     for (place, name) in names.into_iter().enumerate() {
@@ -54,7 +52,7 @@ pub fn table_order<'n>(names: impl IntoIterator<Item = &'n str>) -> Vec<usize> {
     table.slots.into_iter().flatten().map(|(_, place)| place).collect()
 }
 
-/// Of signed bytes. The two smallest values mark free slots.
+/// Hashes the name as signed bytes. Values 0 and 1 are reserved for free slots.
 fn hash(name: &str) -> u32 {
     let step =
         |hash: u32, &byte: &u8| hash.wrapping_mul(31).wrapping_add_signed(i32::from(byte.cast_signed()));
@@ -77,7 +75,7 @@ impl Table {
         (hash.wrapping_mul(11) % prime) as usize
     }
 
-    /// The slots to be tried for a hash: farther and farther apart.
+    /// The quadratic probe sequence for a hash.
     fn slots_for(&self, hash: u32) -> impl Iterator<Item = usize> + use<> {
         let (first, mask) = (self.first_slot(hash), self.slots.len() - 1);
         (0..).scan(first, move |slot, step| {
@@ -97,7 +95,8 @@ impl Table {
         }
     }
 
-    /// Every name moves to the slot that is its in the larger table, pushing out what is there and has not moved yet.
+    /// Enlarges the table and rehashes in place: each key evicts any occupant of its new slot that has not moved
+    /// yet.
     fn grow(&mut self) {
         let wanted = self.used * 4 / 3;
         self.shift = (usize::BITS - wanted.leading_zeros()).max(SHIFT_MIN);

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Moments. A core never reads a clock: it is told `Now` with every input.
+//! Timestamps. A core never reads a clock: it receives `Now` with every input.
 
 use std::fmt;
 use std::ops::Add;
 use std::time::Duration;
 
-/// A moment on a clock that only moves forward; meaningful only against others of the same process.
+/// A monotonic timestamp, comparable only within one process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(Duration);
 
 impl Instant {
-    /// The moment this long after the clock's origin.
+    /// The instant at `elapsed` after the clock's origin.
     pub const fn since_origin(elapsed: Duration) -> Instant {
         Instant(elapsed)
     }
@@ -20,7 +20,7 @@ impl Instant {
         self.0
     }
 
-    /// How long after `earlier` this is; zero if it is not.
+    /// The time since `earlier`, saturating at zero.
     pub fn since(self, earlier: Instant) -> Duration {
         self.0.saturating_sub(earlier.0)
     }
@@ -33,7 +33,7 @@ impl Add<Duration> for Instant {
     }
 }
 
-/// A moment on the calendar: seconds and nanoseconds since 1970-01-01T00:00:00Z.
+/// A wall-clock timestamp: seconds and nanoseconds since 1970-01-01T00:00:00Z.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WallTime {
     /// Seconds since the epoch.
@@ -43,7 +43,7 @@ pub struct WallTime {
 }
 
 impl WallTime {
-    /// A moment at a whole second.
+    /// Creates a timestamp from Unix time.
     pub const fn from_secs(secs: i64) -> WallTime {
         WallTime { secs, nanos: 0 }
     }
@@ -60,20 +60,19 @@ impl Add<Duration> for WallTime {
 }
 
 impl fmt::Display for WallTime {
-    /// Seconds since the epoch, which is how the CIB writes moments.
+    /// Formats as seconds since the epoch, as in the CIB.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.secs)
     }
 }
 
-/// What a core is told of time with every input: both clocks, and the processor time its process has used
-/// (elections prefer the process that has worked longest).
+/// The clock readings that a core receives with every input.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
-    /// For timers and spans.
+    /// Monotonic time, for timers and durations.
     pub instant: Instant,
-    /// For what is written down.
+    /// Wall-clock time, for recorded timestamps.
     pub wall: WallTime,
-    /// Processor time the process has used in user mode.
+    /// The process's user CPU time. Elections prefer the process with the most.
     pub cpu: Duration,
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The system's own error numbers, as Linux numbers them.
+//! Linux errno values.
 //!
-//! Pacemaker's daemons send these numbers to each other, so what they mean must not depend on the machine that reads them;
-//! nor, as our output is compared, on the C library's words or on a locale.
+//! Daemons exchange these numbers, so their meaning must not depend on the host. The descriptions must match
+//! Pacemaker's output regardless of the C library and locale.
 
-/// Number, name (empty where Pacemaker knows none), words.
+/// Number, name (empty if Pacemaker has none) and description.
 const ERRORS: &[(i32, &str, &str)] = &[
     (1, "EPERM", "Operation not permitted"),
     (2, "ENOENT", "No such file or directory"),
@@ -149,12 +149,12 @@ pub(super) fn name(number: i32) -> Option<&'static str> {
     find(number).map(|(_, name, _)| *name).filter(|name| !name.is_empty())
 }
 
-/// The words for an error number, if it is one.
+/// The description of an error number; `None` if it is unknown.
 pub(super) fn text(number: i32) -> Option<&'static str> {
     find(number).map(|(.., text)| *text)
 }
 
-/// The numbers that have names, rising.
+/// The named error numbers, in ascending order.
 pub(super) fn named() -> impl Iterator<Item = i32> {
     ERRORS.iter().filter(|(_, name, _)| !name.is_empty()).map(|(number, ..)| *number)
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What Pacemaker's functions tell each other: zero, a positive number of the system's, or one of Pacemaker's own below -1000.
+//! Pacemaker's standard return codes: zero, a positive errno, or a Pacemaker code below -1000.
 //!
-//! No program ends with such a number and none travels between nodes; they are the words of error messages, and what is
-//! shown by `crm_error --rc`. The first column of [`LEGACY`] is what goes over the wire in their place.
+//! They appear in error messages and in `crm_error --rc`, never as exit codes or on the wire. Messages carry the
+//! first column of [`LEGACY`] instead.
 
 use super::{ExitCode, LegacyRc, errno};
 use std::borrow::Cow;
 use std::fmt;
 
-/// What a function of Pacemaker's returns (`pcmk_rc_*`).
+/// A standard return code (`pcmk_rc_*`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StandardRc(i32);
 
@@ -17,20 +17,20 @@ macro_rules! standard_codes {
         impl StandardRc {
             $($(#[doc = $doc])+ pub const $constant: StandardRc = StandardRc($value);)+
 
-            /// Pacemaker's own, falling: number, name, words.
+            /// Number, name and description of the Pacemaker-specific codes, in descending order.
             const OWN: &[(i32, &'static str, &'static str)] = &[$(($value, $name, $text),)+];
         }
     };
 }
 
 standard_codes! {
-    /// Failed, no more is known.
+    /// An unspecified failure.
     ERROR = -1001, "pcmk_rc_error", "Error";
     /// There is no such output format.
     UNKNOWN_FORMAT = -1002, "pcmk_rc_unknown_format", "Unknown output format";
-    /// That is no name with a value.
+    /// A malformed name/value pair.
     BAD_NVPAIR = -1003, "pcmk_rc_bad_nvpair", "Bad name/value pair given";
-    /// It is as asked for already.
+    /// The requested state already holds.
     ALREADY = -1004, "pcmk_rc_already", "Already in requested state";
     /// There is no such node.
     NODE_UNKNOWN = -1005, "pcmk_rc_node_unknown", "Node not found";
@@ -40,39 +40,39 @@ standard_codes! {
     CIB_CORRUPT = -1007, "pcmk_rc_cib_corrupt", "Could not parse on-disk configuration";
     /// The CIB cannot be written.
     CIB_SAVE = -1008, "pcmk_rc_cib_save", "Could not save new configuration to disk";
-    /// The CIB so far cannot be kept.
+    /// The previous CIB cannot be archived.
     CIB_BACKUP = -1009, "pcmk_rc_cib_backup", "Could not archive previous configuration";
-    /// Somebody else changed the CIB on disk.
+    /// The CIB on disk was modified externally.
     CIB_MODIFIED = -1010, "pcmk_rc_cib_modified", "On-disk configuration was manually modified";
-    /// The patch is not for this version; ask for the whole.
+    /// The patch is for another version; a full sync is needed.
     DIFF_RESYNC = -1011, "pcmk_rc_diff_resync", "Application of update diff failed, requesting full refresh";
     /// The patch does not apply.
     DIFF_FAILED = -1012, "pcmk_rc_diff_failed", "Application of update diff failed";
-    /// It is older than what is there.
+    /// The update is older than the current CIB.
     OLD_DATA = -1013, "pcmk_rc_old_data", "Update was older than existing configuration";
     /// The upgrade to another schema failed.
     TRANSFORM_FAILED = -1014, "pcmk_rc_transform_failed", "Schema transform failed";
     /// There is no newer schema.
     SCHEMA_UNCHANGED = -1015, "pcmk_rc_schema_unchanged", "Schema is already the latest available";
-    /// The schema refuses it.
+    /// Schema validation failed.
     SCHEMA_VALIDATION = -1016, "pcmk_rc_schema_validation", "Update does not conform to the configured schema";
     /// There is no quorum.
     NO_QUORUM = -1017, "pcmk_rc_no_quorum", "Operation requires quorum";
-    /// Who listens there may not.
+    /// An unauthorized process holds the IPC endpoint.
     IPC_UNAUTHORIZED = -1018, "pcmk_rc_ipc_unauthorized", "IPC server is blocked by unauthorized process";
-    /// Who listens there does not answer.
+    /// The IPC server does not respond.
     IPC_UNRESPONSIVE = -1019, "pcmk_rc_ipc_unresponsive", "IPC server is unresponsive";
-    /// The daemon runs, but listens no more (or not yet).
+    /// The daemon is running, but does not accept connections.
     IPC_PID_ONLY = -1020, "pcmk_rc_ipc_pid_only", "IPC server process is active but not accepting connections";
-    /// What it depends on does not hold.
+    /// A precondition does not hold.
     OP_UNSATISFIED = -1021, "pcmk_rc_op_unsatisfied", "Not applicable under current conditions";
-    /// It cannot be known.
+    /// The result cannot be determined.
     UNDETERMINED = -1022, "pcmk_rc_undetermined", "Result undetermined";
-    /// It is before its time.
+    /// The time is before the range.
     BEFORE_RANGE = -1023, "pcmk_rc_before_range", "Result occurs before given range";
-    /// It is within its time.
+    /// The time is within the range.
     WITHIN_RANGE = -1024, "pcmk_rc_within_range", "Result occurs within given range";
-    /// It is after its time.
+    /// The time is after the range.
     AFTER_RANGE = -1025, "pcmk_rc_after_range", "Result occurs after given range";
     /// There was nothing to print.
     NO_OUTPUT = -1026, "pcmk_rc_no_output", "Output message produced no output";
@@ -86,25 +86,25 @@ standard_codes! {
     GRAPH_ERROR = -1030, "pcmk_rc_graph_error", "Error writing graph file";
     /// The simulation made an impossible transition.
     INVALID_TRANSITION = -1031, "pcmk_rc_invalid_transition", "Cluster simulation produced invalid transition";
-    /// The CIB makes no sense.
+    /// The CIB cannot be unpacked.
     UNPACK_ERROR = -1032, "pcmk_rc_unpack_error", "Unable to parse CIB XML";
-    /// Two elements have one id.
+    /// Two elements have the same ID.
     DUPLICATE_ID = -1033, "pcmk_rc_duplicate_id", "Two or more XML elements have the same ID";
-    /// It is switched off.
+    /// The item is disabled.
     DISABLED = -1034, "pcmk_rc_disabled", "Disabled";
-    /// The value makes no sense.
+    /// An input value is invalid.
     BAD_INPUT = -1035, "pcmk_rc_bad_input", "Bad input value provided";
-    /// The patch makes no sense.
+    /// The patch is malformed.
     BAD_XML_PATCH = -1036, "pcmk_rc_bad_xml_patch", "Bad XML patch format";
     /// No transaction is open.
     NO_TRANSACTION = -1037, "pcmk_rc_no_transaction", "No active transaction found";
-    /// A host has no address.
+    /// Name resolution failed.
     NS_RESOLUTION = -1038, "pcmk_rc_ns_resolution", "Nameserver resolution error";
     /// Compressing or decompressing failed.
     COMPRESSION = -1039, "pcmk_rc_compression", "Compression/decompression error";
     /// There is no DC (yet).
     NO_DC = -1040, "pcmk_rc_no_dc", "DC is not yet elected";
-    /// There is more of the message to come.
+    /// More parts of the IPC message follow.
     IPC_MORE = -1041, "pcmk_rc_ipc_more", "More IPC message fragments to send";
     /// Corosync failed.
     CS_INTERNAL = -1042, "pcmk_rc_cs_internal", "Internal corosync error";
@@ -116,12 +116,10 @@ impl StandardRc {
     /// Success.
     pub const OK: StandardRc = StandardRc(0);
 
-    /// Any code.
     pub const fn new(code: i32) -> StandardRc {
         StandardRc(code)
     }
 
-    /// The number.
     pub const fn value(self) -> i32 {
         self.0
     }
@@ -131,7 +129,7 @@ impl StandardRc {
         Self::OWN.get(usize::try_from(from_first).ok()?)
     }
 
-    /// Its name (`pcmk_rc_error`, `EACCES`), if it has one.
+    /// The symbolic name (`pcmk_rc_error`, `EACCES`), if there is one.
     pub fn name(self) -> Option<&'static str> {
         match self.0 {
             0 => Some("pcmk_rc_ok"),
@@ -140,7 +138,7 @@ impl StandardRc {
         }
     }
 
-    /// The words for it.
+    /// The description that tools print.
     pub fn text(self) -> Cow<'static, str> {
         let known = match self.0 {
             0 => Some("OK"),
@@ -150,13 +148,13 @@ impl StandardRc {
         known.map_or_else(|| Cow::Owned(format!("Unknown error {}", self.0)), Cow::Borrowed)
     }
 
-    /// All that have names, rising.
+    /// All named codes, in ascending order.
     pub fn all() -> impl Iterator<Item = StandardRc> {
         let own = Self::OWN.iter().rev().map(|(number, ..)| *number);
         own.chain([0]).chain(errno::named()).map(StandardRc)
     }
 
-    /// What a tool ends with for it.
+    /// The corresponding exit code for a tool.
     pub const fn exit_code(self) -> ExitCode {
         match self {
             Self::OK | Self::NO_OUTPUT | Self::WITHIN_RANGE => ExitCode::OK,
@@ -184,7 +182,7 @@ impl StandardRc {
         }
     }
 
-    /// What goes over the wire in its place.
+    /// The equivalent legacy code, for the wire.
     pub fn legacy(self) -> LegacyRc {
         let listed = LEGACY.iter().find(|(_, standard, _)| *standard == self).map(|(number, ..)| *number);
         LegacyRc::new(match self.0 {
@@ -194,7 +192,7 @@ impl StandardRc {
     }
 }
 
-/// The numbers are Linux's, as they travel between machines.
+/// Maps an errno, in Linux's numbering on every host, to an exit code.
 const fn of_system_error(number: i32) -> ExitCode {
     match number {
         13 => ExitCode::INSUFFICIENT_PRIV,
@@ -219,7 +217,7 @@ impl fmt::Display for StandardRc {
     }
 }
 
-/// Pacemaker's numbers on the wire: the number without its sign, what it means, its name (empty where there is none).
+/// Pacemaker's legacy codes: absolute value, standard equivalent and name (empty if there is none).
 pub(super) const LEGACY: &[(i32, StandardRc, &str)] = &[
     (201, StandardRc::ERROR, "pcmk_err_generic"),
     (202, StandardRc::NO_QUORUM, "pcmk_err_no_quorum"),
