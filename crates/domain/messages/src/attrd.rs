@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The language of the attribute manager: what its clients ask, and what attribute managers of all nodes tell each
-//! other.
+//! The attribute manager's protocol.
 //!
-//! Decides: which attributes a message has and what a missing one means. Clients and peers share one form: what a client
-//! asks is passed on to all peers nearly as it came. Leaves to others: what is done about it (the attribute manager).
+//! Clients and peers share one format: a client's request is relayed to all peers almost unchanged.
 
 use model::ExitCode;
 use xml::Element;
@@ -11,7 +9,7 @@ use xml::Element;
 /// The protocol version we announce: updates in one message (4), confirmations (5), reaping (6), no flush (7).
 pub const PROTOCOL: u32 = 7;
 
-/// The private attribute with which every attribute manager tells its protocol version.
+/// The private attribute in which each attribute manager announces its protocol version.
 pub const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 
 /// The first protocol version that takes several updates in one message.
@@ -26,7 +24,7 @@ pub const INSTANCE_ATTRIBUTES: &str = "instance_attributes";
 /// The set type of utilization attributes.
 pub const UTILIZATION: &str = "utilization";
 
-/// What an update is about.
+/// The properties that an update changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum UpdateKind {
     /// The value.
@@ -57,37 +55,36 @@ impl UpdateKind {
     }
 }
 
-/// When a client that waits is told that its update has been done.
+/// The point at which a waiting client's update is acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SyncPoint {
-    /// When the attribute manager of its own node knows it.
+    /// The local attribute manager has applied the update.
     Local,
-    /// When all attribute managers know it.
+    /// All attribute managers have applied the update.
     Cluster,
 }
 
-/// One attribute of one node (or of all that have it), and what becomes of it.
+/// A change to one attribute, on one node or on all nodes that have it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Update {
-    /// What is changed.
     pub kind: UpdateKind,
     /// The attribute's name.
     pub name: Option<String>,
     /// All attributes whose names match this extended regular expression (clients only, instead of a name).
     pub pattern: Option<String>,
-    /// The new value; `None` removes it. Clients may say `value++` or `value+=N`.
+    /// The new value; `None` deletes the attribute. Clients may send `value++` or `value+=N`.
     pub value: Option<String>,
-    /// How long to wait for further changes before it is written: interval text.
+    /// The delay before the value is written to the CIB, as an interval specification.
     pub dampening: Option<String>,
-    /// Which node's. A client's without is its own node's; a peer's without is for all nodes that have it.
+    /// The node's name. `None` means the local node from a client, and all nodes with the attribute from a peer.
     pub host: Option<String>,
-    /// That node's id in the CIB.
+    /// The node's ID in the CIB.
     pub host_id: Option<String>,
-    /// The id of the set it is written into, if not the usual one.
+    /// The ID of the attribute set; `None` for the default set.
     pub set: Option<String>,
     /// `instance_attributes` (also when missing) or `utilization`.
     pub set_type: Option<String>,
-    /// Whose permissions it is written to the CIB with.
+    /// The ACL user for the CIB write.
     pub user: Option<String>,
     /// The node is a remote node.
     pub is_remote: bool,
@@ -95,12 +92,12 @@ pub struct Update {
     pub is_private: bool,
     /// To be written by the next writer even if unchanged.
     pub force_write: bool,
-    /// What the client waits for.
+    /// The sync point that the client waits for, if any.
     pub sync_point: Option<SyncPoint>,
 }
 
 impl Update {
-    /// Sets an attribute (of the local node unless [`Update::on`] says another).
+    /// Sets an attribute, on the local node unless [`Update::on`] names another.
     pub fn set(name: &str, value: &str) -> Update {
         Update { name: Some(name.to_owned()), value: Some(value.to_owned()), ..Update::default() }
     }
@@ -110,7 +107,7 @@ impl Update {
         Update { name: Some(name.to_owned()), ..Update::default() }
     }
 
-    /// Of that node.
+    /// Sets the target node.
     #[must_use]
     pub fn on(mut self, host: &str) -> Update {
         self.host = Some(host.to_owned());
@@ -140,7 +137,7 @@ impl Update {
         element.set_attr_opt("attr_sync_point", sync_point);
     }
 
-    /// What an element lacks is taken from `around`, the message it is in.
+    /// Parses an update. Missing attributes are inherited from the enclosing message, `around`.
     fn read(element: &Element, around: &Element, kind: UpdateKind) -> Update {
         let text = |name| element.attr(name).or_else(|| around.attr(name)).map(str::to_owned);
         let flag =
@@ -168,53 +165,53 @@ impl Update {
     }
 }
 
-/// Which failures are forgotten.
+/// Selects the resource failures to clear.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClearFailure {
-    /// Of which resource; `None` is all.
+    /// The resource ID; `None` means all resources.
     pub resource: Option<String>,
-    /// Of which operation; `None` is all.
+    /// The operation name; `None` means all operations.
     pub operation: Option<String>,
-    /// The operation's interval (interval text); `None` is not recurring.
+    /// The operation's interval specification; `None` means non-recurring.
     pub interval: Option<String>,
-    /// On which node; `None` is all.
+    /// The node name; `None` means all nodes.
     pub host: Option<String>,
-    /// Whose permissions it is written with.
+    /// The ACL user for the CIB write.
     pub user: Option<String>,
     /// The node is a remote node.
     pub is_remote: bool,
-    /// What the client waits for.
+    /// The sync point that the client waits for, if any.
     pub sync_point: Option<SyncPoint>,
 }
 
-/// What is said.
+/// The task of a [`Message`], with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// Client, peer: change these, all or none seen by others in between.
+    /// From a client or peer: applies the updates atomically.
     Update(Vec<Update>),
-    /// Client: what is the value?
+    /// From a client: queries an attribute's values.
     Query {
-        /// Of which attribute.
         name: Option<String>,
-        /// Of which node (`localhost`: this one); `None` is all.
+        /// The node name, or `localhost` for the local node; `None` means all nodes.
         host: Option<String>,
     },
-    /// Client: write everything to the CIB again.
+    /// From a client: rewrites all attributes to the CIB.
     Refresh,
-    /// Client, peer: forget a node's values.
+    /// From a client or peer: removes a node's values.
     PeerRemove {
-        /// Its name.
+        /// The node's name.
         host: Option<String>,
-        /// Or its number.
+        /// The node's ID, as an alternative to its name.
         host_id: Option<String>,
-        /// Forget that the node was ever there, too. Missing means yes, as those who do not say it meant it.
+        /// Whether to also remove the node from the caches. `None` means true, which senders without this field
+        /// expect.
         reap: Option<bool>,
     },
-    /// Client, peer: forget failures.
+    /// From a client or peer: clears resource failures.
     ClearFailure(ClearFailure),
-    /// Peer: all the values that the sender knows.
+    /// From a peer: all values that the sender has.
     SyncResponse(Vec<Update>),
-    /// Peer: the message with this call id has been dealt with.
+    /// From a peer: confirms that the message with this call ID was processed.
     Confirm,
 }
 
@@ -232,7 +229,7 @@ impl Body {
         }
     }
 
-    /// What the client that sent it waits for.
+    /// The sync point that the client waits for, if any.
     pub fn sync_point(&self) -> Option<SyncPoint> {
         match self {
             Body::Update(updates) => updates.iter().find_map(|update| update.sync_point),
@@ -245,9 +242,8 @@ impl Body {
 /// A message of a client or a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// What the sender calls itself: program or node.
+    /// The sender's program or node name.
     pub src: Option<String>,
-    /// What is said.
     pub body: Body,
     /// Peers: the sender's protocol version.
     pub version: Option<u32>,
@@ -255,29 +251,26 @@ pub struct Message {
     pub writer: Option<i32>,
     /// Peers: the sender wants a [`Body::Confirm`].
     pub confirm: bool,
-    /// The number by which the sender knows the client's request again.
+    /// The ID with which the sender matches confirmations to the client's request.
     pub call_id: Option<i32>,
 }
 
-/// The message is none of the attribute manager's language.
+/// An error from parsing an attribute manager message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AttrdError {
-    /// It is of another type.
     #[error("message type is {0:?}, expected \"attrd\"")]
     WrongType(Option<String>),
-    /// It says not what to do.
     #[error("message has no 'task'")]
     NoTask,
-    /// Nobody knows the task.
     #[error("unknown request type '{0}'")]
     UnknownTask(String),
-    /// A query's answer names no attribute: there is none of the name.
+    /// A query reply has no attribute name, which means that the attribute does not exist.
     #[error("the attribute does not exist")]
     NoSuchAttribute,
 }
 
 impl Message {
-    /// What a client (`src`) says.
+    /// Creates a request from the client named `src`.
     pub fn new(src: &str, body: Body) -> Message {
         Message {
             src: Some(src.to_owned()),
@@ -289,7 +282,7 @@ impl Message {
         }
     }
 
-    /// For the wire. `origin` names what made it, for people who read traces.
+    /// Serializes the message. `origin` becomes the element name, which matters only in traces.
     pub fn to_xml(&self, origin: &'static str) -> Element {
         let mut message = Element::new(origin);
         message.set_attr("t", "attrd");
@@ -318,7 +311,7 @@ impl Message {
                 for value in values {
                     let mut child = Element::new("attrd_add_value_xml");
                     value.write(&mut child);
-                    // Without a task, values of a sync response bring their delay with them.
+                    // Values in a sync response have no task, so the receiver also applies their delay.
                     child.remove_attr("task");
                     message.push(child);
                 }
@@ -334,10 +327,9 @@ impl Message {
         message
     }
 
-    /// From the wire.
     pub fn from_xml(message: &Element) -> Result<Message, AttrdError> {
         let attr = |name| message.attr(name).map(str::to_owned);
-        // Peers of old do not say the type in every message; a wrong one is no message of ours.
+        // Old peers omit the type from some messages, so only a wrong type is an error.
         if message.attr("t").is_some_and(|t| t != "attrd") {
             return Err(AttrdError::WrongType(attr("t")));
         }
@@ -396,7 +388,7 @@ fn write_clear(clear: &ClearFailure, message: &mut Element) {
 }
 
 fn read_clear(message: &Element) -> ClearFailure {
-    // What the two have in common is read the same way.
+    // These fields have the same format as in an update.
     let common = Update::read(message, message, UpdateKind::Value);
     let attr = |name| message.attr(name).map(str::to_owned);
     ClearFailure {
@@ -410,17 +402,16 @@ fn read_clear(message: &Element) -> ClearFailure {
     }
 }
 
-/// The answer to a query: the attribute's values by node.
+/// The reply to a query: the attribute's values by node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueryReply {
-    /// The attribute; `None` if there is none of the name.
+    /// The attribute's name; `None` if it does not exist.
     pub name: Option<String>,
     /// Node and value.
     pub values: Vec<(String, Option<String>)>,
 }
 
 impl QueryReply {
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut reply = Element::new("build_query_reply")
             .with_attr("t", "attrd")
@@ -435,7 +426,7 @@ impl QueryReply {
         reply
     }
 
-    /// From the wire. That there is no such attribute is an error.
+    /// Parses a reply. Fails with [`AttrdError::NoSuchAttribute`] if the attribute does not exist.
     pub fn from_xml(reply: &Element) -> Result<QueryReply, AttrdError> {
         if reply.attr("t") != Some("attrd") {
             return Err(AttrdError::WrongType(reply.attr("t").map(str::to_owned)));
@@ -448,7 +439,7 @@ impl QueryReply {
     }
 }
 
-/// The `<ack>` of the attribute manager, which tells its protocol version besides the status.
+/// Builds the attribute manager's `<ack>`, which carries its protocol version besides the status.
 pub fn ack(function: &str, status: ExitCode) -> Element {
     crate::controller::ack(function, status).with_attr("ipc-protocol-version", PROTOCOL)
 }

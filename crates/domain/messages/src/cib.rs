@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is said to and between CIB managers.
+//! The CIB manager's protocol.
 //!
-//! A client registers, sends commands and gets replies; it may subscribe to be told of every change. Managers pass each
-//! other's clients' commands on as they are, with where they came from. What the operations do is the `cib` crate's.
+//! A client registers, sends commands, receives replies, and may subscribe to change notifications. CIB managers
+//! relay commands to their peers unchanged, adding the origin. The `cib` crate implements the operations.
 
 mod metadata;
 mod rank;
@@ -14,43 +14,42 @@ pub use rank::{CibRank, CibSummary, best_cib};
 use model::{CompatLevel, ExitCode, LegacyRc};
 use xml::Element;
 
-/// The options of a call (`cib_callopt`), to be joined with `|`.
+/// Call option bits (`cib_callopt`).
 pub mod option {
-    /// None.
     pub const NONE: u32 = 0;
     /// The section is an XPath.
     pub const XPATH: u32 = 0x2;
-    /// All that the XPath finds, not only the first.
+    /// Apply to all XPath matches, not only the first.
     pub const MULTIPLE: u32 = 0x4;
-    /// Modify may create what it does not find.
+    /// Modify creates the element if it is missing.
     pub const CAN_CREATE: u32 = 0x8;
-    /// Nobody waits for the reply: there will be none.
+    /// Send no reply.
     pub const DISCARD_REPLY: u32 = 0x10;
     /// Query without children.
     pub const NO_CHILDREN: u32 = 0x20;
-    /// Query for the paths of what the XPath finds.
+    /// Return the paths of the XPath matches.
     pub const XPATH_ADDRESS: u32 = 0x40;
     /// Only on this node.
     pub const SCOPE_LOCAL: u32 = 0x100;
-    /// Say what would come out, change nothing.
+    /// Return the result without committing it.
     pub const DRY_RUN: u32 = 0x200;
     /// Part of a transaction.
     pub const TRANSACTION: u32 = 0x400;
-    /// Values such as `x++` and `x+=5` are counted, not stored.
+    /// Expand values such as `x++` and `x+=5` instead of storing them literally.
     pub const SCORE_UPDATE: u32 = 0x800;
-    /// The reply is the response to the call (otherwise an event).
+    /// Send the reply as the IPC response instead of as an event.
     pub const SYNC: u32 = 0x1000;
-    /// Leave who changed the CIB and when as it is.
+    /// Do not update the time and author of the last change.
     pub const NO_MTIME: u32 = 0x2000;
-    /// Tell no subscriber.
+    /// Do not notify subscribers.
     pub const INHIBIT_NOTIFY: u32 = 0x10000;
 }
 
 /// The notification that carries a patch for every change.
 pub const DIFF_NOTIFY: &str = "cib_diff_notify";
 
-/// Clients after whose changes the status still says what is so: the cluster's own daemons, and tools that have the
-/// daemons change it. After those of any other, the daemons write what they know again.
+/// Clients whose changes keep the status section accurate: the daemons, and tools that change it through the
+/// daemons. After a change by any other client, the daemons rewrite their state.
 pub const SAFE_CLIENTS: &[&str] = &[
     "attrd",
     "pacemaker-attrd",
@@ -84,50 +83,47 @@ pub const SAFE_CLIENTS: &[&str] = &[
 /// A command of a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Command {
-    /// What to do (`cib_query`, `cib_modify`, …).
+    /// The operation (`cib_query`, `cib_modify`, …).
     pub op: String,
-    /// The client's number for the call; from 1.
+    /// The client's call ID, starting at 1.
     pub call_id: i32,
-    /// How to do it, see [`option`].
+    /// A bit mask of [`option`] values.
     pub options: u32,
     /// A section's name, or an XPath with [`option::XPATH`].
     pub section: Option<String>,
-    /// The node that is to do it alone.
+    /// The only node that executes the command, if set.
     pub host: Option<String>,
-    /// On whose behalf.
+    /// The ACL user.
     pub user: Option<String>,
-    /// With what.
+    /// The operation's input.
     pub data: Option<Element>,
 }
 
 impl Command {
-    /// A command.
     pub fn new(op: &str, call_id: i32, options: u32) -> Command {
         Command { op: op.to_owned(), call_id, options, ..Command::default() }
     }
 
-    /// In a section, or at an XPath.
+    /// Sets the section name or XPath.
     #[must_use]
     pub fn section(mut self, section: &str) -> Command {
         self.section = Some(section.to_owned());
         self
     }
 
-    /// For one node alone.
+    /// Restricts the command to one node.
     #[must_use]
     pub fn host(mut self, host: &str) -> Command {
         self.host = Some(host.to_owned());
         self
     }
 
-    /// With data.
     #[must_use]
     pub fn data(mut self, data: Element) -> Command {
         self.data = Some(data);
         self
     }
 
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut message = Element::new("cib_command").with_attr("t", "cib").with_attr("cib_op", &self.op);
         message.set_attr_opt("cib_host", self.host.as_ref());
@@ -142,7 +138,7 @@ impl Command {
     }
 }
 
-/// The first thing a client says. It is answered at once with [`registered`].
+/// Builds a client's first request. The CIB manager responds with [`registered`].
 pub fn register(client_name: &str, call_id: i32) -> Element {
     Element::new("cib_command")
         .with_attr("t", "cib")
@@ -158,7 +154,7 @@ pub fn feature_set_after(patchset: &Element) -> Option<&str> {
     changes.find_map(|change| change.descend(&["change-result", "cib"])?.attr("crm_feature_set"))
 }
 
-/// The answer to [`register`].
+/// Builds the response to [`register`].
 pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
     let name =
         if compat.accepts_retired_notifications() { "cib_common_callback_worker" } else { "dispatch_common" };
@@ -168,15 +164,15 @@ pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
         .with_attr("cib_server", SERVER)
 }
 
-/// What our manager calls itself.
+/// The `cib_server` value that identifies Systole's CIB manager.
 const SERVER: &str = "systole";
 
-/// Whether the answer to [`register`] is from a manager of ours. Pacemaker's says nothing of what it is.
+/// Whether the response to [`register`] is from Systole. Pacemaker's CIB manager does not identify itself.
 pub fn is_ours(answer: &Element) -> bool {
     answer.attr("cib_server") == Some(SERVER)
 }
 
-/// Asks to be told (or no more) of a type of events, such as [`DIFF_NOTIFY`]. Answered with an ack.
+/// Builds a request to enable or disable a notification type, such as [`DIFF_NOTIFY`]. The response is an ack.
 pub fn subscribe(notify_type: &str, activate: bool) -> Element {
     Element::new("cib-callback")
         .with_attr("cib_op", "cib_notify")
@@ -184,7 +180,7 @@ pub fn subscribe(notify_type: &str, activate: bool) -> Element {
         .with_attr("cib_notify_activate", u8::from(activate))
 }
 
-/// The answer to what is no request for data.
+/// Builds the response to a request that returns no data.
 pub fn ack(status: ExitCode) -> Element {
     crate::controller::ack("cib", status)
 }
@@ -198,44 +194,29 @@ pub fn transaction(commands: impl IntoIterator<Item = Command>) -> Element {
     Element::new("cib_transaction").with_children(commands)
 }
 
-/// The answer to a command.
+/// The reply to a [`Command`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// What was to be done.
     pub op: String,
-    /// The client's number for the call.
+    /// The call ID of the command.
     pub call_id: i32,
-    /// The client, as the manager knows it.
+    /// The ID that the CIB manager assigned to the client.
     pub client_id: Option<String>,
     /// The call's options.
     pub options: u32,
-    /// How it went.
     pub rc: LegacyRc,
-    /// What came out.
+    /// The operation's output.
     pub data: Option<Element>,
 }
 
-/// The message is not what it should be.
+/// An error from parsing a CIB manager message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CibMessageError {
-    /// Something is missing or no number.
+    /// A required attribute is missing or not a number.
     #[error("message <{element}> has no (or no valid) '{attribute}'")]
-    Attribute {
-        /// The message.
-        element: String,
-        /// What is missing.
-        attribute: &'static str,
-    },
-    /// It is of another kind.
+    Attribute { element: String, attribute: &'static str },
     #[error("message <{element}> is of type {found:?}, expected \"{expected}\"")]
-    Type {
-        /// The message.
-        element: String,
-        /// Its type.
-        found: Option<String>,
-        /// What it should be.
-        expected: &'static str,
-    },
+    Type { element: String, found: Option<String>, expected: &'static str },
 }
 
 fn number(message: &Element, attribute: &'static str) -> Result<i32, CibMessageError> {
@@ -252,7 +233,6 @@ fn typed(message: &Element, expected: &'static str) -> Result<(), CibMessageErro
 }
 
 impl Reply {
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut message = Element::new("cib-reply")
             .with_attr("t", "cib")
@@ -267,7 +247,6 @@ impl Reply {
         message
     }
 
-    /// From the wire.
     pub fn from_xml(message: &Element) -> Result<Reply, CibMessageError> {
         typed(message, "cib")?;
         Ok(Reply {
@@ -281,27 +260,25 @@ impl Reply {
     }
 }
 
-/// What subscribers are told of a change (or of a try).
+/// Notifies subscribers of a CIB change, or of a failed attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notification {
-    /// What was done.
     pub op: String,
-    /// How it went; if not well, the patch is of no use.
+    /// The result. The patch is meaningless unless this is success.
     pub rc: LegacyRc,
-    /// The client who wanted it, as its manager knows it.
+    /// The ID that the requesting client has at its CIB manager.
     pub client_id: Option<String>,
-    /// What the client calls itself.
+    /// The name under which the client registered.
     pub client_name: Option<String>,
-    /// The client's number for the call.
+    /// The call ID of the command.
     pub call_id: Option<String>,
-    /// The node it came from.
+    /// The node on which the request originated.
     pub origin: Option<String>,
     /// The change, as a patch (`<diff>`).
     pub patch: Element,
 }
 
 impl Notification {
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut message = Element::new("notify")
             .with_attr("t", "cib_notify")
@@ -316,7 +293,6 @@ impl Notification {
         message
     }
 
-    /// From the wire.
     pub fn from_xml(message: &Element) -> Result<Notification, CibMessageError> {
         typed(message, "cib_notify")?;
         let attr = |name| message.attr(name).map(str::to_owned);

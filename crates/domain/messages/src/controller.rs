@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The general form of requests and replies that controllers, schedulers, pacemakerd and their clients speak.
+//! The message envelope shared by the controller, the scheduler, pacemakerd and their clients.
 //!
-//! A request names a task, the subsystem (and host) it goes to and the one it comes from, and carries at most one
-//! payload inside `<crm_xml>`. A reply has the same reference and task, with the directions turned.
+//! A request names a task, its source and destination subsystems and optionally a host, and carries at most one
+//! payload in `<crm_xml>`. A reply has the same reference and task, with source and destination swapped.
 //!
-//! The message type (`t`) names the server whose messages these are. Pacemaker has set it since 3.0, and its clients want it
-//! back; before, it was the controller's for all. So requests are written as they were, which servers of all versions take,
-//! and replies have the type of their request.
+//! Since Pacemaker 3.0, the message type (`t`) names the server, and clients expect it in replies; earlier releases
+//! always use the controller's type. Requests therefore use the old type, which all servers accept, and replies
+//! copy the type of their request.
 
 use crate::core::Service;
 use model::FeatureSet;
 use std::sync::Arc;
 use xml::Element;
 
-/// Whether it asks or answers.
+/// Distinguishes requests from replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
     /// `subt="request"`.
@@ -22,51 +22,48 @@ pub enum Direction {
     Response,
 }
 
-/// A request or reply in the general form.
+/// A request or reply, with its routing attributes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Envelope {
-    /// Whose messages these are (`t`).
+    /// The server that the message type (`t`) names.
     pub server: Service,
-    /// Asks or answers.
     pub direction: Direction,
-    /// What is to be done (`crm_task`).
+    /// The `crm_task` attribute.
     pub task: String,
-    /// Names the request; its reply has the same.
+    /// Identifies the request; the reply repeats it.
     pub reference: String,
-    /// The subsystem it is for (`crmd`, `dc`, `tengine`, `pengine`, `lrmd`, …, or an IPC client's id).
+    /// The destination subsystem (`crmd`, `dc`, `tengine`, `pengine`, `lrmd`, …) or IPC client ID.
     pub sys_to: String,
-    /// The subsystem (or IPC client) it is from.
+    /// The source subsystem or IPC client.
     pub sys_from: String,
-    /// The node it is for; `None` is any.
+    /// The destination node; `None` means any.
     pub host_to: Option<String>,
-    /// The node it is from. Stamped by the receiver of a cluster message, so it can be believed.
+    /// The source node. The receiver of a cluster message sets it, so it can be trusted.
     pub src: Option<String>,
-    /// The sender's feature set (`version`), as it was written.
+    /// The sender's feature set (`version`), unparsed.
     pub version: Option<String>,
     /// Further attributes of the message itself, in order (join and vote messages have them).
     pub extra: Vec<(&'static str, String)>,
-    /// What is inside `<crm_xml>`.
+    /// The child of `<crm_xml>`.
     pub payload: Option<Element>,
 }
 
-/// The message is not in the general form.
+/// An error from parsing an [`Envelope`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EnvelopeError {
-    /// It is of another type.
     #[error("message type is {0:?}, expected \"crmd\" (or \"pacemakerd\", \"pengine\", \"attrd\")")]
     WrongType(Option<String>),
     /// Neither request nor response.
     #[error("message subtype is {0:?}, expected \"request\" or \"response\"")]
     WrongSubtype(Option<String>),
-    /// Something required is missing.
     #[error("message has no '{0}'")]
     Missing(&'static str),
 }
 
-/// The servers that speak the general form; each names its messages as it is called over IPC.
+/// The servers that use envelopes. Each uses its IPC name as the message type.
 const SERVERS: [Service; 4] = [Service::Controld, Service::Pacemakerd, Service::Schedulerd, Service::Attrd];
 
-/// The attributes beyond the general form that are kept when a message is read.
+/// The additional attributes that parsing preserves.
 const EXTRA: [&str; 20] = [
     "election-owner",
     "election-id",
@@ -125,34 +122,33 @@ impl Envelope {
         }
     }
 
-    /// To a node.
+    /// Sets the destination node.
     #[must_use]
     pub fn to_host(mut self, host: &str) -> Envelope {
         self.host_to = Some(host.to_owned());
         self
     }
 
-    /// With a payload.
     #[must_use]
     pub fn with_payload(mut self, payload: Element) -> Envelope {
         self.payload = Some(payload);
         self
     }
 
-    /// With a further attribute; one of those that are kept when it is read.
+    /// Adds an attribute, which must be one of those that parsing preserves (`EXTRA`).
     #[must_use]
     pub fn with_extra(mut self, name: &'static str, value: impl ToString) -> Envelope {
-        debug_assert!(EXTRA.contains(&name), "{name} would be lost on the way");
+        debug_assert!(EXTRA.contains(&name), "{name} is not in EXTRA, so the receiver would drop it");
         self.extra.push((name, value.to_string()));
         self
     }
 
-    /// A further attribute.
+    /// Returns an additional attribute.
     pub fn extra(&self, name: &str) -> Option<&str> {
         self.extra.iter().find(|(known, _)| *known == name).map(|(_, value)| value.as_str())
     }
 
-    /// For the wire. `origin` names what made it, for people who read traces; `version` is our feature set.
+    /// Serializes the message. `origin` identifies the sender in traces; `version` is the local feature set.
     pub fn to_xml(&self, origin: &str, version: FeatureSet) -> Element {
         let mut message = Element::new("message");
         message.set_attr("origin", origin);
@@ -180,7 +176,6 @@ impl Envelope {
         message
     }
 
-    /// From the wire.
     pub fn from_xml(message: &Element) -> Result<Envelope, EnvelopeError> {
         let attr = |name| message.attr(name).map(str::to_owned);
         let required = |name| attr(name).ok_or(EnvelopeError::Missing(name));
@@ -215,15 +210,14 @@ pub struct References {
 }
 
 impl References {
-    /// The next one.
     pub fn next(&mut self, task: &str, sys_from: &str, now: model::WallTime) -> String {
         self.counter += 1;
         format!("{task}-{sys_from}-{now}-{}", self.counter)
     }
 }
 
-/// The `<ack>` with which servers of this language (and others) answer at once: `status` is an exit code,
-/// [`model::ExitCode::INDETERMINATE`] meaning "accepted; the answer follows as an event".
+/// Builds the `<ack>` that a server sends immediately. A `status` of [`model::ExitCode::INDETERMINATE`] means that
+/// the request was accepted, and that the reply follows as an event.
 pub fn ack(function: &str, status: model::ExitCode) -> Element {
     Element::new("ack")
         .with_attr("function", function)

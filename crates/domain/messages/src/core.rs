@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The frame of every daemon core: one input in, outputs drained, one timer.
+//! The interface of every daemon core: one input at a time, a queue of outputs, and one timer.
 //!
-//! A core decides and does nothing else. A shell (or the simulator) feeds it what happened, drains what it wants done
-//! and does it. What all daemons have in common (clients, other daemons they are clients of, the cluster, log, exit) is
-//! here; what only one has (an agent to run, a file to write) is its own `Event` and `Effect`.
+//! A core does no I/O. Its shell, or the simulator, feeds it inputs and executes its outputs. This module defines
+//! those common to all daemons (IPC, cluster messages, logging, exit); each core adds its own `Event` and `Effect`
+//! types for the rest, such as running an agent.
 
 use model::{ExitCode, Instant, MachineState, Now};
 use std::fmt;
@@ -12,23 +12,24 @@ use xml::Element;
 
 pub use model::Level;
 
-/// A daemon's decisions, as a state machine.
+/// A daemon's logic, as a state machine without I/O.
 pub trait Core {
-    /// What happens to this daemon only: the outcome of one of its effects.
+    /// The result of one of this daemon's effects.
     type Event: fmt::Debug;
-    /// What only this daemon asks for.
+    /// An I/O request specific to this daemon.
     type Effect: fmt::Debug;
 
-    /// Takes one input in. Never blocks, never panics on what the input says.
+    /// Processes one input. Never blocks, and never panics on invalid input.
     fn handle(&mut self, now: Now, input: Input<Self::Event>);
 
-    /// The next thing to be done, in order; `None` when there is nothing (until the next input).
+    /// Returns the next output; `None` when the queue is drained.
     fn poll(&mut self) -> Option<Output<Self::Effect>>;
 
-    /// When the core wants an [`Input::Tick`], if nothing else comes before.
+    /// The deadline for the next [`Input::Tick`]; `None` if no timer is running.
     fn next_timeout(&self) -> Option<Instant>;
 
-    /// The states that its machines are in, in any order and as often as it likes. No shell asks: the simulator does.
+    /// The current states of the core's state machines, in any order and possibly repeated. Only the simulator
+    /// calls this.
     fn states(&self) -> Vec<MachineState> {
         Vec::new()
     }
@@ -42,33 +43,30 @@ pub trait Core {
     }
 }
 
-/// One connected IPC client, as long as it is connected. Never used again.
+/// Identifies an IPC client connection. Never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u64);
 
-/// One effect of a core. Chosen by the core, unique for its life.
+/// Identifies an effect. Assigned by the core, and unique for its lifetime.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EffectId(pub u64);
 
-/// Who a client is. From the kernel, not from what the client says.
+/// A client's identity, as reported by the kernel rather than by the client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Credentials {
-    /// User id of the process that connected.
     pub uid: u32,
-    /// Its group id.
     pub gid: u32,
-    /// Its process id.
     pub pid: u32,
     /// The user's name; `#unprivileged` if the system knows none for the uid.
     pub user: Arc<str>,
-    /// Root, the cluster's user (hacluster), or the very user the daemon runs as: may do anything and speak for others.
+    /// Whether the user is root, hacluster or the daemon's own user. These have full access, and may act for other
+    /// users.
     pub privileged: bool,
 }
 
-/// The daemons, by what they serve.
+/// A Pacemaker daemon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Service {
-    /// pacemakerd.
     Pacemakerd,
     /// The CIB manager.
     Based,
@@ -85,7 +83,7 @@ pub enum Service {
 }
 
 impl Service {
-    /// All of them, in the order they are started.
+    /// All daemons, in start order.
     pub const ALL: [Service; 7] = [
         Service::Pacemakerd,
         Service::Based,
@@ -109,7 +107,8 @@ impl Service {
         }
     }
 
-    /// All IPC names it serves. The core is told which one a client came by: it may mean less (`cib_ro`).
+    /// All IPC names that the daemon serves. The core receives the one that a client used, because `cib_ro`
+    /// restricts access.
     pub const fn ipc_names(self) -> &'static [&'static str] {
         match self {
             Service::Based => &["cib_rw", "cib_ro", "cib_shm"],
@@ -122,7 +121,7 @@ impl Service {
         }
     }
 
-    /// The file name of its program.
+    /// The executable's name.
     pub const fn program(self) -> &'static str {
         match self {
             Service::Pacemakerd => "pacemakerd",
@@ -135,7 +134,7 @@ impl Service {
         }
     }
 
-    /// The daemons it is a client of, unless it is told to stand alone.
+    /// The daemons that this one connects to, except in stand-alone mode.
     pub const fn clients_of(self) -> &'static [Service] {
         match self {
             Service::Controld => {
@@ -149,7 +148,7 @@ impl Service {
         }
     }
 
-    /// The cluster group its instances on all nodes talk in, if they do.
+    /// The daemon's cluster process group; `None` if it does not communicate with peers.
     pub const fn group(self) -> Option<&'static str> {
         match self {
             Service::Based => Some("cib"),
@@ -161,72 +160,70 @@ impl Service {
     }
 }
 
-/// A cluster node: its number, and its name.
+/// A cluster node's identity.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterNode {
-    /// The number the cluster layer knows it by; in decimal, its id in the CIB.
+    /// The cluster-layer node ID. In decimal, this is also the node's ID in the CIB.
     pub id: u32,
-    /// Its name. Compare without regard to case.
+    /// The node name, to be compared case-insensitively.
     pub name: Arc<str>,
 }
 
-/// Where a node stands with the cluster layer.
+/// A node's membership state in the cluster layer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// Configured, but not seen since this daemon joined: nobody can tell what runs there.
+    /// Configured, but not seen since this daemon joined, so the state of its resources is unknown.
     NeverSeen,
-    /// It is up and can be reached.
+    /// Up and reachable.
     Member,
-    /// It was a member, and is none any more.
+    /// A former member.
     Lost,
 }
 
-/// One life of a daemon's process: whoever was replaced, however quickly, is followed by another one.
+/// Identifies one process of a daemon. Changes with every restart, however fast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Incarnation(pub u64);
 
-/// One node, as the cluster layer sees it now.
+/// A node's current state in the cluster layer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// Which.
     pub node: ClusterNode,
-    /// Whether it is there.
     pub presence: Presence,
-    /// Its process in this daemon's group. Peers are members that have one.
+    /// The node's process in this daemon's group. Peers are members that have one.
     pub process: Option<Incarnation>,
-    /// Its votes for quorum.
+    /// The node's quorum votes.
     pub votes: u32,
 }
 
 impl Member {
-    /// A node that was seen before, or is there; with the first process of its group, or none.
+    /// Creates a current or lost member with one vote and, if `in_group`, incarnation 1.
     pub fn new(node: ClusterNode, is_member: bool, in_group: bool) -> Member {
         let presence = if is_member { Presence::Member } else { Presence::Lost };
         Member { node, presence, process: in_group.then_some(Incarnation(1)), votes: 1 }
     }
 
-    /// The cluster layer counts it as a member.
+    /// Whether the node is a cluster-layer member.
     pub fn is_member(&self) -> bool {
         self.presence == Presence::Member
     }
 
-    /// A process of it is in this daemon's group.
+    /// Whether the node has a process in this daemon's group.
     pub fn in_group(&self) -> bool {
         self.process.is_some()
     }
 }
 
-/// Who is there, as agreed by all who are told it.
+/// The cluster membership, on which all nodes that receive it agree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
     /// Grows with every change.
     pub generation: u64,
-    /// The number of the cluster layer's agreement on who is there. Of two that have a node in common, the later one has the
-    /// greater number, unless Corosync's `ringid_*` files were lost in between. 0 if the cluster layer knows none.
+    /// The cluster layer's ring number; 0 if it has none. Of two rings that share a node, the later has the greater
+    /// number, unless Corosync's `ringid_*` files were lost in between.
     pub ring: u64,
-    /// Enough nodes are there to act for the whole cluster.
+    /// Whether the partition has quorum.
     pub quorate: bool,
-    /// All nodes that are configured or members, in the order of their numbers.
+    /// All configured nodes and members, sorted by ID.
     pub nodes: Vec<Member>,
 }
 
@@ -250,163 +247,114 @@ impl Membership {
     }
 }
 
-/// What a core is told.
+/// An input to a [`Core`].
 #[derive(Debug)]
 pub enum Input<E> {
-    /// A client has connected and its system credentials allow it to.
+    /// A client has connected and passed the credential check.
     ClientConnected {
-        /// It, from now on.
         client: ClientId,
         /// The IPC name it connected to.
         channel: &'static str,
-        /// Who it is.
         credentials: Credentials,
     },
-    /// A client says something.
+    /// A client has sent a request.
     ClientMessage {
-        /// Which client.
         client: ClientId,
-        /// Its number for the request; goes back in [`Output::Respond`].
+        /// The request ID, to be returned in [`Output::Respond`].
         request: i32,
-        /// It waits for a response with this number. If not, answers are events.
+        /// Whether the client waits for a response with this ID. Otherwise replies are sent as events.
         wants_response: bool,
-        /// What it says.
         message: Element,
     },
-    /// A client has gone.
-    ClientGone {
-        /// Which.
-        client: ClientId,
-    },
-    /// A daemon that this one is a client of can be talked to (again). Nothing said before is known there.
-    ServiceUp {
-        /// Which.
-        service: Service,
-    },
+    /// A client has disconnected.
+    ClientGone { client: ClientId },
+    /// The connection to another daemon is established. No state survives from an earlier connection.
+    ServiceUp { service: Service },
     /// The response to an [`Output::Call`] with `respond`.
     ServiceResponse {
-        /// From which.
         service: Service,
-        /// The call's number.
+        /// The ID from [`Output::Call`].
         call: i32,
-        /// What it says.
         message: Element,
     },
-    /// A daemon says something on its own, or answers later.
-    ServiceEvent {
-        /// Which.
-        service: Service,
-        /// What it says.
-        message: Element,
-    },
-    /// A daemon cannot be talked to any more; calls without an answer will have none. The shell connects again by
-    /// itself.
-    ServiceDown {
-        /// Which.
-        service: Service,
-    },
-    /// The cluster has been joined; this node is that.
-    ClusterJoined {
-        /// This node.
-        local: ClusterNode,
-    },
+    /// Another daemon has sent a notification or an asynchronous reply.
+    ServiceEvent { service: Service, message: Element },
+    /// The connection to another daemon is lost, and pending calls get no response. The shell reconnects
+    /// automatically.
+    ServiceDown { service: Service },
+    /// The daemon has joined the cluster.
+    ClusterJoined { local: ClusterNode },
     /// The cluster layer has a name for the cluster. At most once, before the first membership.
-    ClusterNamed {
-        /// The name.
-        name: String,
-    },
+    ClusterNamed { name: String },
     /// The membership is changing, and quorum is neither held nor lost until the next [`Input::Membership`]. No cluster message
     /// arrives meanwhile, so the shell stops the core's monotonic clock: no timeout expires.
     QuorumUnknown,
-    /// Who is there has changed, in the same place of the order of messages on all nodes.
+    /// The membership has changed. All nodes receive this at the same position in the message order.
     Membership(Membership),
-    /// Somebody (perhaps this node) said something to this node or to all. Same order on all nodes.
+    /// A message for this node or for all, possibly from the local node. The order is the same on all nodes.
     ClusterMessage {
-        /// Who, as the cluster layer knows it.
+        /// The sender, according to the cluster layer.
         from: ClusterNode,
-        /// What.
         message: Element,
     },
-    /// The cluster layer is gone.
+    /// The connection to the cluster layer is lost.
     ClusterLost,
-    /// One of the core's own effects has an outcome.
+    /// An [`Output::Effect`] has produced a result.
     Done {
-        /// Which effect.
         effect: EffectId,
         /// The outcome. An effect may have several.
         event: E,
     },
-    /// Somebody wants this daemon to end in good order (SIGTERM).
+    /// A graceful shutdown was requested (SIGTERM).
     Shutdown,
-    /// The moment of [`Core::next_timeout`] has come.
+    /// The deadline from [`Core::next_timeout`] has passed.
     Tick,
 }
 
-/// What a core wants done.
+/// An I/O request from a [`Core`].
 #[derive(Clone, Debug)]
 pub enum Output<F> {
-    /// Answer a request of which the client waits for the response.
+    /// Send the response that a client is waiting for.
     Respond {
-        /// Which client.
         client: ClientId,
-        /// Its number for the request.
+        /// The ID from [`Input::ClientMessage`].
         request: i32,
-        /// What to say.
         message: Element,
     },
-    /// Tell a client something on our own, or an answer it does not wait for.
-    Event {
-        /// Which client.
-        client: ClientId,
-        /// What to say.
-        message: Element,
-    },
-    /// Hang up on a client.
-    Disconnect {
-        /// Which.
-        client: ClientId,
-    },
-    /// Say something to a daemon that this one is a client of. Lost if it is down: [`Input::ServiceDown`] tells.
+    /// Send a client a notification or an asynchronous reply.
+    Event { client: ClientId, message: Element },
+    /// Close a client's connection.
+    Disconnect { client: ClientId },
+    /// Send a request to another daemon. The request is dropped if that daemon is down (see
+    /// [`Input::ServiceDown`]).
     Call {
-        /// Which.
         service: Service,
-        /// Our number for the call, growing.
+        /// An increasing call ID.
         call: i32,
-        /// Whether it is to be answered with [`Input::ServiceResponse`].
+        /// Whether an [`Input::ServiceResponse`] is expected.
         respond: bool,
-        /// What to say.
         message: Element,
     },
-    /// Say something to one node, or to all (this one included) with `to: None`.
+    /// Send a cluster message.
     Send {
-        /// To whom; by name.
+        /// The destination node's name; `None` broadcasts to all nodes, including the local one.
         to: Option<Arc<str>>,
-        /// What.
         message: Element,
     },
     /// Write to the log.
     Log {
-        /// How important.
         level: Level,
-        /// What; a ` | ` separates what is for people from what is for finding faults.
+        /// The message. Debugging details follow a ` | `.
         text: String,
     },
-    /// Do what only this daemon does; its outcomes come as [`Input::Done`].
-    Effect {
-        /// Its number.
-        id: EffectId,
-        /// What.
-        effect: F,
-    },
-    /// End the process, when all outputs before this one are done.
-    Exit {
-        /// With what.
-        code: ExitCode,
-    },
+    /// Run a daemon-specific effect. Its results arrive as [`Input::Done`].
+    Effect { id: EffectId, effect: F },
+    /// Exit the process after all earlier outputs are complete.
+    Exit { code: ExitCode },
 }
 
 impl<E> Input<E> {
-    /// The same input with its event of another type; `None` if `convert` cannot.
+    /// Converts the event type; `None` if `convert` returns `None`.
     pub fn try_map<T>(self, convert: impl FnOnce(E) -> Option<T>) -> Option<Input<T>> {
         Some(match self {
             Input::ClientConnected { client, channel, credentials } => {
@@ -436,7 +384,7 @@ impl<E> Input<E> {
 }
 
 impl<F> Output<F> {
-    /// The same output with its effect of another type.
+    /// Converts the effect type.
     pub fn map<T>(self, convert: impl FnOnce(F) -> T) -> Output<T> {
         match self {
             Output::Respond { client, request, message } => Output::Respond { client, request, message },

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is said to executors: requests, replies, and the news of ended operations.
-//!
-//! Decides: the XML of each. Leaves to others: what an agent is (`agents`), when it runs (the executor's core).
+//! The executor's protocol: requests, replies and notifications of completed operations.
 
 mod alert;
 mod lists;
@@ -15,20 +13,20 @@ use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// The version of this language that we speak; the other side must have at least "1".
+/// The protocol version that Systole implements. The peer must have at least "1".
 pub const PROTOCOL_VERSION: &str = "1.2";
 
-/// Registering: cancel this client's recurring operations of the resource when it goes.
+/// Registration option: cancel the client's recurring operations on the resource when the client disconnects.
 pub const OPT_DROP_RECURRING: u32 = 1;
-/// Executing: tell only the client that asked.
+/// Execution option: notify only the requesting client.
 pub const OPT_NOTIFY_ORIGIN_ONLY: u32 = 2;
-/// Executing: tell of a recurring operation only when its result differs from what was told last.
+/// Execution option: report a recurring operation only when its result changes.
 pub const OPT_NOTIFY_CHANGES_ONLY: u32 = 4;
 
-/// Parameters of an agent, in the order of their names.
+/// An agent's parameters, sorted by name.
 pub type Parameters = BTreeMap<String, String>;
 
-/// Which agent a resource has.
+/// Identifies a resource agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Agent {
     /// `ocf`, `stonith`, `systemd`, …
@@ -46,11 +44,9 @@ pub struct Exec {
     pub resource: String,
     /// `start`, `stop`, `monitor`, …
     pub action: String,
-    /// Zero, or run it again so long after each end.
+    /// The delay between the end of one run and the start of the next; zero if not recurring.
     pub interval: Interval,
-    /// How long it may run.
     pub timeout_ms: u64,
-    /// How long to wait before.
     pub start_delay_ms: u64,
     /// Passed through, untouched (the transition key).
     pub user_data: Option<String>,
@@ -58,95 +54,74 @@ pub struct Exec {
     pub parameters: Parameters,
 }
 
-/// What a client asks.
+/// A client's request to the executor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// The first thing any client says.
+    /// A client's first request.
     Register {
-        /// Its name.
         client_name: String,
-        /// The version of this language that it speaks.
+        /// The client's protocol version.
         protocol_version: String,
-        /// It offers to be the way to the other daemons (only controllers, to remote executors).
+        /// Whether the client proxies IPC to the other daemons. Only controllers do, for remote executors.
         is_ipc_provider: bool,
     },
-    /// Are you there?
+    /// Check that the executor responds.
     Poke,
-    /// Make a resource known.
-    RegisterResource {
-        /// Its id.
-        resource: String,
-        /// Its agent.
-        agent: Agent,
-    },
-    /// Which agent has it?
+    /// Register a resource.
+    RegisterResource { resource: String, agent: Agent },
+    /// Query a resource's agent.
     ResourceInfo {
         /// The resource's id.
         resource: String,
     },
-    /// Forget a resource; its operations that wait or recur are cancelled.
-    UnregisterResource {
-        /// Its id.
-        resource: String,
-    },
+    /// Unregister a resource, and cancel its queued and recurring operations.
+    UnregisterResource { resource: String },
     /// Run an operation.
     Exec(Exec),
-    /// Cancel an operation that recurs or waits.
+    /// Cancel a recurring or queued operation.
     Cancel {
         /// The resource's id.
         resource: String,
-        /// The operation.
         action: String,
-        /// Its interval.
         interval: Interval,
     },
-    /// Which operations recur?
+    /// List the recurring operations.
     Recurring {
-        /// Only those of this resource.
+        /// The resource ID; `None` means all resources.
         resource: Option<String>,
     },
-    /// Run an alert agent. How it ends is only logged.
+    /// Run an alert agent. The result is only logged.
     Alert(Alert),
-    /// Anything else; `op` is its name.
-    Other {
-        /// The name.
-        op: String,
-    },
+    /// An unrecognized request.
+    Other { op: String },
 }
 
-/// A request with what is common to all of them.
+/// A request with its call options.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// What is asked.
     pub request: Request,
-    /// A sum of `OPT_…`.
+    /// A bit mask of `OPT_…` values.
     pub options: u32,
-    /// How long the client will wait for the reply.
+    /// The client's timeout for the reply.
     pub timeout_ms: u64,
 }
 
-/// A message to or from an executor is not one.
+/// An error from parsing an executor message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ExecdMessageError {
-    /// It is for somebody else.
     #[error("message type is {0:?}, expected \"lrmd\"")]
     WrongType(Option<String>),
-    /// Something required is missing.
     #[error("'{op}' has no '{attribute}'")]
     Missing {
         /// The request's name.
         op: String,
-        /// What is missing.
         attribute: &'static str,
     },
-    /// A number is none.
     #[error("'{attribute}' of '{op}' is '{value}', expected a number")]
     NotANumber {
         /// The request's name.
         op: String,
-        /// Which attribute.
         attribute: &'static str,
-        /// What it is.
         value: String,
     },
 }
@@ -163,7 +138,7 @@ const OP_ALERT: &str = "lrmd_alert_exec";
 const OP_NEW_CLIENT: &str = "lrmd_rsc_new_client";
 
 impl Request {
-    /// The name it has on the wire.
+    /// The request's `lrmd_op`.
     pub fn op(&self) -> &str {
         match self {
             Request::Register { .. } => OP_REGISTER,
@@ -179,12 +154,12 @@ impl Request {
         }
     }
 
-    /// Whether any client may ask it; the others are for privileged ones only.
+    /// Whether unprivileged clients may send this request.
     pub const fn is_for_everybody(&self) -> bool {
         matches!(self, Request::Register { .. } | Request::Poke)
     }
 
-    /// The resource it is about.
+    /// The ID of the resource that the request applies to, if any.
     pub fn resource(&self) -> Option<&str> {
         match self {
             Request::RegisterResource { resource, .. }
@@ -203,7 +178,7 @@ impl Request {
         };
         match self {
             Request::Register { .. } | Request::Other { .. } => None,
-            // Pacemaker's executors look for one, though it is about none.
+            // Pacemaker's executor expects an `<lrmd_rsc>`, although a poke has no resource.
             Request::Poke => Some(Element::new("lrmd_rsc").with_attr("lrmd_origin", "systole")),
             Request::RegisterResource { resource: id, agent } => {
                 let mut element = resource(id).with_attr("lrmd_class", &agent.class);
@@ -233,12 +208,11 @@ impl Request {
 }
 
 impl Command {
-    /// With no options and the time most clients wait.
+    /// Creates a command with no options and a 30 s timeout.
     pub fn new(request: Request) -> Command {
         Command { request, options: 0, timeout_ms: 30_000 }
     }
 
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut message = Element::new("lrmd_command").with_attr("t", "lrmd");
         message.set_attr("lrmd_op", self.request.op());
@@ -258,7 +232,6 @@ impl Command {
         message
     }
 
-    /// From the wire.
     pub fn from_xml(message: &Element) -> Result<Command, ExecdMessageError> {
         if message.attr("t") != Some("lrmd") {
             return Err(ExecdMessageError::WrongType(message.attr("t").map(str::to_owned)));
@@ -327,7 +300,7 @@ impl Fields<'_> {
         self.element.attr(attribute).filter(|text| !text.is_empty()).map(str::to_owned).ok_or_else(missing)
     }
 
-    /// A number; zero if it is missing or below zero (C clients write "no timeout" as such).
+    /// Parses a number. Missing and negative values, which C clients use for "no timeout", become zero.
     fn number(&self, attribute: &'static str) -> Result<u64, ExecdMessageError> {
         let Some(value) = self.element.attr(attribute) else { return Ok(0) };
         let number = value.parse::<i64>().map_err(|_| ExecdMessageError::NotANumber {
@@ -364,34 +337,29 @@ pub(crate) fn parameters_from_xml(element: &Element) -> Parameters {
     plain.chain(odd).collect()
 }
 
-/// The answer to a request.
+/// The reply to a [`Command`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// Zero or, for an execution, the number that the news of its end will have; a negative legacy code for refusals.
+    /// Zero on success, or the call ID for [`Request::Exec`]; a negative legacy code on failure.
     pub rc: i32,
-    /// The number the executor gave the request.
+    /// The ID that the executor assigned to the request.
     pub call_id: i32,
-    /// What it adds.
     pub body: ReplyBody,
 }
 
-/// What a reply adds to its code.
+/// The request-specific part of a [`Reply`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplyBody {
-    /// Nothing.
     None,
     /// To [`Request::Register`].
     Registered {
-        /// The client's id.
         client_id: String,
         /// Seconds the executor has been up.
         uptime_s: u64,
     },
     /// To [`Request::ResourceInfo`].
     Resource {
-        /// Its id.
         resource: String,
-        /// Its agent.
         agent: Agent,
     },
     /// To [`Request::Recurring`].
@@ -401,18 +369,13 @@ pub enum ReplyBody {
 /// An operation that recurs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecurringOp {
-    /// Of which resource.
     pub resource: String,
-    /// Its name.
     pub action: String,
-    /// Its interval.
     pub interval: Interval,
-    /// Its timeout.
     pub timeout_ms: u64,
 }
 
 impl Reply {
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut reply = Element::new("lrmd_reply")
             .with_attr("lrmd_origin", "systole")
@@ -452,7 +415,6 @@ impl Reply {
         reply
     }
 
-    /// From the wire.
     pub fn from_xml(reply: &Element) -> Result<Reply, ExecdMessageError> {
         let op = reply.attr("lrmd_op").unwrap_or(reply.name());
         let rc = reply
@@ -487,61 +449,51 @@ impl Reply {
     }
 }
 
-/// An operation has ended.
+/// The result of a resource operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpResult {
-    /// The number that the reply to the request had as its code.
+    /// The call ID that was returned in [`Reply::rc`].
     pub call_id: i32,
     /// The resource's id.
     pub resource: String,
-    /// The operation.
     pub action: String,
-    /// Its interval.
     pub interval: Interval,
-    /// Its timeout.
     pub timeout_ms: u64,
-    /// Its start delay.
     pub start_delay_ms: u64,
-    /// What the request had passed through.
+    /// A copy of [`Exec::user_data`].
     pub user_data: Option<String>,
-    /// What the agent said.
+    /// The agent's exit code.
     pub rc: OcfCode,
-    /// How the execution ended.
     pub status: ExecStatus,
-    /// Why, in the agent's words (or ours).
+    /// The reason for a failure, from the agent or the executor.
     pub exit_reason: Option<String>,
-    /// What the agent wrote.
+    /// The agent's output.
     pub output: Option<String>,
-    /// The resource had been unregistered meanwhile.
+    /// Whether the resource was unregistered before the operation completed.
     pub resource_deleted: bool,
-    /// When it ran last.
+    /// The time of the last run.
     pub run_time: WallTime,
-    /// When its code last changed.
+    /// The time at which the exit code last changed.
     pub rc_change_time: WallTime,
-    /// How long it ran.
     pub exec_time_ms: u64,
-    /// How long it had waited.
     pub queue_time_ms: u64,
-    /// The parameters it had.
     pub parameters: Parameters,
-    /// What the agent says of them.
+    /// Parameter properties from the agent's metadata.
     pub lists: ParameterLists,
 }
 
-/// What an executor says on its own.
+/// A notification from the executor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notify {
-    /// An operation has ended.
+    /// An operation has completed.
     Executed(Box<OpResult>),
-    /// A resource was registered (`lrmd_rsc_register`) or unregistered, or somebody poked.
+    /// A resource was registered (`lrmd_rsc_register`) or unregistered, or a client sent a poke.
     Handled {
         /// The request's name.
         op: String,
-        /// What it was answered.
         rc: LegacyRc,
-        /// The number it had.
         call_id: i32,
-        /// The resource it was about.
+        /// The ID of the request's resource, if any.
         resource: Option<String>,
     },
     /// Another client has registered.
@@ -549,7 +501,6 @@ pub enum Notify {
 }
 
 impl Notify {
-    /// For the wire.
     pub fn to_xml(&self) -> Element {
         let mut notify = Element::new("lrmd_notify").with_attr("lrmd_origin", "systole");
         match self {
@@ -585,7 +536,7 @@ impl Notify {
         notify
     }
 
-    /// From the wire. `None` if it is nothing an executor says (or of a later version).
+    /// Parses a notification; `None` if the message is not one, or lacks required attributes.
     pub fn from_xml(notify: &Element) -> Option<Notify> {
         if notify.name() != "lrmd_notify" {
             return None;

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which attributes of a node hold failures of resources.
+//! Matches the node attributes that record resource failures.
 
 use crate::attrd::ClearFailure;
 use model::{Interval, OpKey};
 
-/// Whether an attribute holds failures that a request means: `fail-count-RESOURCE#OPERATION_INTERVAL` or
-/// `last-failure-…`, of one resource and operation, or of all.
+/// Whether `clear` applies to the attribute `name` (`fail-count-RESOURCE#OPERATION_INTERVAL` or `last-failure-…`).
 pub fn is_failure(name: &str, clear: &ClearFailure) -> bool {
     let Some(of) = name.strip_prefix("fail-count-").or_else(|| name.strip_prefix("last-failure-")) else {
         return false;
@@ -18,7 +17,7 @@ pub fn is_failure(name: &str, clear: &ClearFailure) -> bool {
     };
     match &clear.operation {
         None => {
-            // Any operation, but it must be one: a name, an underscore, a number.
+            // Any operation matches, provided that it has the form NAME_INTERVAL.
             let interval = operation.rsplit_once('_').filter(|(name, _)| !name.is_empty());
             interval.is_some_and(|(_, ms)| !ms.is_empty() && ms.bytes().all(|byte| byte.is_ascii_digit()))
         }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ids that nobody else will choose, without randomness: cores must not draw any.
+//! Unique IDs without an RNG, which cores may not use.
 
 use model::WallTime;
 
-/// Makes ids in the form of UUIDs from who makes them, when, and how many before.
+/// Generates UUIDs from the generator's name, the time and a counter.
 ///
-/// Unique as long as two makers of one name do not make the same number at the same nanosecond. They are not secret:
-/// nothing may be allowed to somebody only because they know one.
+/// IDs are unique unless two generators with the same name reach the same count in the same nanosecond. They are
+/// predictable: never use one as a credential.
 #[derive(Clone, Debug)]
 pub struct Ids {
     maker: String,
@@ -14,17 +14,16 @@ pub struct Ids {
 }
 
 impl Ids {
-    /// For a maker, such as `fenced` on a node.
+    /// Creates the generator for a program, such as `fenced`, on a node.
     pub fn new(program: &str, node: &str) -> Ids {
         Ids { maker: format!("{program}@{node}"), made: 0 }
     }
 
-    /// The next one.
     pub fn next(&mut self, now: WallTime) -> String {
         self.made += 1;
         let seed = format!("{} {}.{} {}", self.maker, now.secs, now.nanos, self.made);
         let (a, b) = (hash(&seed, 0xcbf2_9ce4_8422_2325), hash(&seed, 0x6c62_272e_07bb_0142));
-        // Version 8 is "made by rules of its own", variant 1 is the usual.
+        // UUID version 8 (custom), variant 1.
         format!(
             "{:08x}-{:04x}-8{:03x}-{:04x}-{:012x}",
             a >> 32,
@@ -36,7 +35,7 @@ impl Ids {
     }
 }
 
-/// FNV-1a, and a final mixing so that every bit of the input touches every bit of the output.
+/// FNV-1a, with a finalizer for full avalanche.
 fn hash(text: &str, basis: u64) -> u64 {
     let mut hash =
         text.bytes().fold(basis, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3));

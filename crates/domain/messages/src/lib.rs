@@ -1,13 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What daemons, nodes and tools say to each other, typed, to and from the XML of the wire; and what every daemon core
-//! is told and answers.
+//! Typed messages between daemons, nodes and tools, and their XML wire format.
 //!
-//! Decides: which attributes and children a message has, which are required, what a missing one means. Given: trees.
-//! Leaves to others: how messages travel (`ipc`, `cluster`) and what is done about them (the cores). No I/O, no clock.
+//! Each protocol has a module named after its server. [`controller`] has the envelope that the controller, the
+//! scheduler and pacemakerd share. [`core`] defines the interface of all daemon cores. This crate does no I/O and
+//! reads no clock; `ipc` and `cluster` are the transports.
 //!
-//! A module per language: [`controller`] is the general form of requests that controllers, schedulers and pacemakerd
-//! speak; the others are named after the daemon that serves them. [`core`] is no wire format but the frame all daemon
-//! cores fit into.
+//! ```
+//! use messages::attrd::{Body, Message, Update};
+//!
+//! let update = Update::set("pingd", "100").on("node1");
+//! let request = Message::new("attrd_updater", Body::Update(vec![update]));
+//!
+//! let wire = request.to_xml("example");
+//! assert_eq!(wire.attr("attr_name"), Some("pingd"));
+//! assert_eq!(Message::from_xml(&wire)?, request);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
 
 pub mod attrd;
 pub mod cib;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is said to pacemakerd: how are you, and end. In the general form ([`crate::controller`]), without a hello.
+//! The pacemakerd protocol: ping and shutdown requests in a [`crate::controller`] envelope, without a hello.
 //!
-//! A request is acknowledged at once ([`crate::controller::ack`], [`model::ExitCode::INDETERMINATE`]); its answer is an
-//! event.
+//! A request is acknowledged immediately ([`crate::controller::ack`], [`model::ExitCode::INDETERMINATE`]), and the
+//! reply follows as an event.
 
 use crate::controller::{Direction, Envelope};
 use model::{ExitCode, WallTime};
@@ -10,22 +10,22 @@ use std::fmt;
 use std::str::FromStr;
 use xml::Element;
 
-/// The subsystem that requests are for.
+/// The destination subsystem of requests.
 pub const SUBSYSTEM: &str = "pacemakerd";
 
-/// What a client wants.
+/// A client's request to pacemakerd.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// To know how it is.
+    /// Query pacemakerd's state.
     Ping,
-    /// That this node's cluster software ends. Only for the privileged.
+    /// Stop the cluster services on this node. Requires a privileged client.
     Quit,
-    /// That it forgets a node; it remembers none.
+    /// Remove a node from the cache. Has no effect, because pacemakerd caches no nodes.
     RemoveNodeCache,
 }
 
 impl Request {
-    /// Its task in the general form.
+    /// The envelope's `crm_task`.
     pub const fn task(self) -> &'static str {
         match self {
             Request::Ping => "ping",
@@ -34,7 +34,7 @@ impl Request {
         }
     }
 
-    /// From the general form; `None` if it is something else.
+    /// Parses an envelope; `None` if it is not a known request.
     pub fn of(envelope: &Envelope) -> Option<Request> {
         if envelope.direction != Direction::Request {
             return None;
@@ -45,21 +45,19 @@ impl Request {
     }
 }
 
-/// How far pacemakerd is.
+/// The state of pacemakerd.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum State {
-    /// It looks for daemons that run already.
+    /// Looking for daemons that are already running.
     #[default]
     Init,
-    /// It starts daemons.
     StartingDaemons,
-    /// It waits for SBD to let it start them.
+    /// Waiting for SBD's ping before starting the daemons.
     WaitForPing,
-    /// It watches over them.
+    /// Supervising the daemons.
     Running,
-    /// It stops them.
     ShuttingDown,
-    /// All are stopped.
+    /// All daemons have stopped.
     ShutdownComplete,
 }
 
@@ -73,7 +71,7 @@ impl State {
         State::ShutdownComplete,
     ];
 
-    /// The word for it.
+    /// The name on the wire.
     pub const fn as_str(self) -> &'static str {
         match self {
             State::Init => "init",
@@ -92,7 +90,7 @@ impl fmt::Display for State {
     }
 }
 
-/// The text was no state.
+/// The text is not a pacemakerd state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("'{0}' is not a state of pacemakerd")]
 pub struct ParseStateError(pub String);
@@ -108,30 +106,23 @@ impl FromStr for State {
     }
 }
 
-/// The answer to a ping.
+/// The reply to [`Request::Ping`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PingResponse {
-    /// Who answers: the subsystem that was asked.
+    /// The subsystem that was pinged.
     pub subsystem: String,
-    /// How far it is.
     pub state: State,
-    /// When a daemon was last seen to be well; zero if none was yet.
+    /// The time of the last successful daemon health check; zero before the first.
     pub last_good: WallTime,
 }
 
-/// An answer is not what it must be.
+/// An error from parsing a pacemakerd reply.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AnswerError {
-    /// It is another element.
     #[error("expected <{expected}>, got <{found}>")]
-    Element {
-        /// What should be there.
-        expected: &'static str,
-        /// What is there.
-        found: String,
-    },
-    /// Something required is missing or unreadable.
-    #[error("the answer's '{0}' is missing or invalid")]
+    Element { expected: &'static str, found: String },
+    /// A required attribute is missing or invalid.
+    #[error("reply attribute '{0}' is missing or invalid")]
     Attribute(&'static str),
     /// The state is unknown.
     #[error(transparent)]
@@ -141,7 +132,7 @@ pub enum AnswerError {
 impl PingResponse {
     const NAME: &'static str = "ping_response";
 
-    /// For the wire: a payload of the general form.
+    /// Serializes the reply as an envelope's payload.
     pub fn to_xml(&self) -> Element {
         Element::new(PingResponse::NAME)
             .with_attr("crm_subsystem", &self.subsystem)
@@ -150,7 +141,6 @@ impl PingResponse {
             .with_attr("result", "ok")
     }
 
-    /// From the wire.
     pub fn from_xml(payload: &Element) -> Result<PingResponse, AnswerError> {
         expect(payload, PingResponse::NAME)?;
         let required = |name| payload.attr(name).ok_or(AnswerError::Attribute(name));
@@ -167,22 +157,21 @@ impl PingResponse {
     }
 }
 
-/// The answer to [`Request::Quit`].
+/// The reply to [`Request::Quit`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QuitResponse {
-    /// [`ExitCode::OK`] if it ends now.
+    /// [`ExitCode::OK`] if the shutdown has begun.
     pub status: ExitCode,
 }
 
 impl QuitResponse {
     const NAME: &'static str = "shutdown";
 
-    /// For the wire: a payload of the general form.
+    /// Serializes the reply as an envelope's payload.
     pub fn to_xml(self) -> Element {
         Element::new(QuitResponse::NAME).with_attr("op-status", self.status.value())
     }
 
-    /// From the wire.
     pub fn from_xml(payload: &Element) -> Result<QuitResponse, AnswerError> {
         expect(payload, QuitResponse::NAME)?;
         let status = payload.attr("op-status").and_then(|text| text.parse().ok());
@@ -226,7 +215,7 @@ mod tests {
     fn hostile_answers_are_refused_by_name() {
         let refused = |text| PingResponse::from_xml(&xml::parse(text).unwrap()).unwrap_err().to_string();
         assert_eq!(refused("<ping/>"), "expected <ping_response>, got <ping>");
-        assert_eq!(refused("<ping_response/>"), "the answer's 'result' is missing or invalid");
+        assert_eq!(refused("<ping_response/>"), "reply attribute 'result' is missing or invalid");
         let odd = "<ping_response result='ok' crm-timestamp='1' crm_subsystem='x' pacemakerd_state='odd'/>";
         assert_eq!(refused(odd), "'odd' is not a state of pacemakerd");
         assert!(QuitResponse::from_xml(&Element::new("shutdown")).is_err());

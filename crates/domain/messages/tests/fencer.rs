@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What fencers, their clients and C ones write to each other is understood on both sides.
+//! Tests the fencer's wire format, including compatibility with Pacemaker's messages.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 use messages::execd::Parameters;
@@ -86,7 +86,7 @@ fn what_c_clients_write_is_understood() {
     );
     assert_eq!(
         refused("<x t='stonith-ng' st_op='st_notify' st_notify_activate='tea'/>"),
-        "'tea' is nothing that can be subscribed to"
+        "unknown notification type 'tea'"
     );
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An alert: an agent that an executor is asked to run so that somebody hears of an event.
+//! The request to run an alert agent.
 
 use super::{ExecdMessageError, Fields, Parameters, parameters_from_xml, parameters_to_xml};
 use xml::Element;
@@ -7,13 +7,13 @@ use xml::Element;
 /// An alert to be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alert {
-    /// Its id in the configuration.
+    /// The alert's ID in the configuration.
     pub id: String,
-    /// The agent's file.
+    /// The agent's path.
     pub path: String,
-    /// How long the agent may take; zero for no limit.
+    /// The agent's timeout; zero means none.
     pub timeout_ms: u64,
-    /// Variables of its environment (`CRM_alert_…`, and those of the configuration), by their whole names.
+    /// The environment (`CRM_alert_…` and configured variables), by full name.
     pub variables: Parameters,
 }
 

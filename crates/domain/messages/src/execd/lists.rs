@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an agent says of its parameters, as it is recorded with a result: names, with blanks around each.
+//! Parameter lists from an agent's metadata, as recorded with operation results.
 //!
-//! Pacemaker's controllers ask agents themselves. They overlook what is said here, as do ours if an executor does not say it.
+//! Pacemaker's controller fetches metadata itself and ignores these attributes. Systole's tolerates an executor
+//! that omits them.
 
 use xml::Element;
 
-/// Names of parameters.
+/// Lists of parameter names, with a space on either side of each name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ParameterLists {
-    /// Those that take a restart when they change; `None` if all do.
+    /// Parameters whose change requires a restart; `None` if all do.
     pub restart: Option<String>,
-    /// Those that are secret; `None` if none is.
+    /// Private parameters; `None` if there are none.
     pub secret: Option<String>,
 }
 
@@ -18,7 +19,6 @@ const RESTART: &str = "op-force-restart";
 const SECRET: &str = "op-secure-params";
 
 impl ParameterLists {
-    /// From names.
     pub fn new(restart: Option<Vec<&str>>, secret: &[&str]) -> ParameterLists {
         let list = |names: &[&str]| match names {
             [] => String::new(),
@@ -30,7 +30,8 @@ impl ParameterLists {
         }
     }
 
-    /// Whether they are recorded with an action's result: with all that tell with which parameters a resource runs.
+    /// Whether the lists are recorded with this action: true for actions that show a resource's effective
+    /// parameters.
     pub fn belong_to(action: &str) -> bool {
         const ACTIONS: [&str; 9] = [
             "start",
@@ -51,7 +52,7 @@ impl ParameterLists {
         self.restart.is_none() && self.secret.is_none()
     }
 
-    /// Writes them, by the names that the CIB has for them.
+    /// Sets the attributes `op-force-restart` and `op-secure-params`, as in the CIB.
     pub fn write(&self, element: &mut Element) {
         element.set_attr_opt(RESTART, self.restart.as_ref());
         element.set_attr_opt(SECRET, self.secret.as_ref());

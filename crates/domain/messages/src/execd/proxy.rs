@@ -1,78 +1,70 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What programs on a remote node say to the cluster's daemons, and are answered: through their executor, and the controller
-//! that is connected to it.
+//! The IPC proxy protocol. Clients on a remote node reach the cluster's daemons through the remote executor and the
+//! controller that is connected to it.
 
 use xml::Element;
 
-/// One message of a program's conversation.
+/// A message in a proxied IPC session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proxied {
-    /// Which conversation.
     pub session: String,
-    /// What is said.
     pub what: ProxiedWhat,
 }
 
-/// What is said, and by whom.
+/// The type and contents of a [`Proxied`] message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProxiedWhat {
-    /// The executor: a program has connected.
+    /// From the executor: a client has connected.
     New {
         /// The name of the socket: `cib_rw`, `attrd`, …
         server: String,
     },
-    /// The executor: a program asks something.
+    /// From the executor: a client's request.
     Request {
-        /// The program, for the log.
+        /// The client's name, for logging.
         client: String,
-        /// Its user on the remote node.
+        /// The client's user on the remote node.
         user: String,
-        /// Its number for the request.
+        /// The client's request ID.
         id: i32,
-        /// With this flag of the local protocol among them it waits for a response.
+        /// IPC flags, such as [`WANTS_RESPONSE`].
         flags: u32,
-        /// What it asks.
         message: Element,
     },
-    /// The controller: the response to a request.
+    /// From the controller: the response to a request.
     Response {
-        /// The request's number.
+        /// The client's request ID.
         id: i32,
-        /// What it is answered.
         message: Element,
     },
-    /// The controller: a daemon says something on its own.
-    Event {
-        /// What.
-        message: Element,
-    },
-    /// Either: the conversation is over.
+    /// From the controller: a daemon's event.
+    Event { message: Element },
+    /// From either side: the session is closed.
     Destroy,
-    /// The executor: this node wants to leave. Has no conversation.
+    /// From the executor: the remote node requests shutdown. Not part of a session.
     ShutdownRequest,
-    /// The controller: its resources will be stopped.
+    /// From the controller: the node's resources will be stopped.
     ShutdownAck,
-    /// The controller: they will not.
+    /// From the controller: the shutdown request is rejected.
     ShutdownNack,
 }
 
-/// A program waits for a response.
+/// IPC flag: the client waits for a response.
 pub const WANTS_RESPONSE: u32 = 0x200;
-/// A request has come by way of another node.
+/// IPC flag: the request was proxied from another node.
 pub const IS_PROXIED: u32 = 0x100;
 
 const ELEMENT: &str = "lrmd_ipc_proxy";
 const MESSAGE: &str = "lrmd_ipc_msg";
-/// What carries one from the controller to the executor.
+/// The `lrmd_op` of proxy messages from the controller to the executor.
 const FORWARD: &str = "ipc_fwd";
 
 impl Proxied {
-    /// Of a conversation.
     pub fn new(session: &str, what: ProxiedWhat) -> Proxied {
         Proxied { session: session.to_owned(), what }
     }
 
-    /// For the wire, as news of an executor.
+    /// Serializes the message as an executor notification.
     pub fn to_xml(&self) -> Element {
         let (op, message) = match &self.what {
             ProxiedWhat::New { .. } => ("new", None),
@@ -103,12 +95,12 @@ impl Proxied {
         element
     }
 
-    /// For the wire, as a controller's request to an executor.
+    /// Serializes the message as a controller's request to the executor.
     pub fn to_request(&self) -> Element {
         self.to_xml().with_attr("lrmd_op", FORWARD)
     }
 
-    /// From the wire. `None` if it is none.
+    /// Parses either form; `None` if the element is not a valid proxy message.
     pub fn from_xml(element: &Element) -> Option<Proxied> {
         if element.name() != ELEMENT && element.attr("lrmd_op") != Some(FORWARD) {
             return None;

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Requests with what is common to all of them.
+//! The header that all fencer requests share.
 
 use super::{CALLDATA, Request, options};
 use xml::Element;
 
-/// Which client a request is from, as the first fencer that heard it stamped it.
+/// The requesting client, as recorded by the first fencer that received the request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ClientStamp {
-    /// The client's id.
     pub id: Option<String>,
-    /// Its name.
     pub name: Option<String>,
-    /// The node it is on.
     pub node: Option<String>,
 }
 
@@ -41,24 +38,21 @@ impl std::fmt::Display for ConfigVersion {
     }
 }
 
-/// A request with what is common to all of them.
+/// A request with its call options and origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// What is asked.
     pub request: Request,
-    /// The client's number for the call.
+    /// The client's call ID.
     pub call_id: i32,
-    /// A sum of [`options`].
+    /// A bit mask of [`options`].
     pub options: u32,
-    /// How long it may take.
     pub timeout_s: u32,
-    /// From whom.
     pub client: ClientStamp,
-    /// The fencing operation it belongs to (between fencers).
+    /// The ID of the fencing operation (between fencers).
     pub remote_op: Option<String>,
     /// The node that owns that operation (between fencers).
     pub origin: Option<String>,
-    /// The operation that this one takes the place of, because its target was its owner (between fencers).
+    /// The operation that this one replaces, because its owner was also its target (between fencers).
     pub relay_of: Option<String>,
     /// The configuration from which the scheduler planned this fencing; `None` if it was not the scheduler's.
     pub planned_with: Option<ConfigVersion>,
@@ -79,30 +73,27 @@ pub(super) fn read_reason(message: &Element) -> Option<String> {
     )
 }
 
-/// A message to a fencer is not one.
+/// An error from parsing a fencer message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FencerMessageError {
-    /// It is for somebody else.
     #[error("message type is {0:?}, expected \"stonith-ng\"")]
     WrongType(Option<String>),
-    /// Something required is missing.
     #[error("'{op}' has no '{attribute}'")]
     Missing {
         /// The request's name.
         op: String,
-        /// What is missing.
         attribute: &'static str,
     },
-    /// A level's number is out of range.
+    /// A fencing level's index is out of range.
     #[error("fencing level has index {0:?}, expected 1 to 9")]
     LevelIndex(Option<String>),
-    /// Nobody can subscribe to that.
-    #[error("'{0}' is nothing that can be subscribed to")]
+    /// A subscription names an unknown notification type.
+    #[error("unknown notification type '{0}'")]
     UnknownTopic(String),
 }
 
 impl Command {
-    /// A client's.
+    /// Creates a client's command.
     pub fn new(request: Request, call_id: i32, options: u32, timeout_s: u32) -> Command {
         Command {
             request,
@@ -118,12 +109,12 @@ impl Command {
         }
     }
 
-    /// Whether the reply is to be the response.
+    /// Whether the reply is sent as the IPC response instead of as an event.
     pub const fn is_sync(&self) -> bool {
         self.options & options::SYNC != 0
     }
 
-    /// As clients write it: what it is about is inside.
+    /// Serializes in the client format, with the arguments in `<st_calldata>`.
     pub fn to_xml(&self) -> Element {
         let mut message = self.header();
         if let Some(data) = self.request.data() {
@@ -132,7 +123,7 @@ impl Command {
         message
     }
 
-    /// As fencers write it to each other: what it is about is in the message's own attributes.
+    /// Serializes in the peer format, where fence and query requests have their arguments on the root element.
     pub fn to_peer_xml(&self) -> Element {
         let mut message = self.header();
         match &self.request {
@@ -163,7 +154,7 @@ impl Command {
             Request::Fence(fence) | Request::Relay(fence) => message.set_attr("st_delay", fence.delay_s),
             _ => {}
         }
-        // Histories between fencers have no number: that is how they differ from clients' requests.
+        // The missing call ID distinguishes a peer's history message from a client's request.
         if self.call_id != 0 {
             message.set_attr("st_callid", self.call_id);
         }
@@ -180,14 +171,14 @@ impl Command {
         message
     }
 
-    /// From the wire.
+    /// Parses the client or peer format.
     pub fn from_xml(message: &Element) -> Result<Command, FencerMessageError> {
-        // C clients do not say it when they subscribe.
+        // C clients omit the type when they subscribe.
         let is_unsaid = message.attr("t").is_none() && message.attr("st_op") == Some("st_notify");
         if message.attr("t") != Some("stonith-ng") && !is_unsaid {
             return Err(FencerMessageError::WrongType(message.attr("t").map(str::to_owned)));
         }
-        // That is how others are told to forget a node.
+        // The request to remove a node from the cache uses `crm_task`.
         let op = message
             .attr("st_op")
             .or(message.attr("crm_task"))

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a fencer answers and tells.
+//! The fencer's replies and notifications.
 
 use super::{ActionResult, CALLDATA, Command, OpState};
 use std::fmt;
 use std::str::FromStr;
 use xml::Element;
 
-/// What clients can subscribe to.
+/// A notification type that clients can subscribe to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Topic {
-    /// A node was fenced, or could not be.
+    /// Fencing of a node succeeded or failed.
     Fence,
     /// The history has changed.
     History,
-    /// The history may have come in line with that of other nodes.
+    /// The history may have been synchronized with the peers.
     HistorySynced,
     /// A device was registered by a client.
     DeviceRegistered,
@@ -36,7 +36,7 @@ impl Topic {
         Topic::LevelRemoved,
     ];
 
-    /// Its name on the wire.
+    /// The name on the wire.
     pub const fn as_str(self) -> &'static str {
         match self {
             Topic::Fence => "st_notify_fence",
@@ -68,28 +68,24 @@ pub fn registered(client_id: &str) -> Element {
     Element::new("reply").with_attr("st_op", "register").with_attr("st_clientid", client_id)
 }
 
-/// The outcome of a fencing operation, as fencers tell each other and their clients.
+/// The result of a fencing operation, as sent to peers and clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FenceNotice {
-    /// The operation.
+    /// The operation's ID.
     pub remote_op: String,
     /// Done or failed.
     pub state: OpState,
-    /// Which node.
     pub target: String,
-    /// What was asked: `off`, `reboot` or `on`.
+    /// `off`, `reboot` or `on`.
     pub action: String,
-    /// The node that did it.
+    /// The node that executed the action.
     pub delegate: Option<String>,
-    /// The node whose client asked.
+    /// The requesting client's node.
     pub origin: String,
-    /// That client's id.
     pub client_id: Option<String>,
-    /// That client's name.
     pub client_name: Option<String>,
-    /// How it ended.
     pub result: ActionResult,
-    /// For how long the teller has known of it, in milliseconds. Pacemaker's fencers do not say it.
+    /// The time since the sender learned of the operation; `None` from Pacemaker's fencer.
     pub lasted_ms: Option<u64>,
 }
 
@@ -108,12 +104,13 @@ impl FenceNotice {
         data
     }
 
-    /// For clients.
+    /// Serializes the notification for clients.
     pub fn to_event(&self) -> Element {
         notification(Topic::Fence, &self.result, Some(self.data()))
     }
 
-    /// For all fencers. `count` numbers the sender's broadcasts; `merged`: told on behalf of an equal request.
+    /// Serializes the broadcast to peers. `count` numbers the sender's broadcasts; `merged` marks the result of a
+    /// duplicate request.
     pub fn to_broadcast(&self, count: u64, merged: bool) -> Element {
         let mut message = Element::new("st-reply")
             .with_attr("t", "st_notify")
@@ -128,7 +125,7 @@ impl FenceNotice {
         message.with_child(Element::new(CALLDATA).with_child(data))
     }
 
-    /// From a broadcast or an event; `None` if it is neither.
+    /// Parses a broadcast or an event; `None` if the message is neither.
     pub fn from_xml(message: &Element) -> Option<FenceNotice> {
         let data = message.descendants().find(|inner| inner.name() == Topic::Fence.as_str())?;
         let text = |name| data.attr(name).map(str::to_owned);
@@ -159,18 +156,17 @@ fn notification(topic: Topic, result: &ActionResult, data: Option<Element>) -> E
     message
 }
 
-/// The answer to a request: a response, or an event for those that did not want to wait.
+/// The reply to a request: the IPC response for a synchronous call, otherwise an event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
     /// The request's name.
     pub op: String,
-    /// The client's number for the call.
+    /// The client's call ID.
     pub call_id: i32,
-    /// How it ended.
     pub result: ActionResult,
-    /// The node that did it (of a fencing).
+    /// The node that executed the action, for a fencing request.
     pub delegate: Option<String>,
-    /// What was asked for: the one element inside the data.
+    /// The requested data: the child of `<st_calldata>`.
     pub data: Option<Element>,
 }
 
@@ -186,13 +182,12 @@ impl Reply {
         }
     }
 
-    /// With what was asked for.
     #[must_use]
     pub fn with_data(self, data: Element) -> Reply {
         Reply { data: Some(data), ..self }
     }
 
-    /// For the wire; `command` is the request it answers.
+    /// Serializes the reply to `command`.
     pub fn to_xml(&self, command: &Command) -> Element {
         let mut reply =
             Element::new("st-reply").with_attr("st_origin", "systole").with_attr("t", "stonith-ng");
@@ -210,7 +205,7 @@ impl Reply {
         reply
     }
 
-    /// From the wire; `None` if it is no answer.
+    /// Parses a reply; `None` if the message is not one.
     pub fn from_xml(reply: &Element) -> Option<Reply> {
         if reply.attr("t") != Some("stonith-ng") || reply.name() == "stonith_command" {
             return None;
@@ -225,37 +220,34 @@ impl Reply {
     }
 }
 
-/// What a fencer says to a client that is no response.
+/// An asynchronous message from the fencer to a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The answer to a request without the option to wait.
+    /// The reply to an asynchronous request.
     Reply(Box<Reply>),
-    /// A node was fenced, or could not be.
+    /// Fencing of a node succeeded or failed.
     Fence(Box<FenceNotice>),
     /// The history has changed.
     HistoryChanged,
-    /// The history may have come in line with that of other nodes.
+    /// The history may have been synchronized with the peers.
     HistorySynced,
     /// A device or level was added or removed by a client.
     Configuration {
-        /// What happened.
         topic: Topic,
         /// The device, or the level.
         what: String,
-        /// Whether it succeeded.
         result: ActionResult,
     },
-    /// The call with this number will take at most so long.
+    /// An updated timeout for a pending call.
     Timeout {
-        /// The client's number for the call.
+        /// The client's call ID.
         call_id: i32,
-        /// How long.
         timeout_s: u32,
     },
 }
 
 impl Event {
-    /// For the wire. Replies are written by [`Reply::to_xml`], as they need the request.
+    /// Serializes the event. Returns `None` for a reply, which needs its request: use [`Reply::to_xml`].
     pub fn to_xml(&self) -> Option<Element> {
         Some(match self {
             Event::Reply(_) => return None,
@@ -273,7 +265,7 @@ impl Event {
         })
     }
 
-    /// From the wire; `None` if it is nothing a fencer says (or of a later version).
+    /// Parses an event; `None` if it is malformed or of an unknown type.
     pub fn from_xml(message: &Element) -> Option<Event> {
         match message.attr("t")? {
             "st-async-timeout-value" => Some(Event::Timeout {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was fenced, and what is being fenced.
+//! The fencing history: pending and completed operations.
 
 use super::ActionResult;
 use super::command::{REASON, read_reason};
@@ -7,19 +7,18 @@ use model::{ExecStatus, ExitCode, WallTime};
 use std::fmt;
 use xml::Element;
 
-/// How far a fencing operation is.
+/// The state of a fencing operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(i32)]
 pub enum OpState {
-    /// Somebody who can do it is looked for.
+    /// Querying peers for capable devices.
     Query = 0,
-    /// It is being done.
+    /// Executing on a peer.
     Exec = 1,
     /// The node was fenced.
     Done = 2,
-    /// An equal one goes on already.
+    /// Merged with an identical pending operation.
     Duplicate = 3,
-    /// It failed.
     Failed = 4,
 }
 
@@ -29,7 +28,7 @@ impl OpState {
         self as i32
     }
 
-    /// From the number on the wire; numbers nobody knows are `Failed`.
+    /// Decodes the wire value. Unknown values become `Failed`.
     pub const fn from_value(value: i32) -> OpState {
         match value {
             0 => OpState::Query,
@@ -40,7 +39,7 @@ impl OpState {
         }
     }
 
-    /// It has not ended.
+    /// Whether the operation has not completed.
     pub const fn is_pending(self) -> bool {
         !matches!(self, OpState::Done | OpState::Failed)
     }
@@ -58,28 +57,25 @@ impl fmt::Display for OpState {
     }
 }
 
-/// One fencing operation.
+/// A fencing operation in the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryEntry {
-    /// Which operation; clients are not told.
+    /// The operation's ID, which is not sent to clients.
     pub remote_op: Option<String>,
-    /// Which node.
     pub target: String,
     /// `off`, `reboot` or `on`.
     pub action: String,
-    /// The node whose client asked.
+    /// The requesting client's node.
     pub origin: String,
-    /// The node that did it.
+    /// The node that executed the action.
     pub delegate: Option<String>,
     /// The client's name.
     pub client_name: Option<String>,
     /// The DC's reason for the fencing; `None` if it has given none, or someone else requested it.
     pub reason: Option<String>,
-    /// When it ended; the epoch if it has not.
+    /// The completion time; the Unix epoch while pending.
     pub completed: WallTime,
-    /// How far it is.
     pub state: OpState,
-    /// How it ended.
     pub result: ActionResult,
 }
 
@@ -125,7 +121,7 @@ impl HistoryEntry {
     }
 }
 
-/// A history for the wire. `differential`: what the receiver did not have.
+/// Serializes a history. `differential` marks it as only the entries that the receiver lacks.
 pub fn history_to_xml<'a>(
     entries: impl IntoIterator<Item = &'a HistoryEntry>,
     differential: bool,
@@ -137,7 +133,7 @@ pub fn history_to_xml<'a>(
     history.with_children(entries.into_iter().map(HistoryEntry::to_xml))
 }
 
-/// The entries of an `<st_history>`, and whether they are differential. Entries that make no sense are left out.
+/// Returns the entries of an `<st_history>`, and whether it is differential. Skips malformed entries.
 pub fn history_from_xml(history: &Element) -> (Vec<HistoryEntry>, bool) {
     let differential = history.attr("st_differential").and_then(model::parse_bool) == Some(true);
     (history.elements().filter_map(HistoryEntry::from_xml).collect(), differential)

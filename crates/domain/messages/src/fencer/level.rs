@@ -1,31 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencing levels: which devices have to succeed together, for which nodes.
+//! Fencing levels, as they appear in requests and in the CIB.
 
 use super::FencerMessageError;
 use xml::Element;
 
-/// Which nodes a fencing level is for.
+/// The nodes that a fencing level applies to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LevelTarget {
-    /// One node.
+    /// The node with this name.
     Name(String),
-    /// All whose names match a regular expression.
+    /// Nodes whose names match a regular expression.
     Pattern(String),
-    /// All that have this value of a node attribute.
-    Attribute {
-        /// The attribute.
-        name: String,
-        /// Its value.
-        value: String,
-    },
+    /// Nodes with this attribute value.
+    Attribute { name: String, value: String },
 }
 
-/// Devices that all have to succeed, and when to try them.
+/// A fencing level: devices that must all succeed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Level {
-    /// 1 is tried first, 9 last; 0 stands for all levels that are to be forgotten.
+    /// Level 1 is tried first, 9 last. In a removal, 0 means all levels.
     pub index: u32,
-    /// For which nodes.
     pub target: LevelTarget,
     /// The ids of the devices, in order.
     pub devices: Vec<String>,
@@ -49,7 +43,7 @@ impl Level {
         data
     }
 
-    /// From a `<fencing-level>`, in a request or in the CIB.
+    /// Parses a `<fencing-level>`. Fails without a target or an index from 1 to 9.
     pub fn from_xml(level: &Element) -> Result<Level, FencerMessageError> {
         Level::with_index_from(1, level)
     }

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is said to and between fencers.
+//! The fencer's protocol: requests ([`Command`]), replies ([`Reply`]), notifications ([`Event`]), history
+//! ([`HistoryEntry`]) and peer messages ([`QueryReply`], [`FenceNotice`]).
 //!
-//! Decides: the XML of requests ([`Command`]), answers ([`Reply`]), news ([`Event`]), history ([`HistoryEntry`]) and of
-//! what fencers tell each other ([`QueryReply`], [`FenceNotice`]). Leaves to others: who may fence whom, and when.
-//!
-//! Times are in seconds here, as this language has no others.
+//! Timeouts and delays in this protocol are whole seconds.
 
 mod command;
 mod event;
@@ -24,24 +22,24 @@ pub use request::{Device, Fence, Request};
 pub use result::ActionResult;
 pub use watchdog::{Announcement, Bulletin, RemoteReport, SbdState};
 
-/// The element that carries what a request or answer is about.
+/// The element that wraps the payload of a request or reply.
 pub(crate) const CALLDATA: &str = "st_calldata";
 
-/// Call options: what a sum of bits in `st_callopt` means.
+/// Call option bits (`st_callopt`).
 pub mod options {
-    /// The target itself may do it.
+    /// The target may fence itself.
     pub const ALLOW_SELF_FENCING: u32 = 1 << 1;
-    /// A human says the target is off.
+    /// An administrator confirms that the target is down.
     pub const MANUAL_ACK: u32 = 1 << 3;
     /// No reply.
     pub const DISCARD_REPLY: u32 = 1 << 4;
     /// A fencing topology applies (between fencers).
     pub const TOPOLOGY: u32 = 1 << 6;
-    /// The target is a node's number.
+    /// The target is a node ID.
     pub const TARGET_IS_NODE_ID: u32 = 1 << 9;
     /// The reply is the response, not an event.
     pub const SYNC: u32 = 1 << 12;
-    /// Tell when the timeout turns out to be another.
+    /// Notify the client when the timeout changes.
     pub const TIMEOUT_UPDATES: u32 = 1 << 13;
     /// History: erase it.
     pub const CLEANUP: u32 = 1 << 19;
@@ -52,8 +50,8 @@ pub mod options {
 /// The agent and id of the implicit device that is a node's own watchdog.
 pub const WATCHDOG_ID: &str = "watchdog";
 
-/// Whether an action ends what runs on a node. To bring one back (`on`) is none: nobody has to wait before that, and the node
-/// lives to hear of it.
+/// Whether an action takes a node down. Unfencing (`on`) does not: it needs no delay, and the target survives to
+/// receive the result.
 pub fn is_fencing_action(action: &str) -> bool {
     matches!(action, "off" | "reboot")
 }

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a fencer answers when another one asks who can fence a node.
+//! Replies between fencers: to device queries and to fencing requests.
 
 use super::{ActionResult, CALLDATA, Command, Reply};
 use crate::execd::{Parameters, parameters_from_xml, parameters_to_xml};
 use xml::Element;
 
-/// What a device's agent can do; travels as a number.
+/// A device's capabilities and state, as a bit mask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SupportFlags(pub u32);
 
 impl SupportFlags {
-    /// It can list its targets.
+    /// The agent supports `list`.
     pub const LIST: SupportFlags = SupportFlags(1);
-    /// It can turn on.
+    /// The agent supports `on`.
     pub const ON: SupportFlags = SupportFlags(1 << 1);
-    /// It can reboot.
+    /// The agent supports `reboot`.
     pub const REBOOT: SupportFlags = SupportFlags(1 << 2);
-    /// It can tell a target's status.
+    /// The agent supports `status`.
     pub const STATUS: SupportFlags = SupportFlags(1 << 3);
-    /// Nodes are unfenced with it when they join.
+    /// The device unfences nodes when they join.
     pub const AUTO_UNFENCE: SupportFlags = SupportFlags(1 << 4);
     /// A list, status or monitor has succeeded on this node.
     pub const VERIFIED: SupportFlags = SupportFlags(1 << 5);
-    /// A client has registered it.
+    /// Registered by a client.
     pub const API_REGISTERED: SupportFlags = SupportFlags(1 << 6);
-    /// The CIB has it.
+    /// Configured in the CIB.
     pub const CIB_REGISTERED: SupportFlags = SupportFlags(1 << 7);
 
     /// The bit for `on` up to Pacemaker 3.0.0 (`enum st_device_flags`), whose bit 1 stands for `status`. Later releases use
@@ -53,73 +53,65 @@ impl SupportFlags {
         if is_set { self.insert(flags) } else { self.remove(flags) }
     }
 
-    /// All of `flags` are in it.
+    /// Whether all of `flags` are set.
     pub const fn has(self, flags: SupportFlags) -> bool {
         self.0 & flags.0 == flags.0
     }
 
-    /// Adds `flags`.
     pub fn insert(&mut self, flags: SupportFlags) {
         self.0 |= flags.0;
     }
 
-    /// Takes `flags` away.
     pub fn remove(&mut self, flags: SupportFlags) {
         self.0 &= !flags.0;
     }
 }
 
-/// What is special about one action of a device.
+/// A device's settings for one action.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ActionLimits {
-    /// It has its own timeout.
+    /// The action-specific timeout, if configured.
     pub timeout_s: Option<u32>,
-    /// At most so much random delay.
+    /// The upper bound of the random delay.
     pub delay_max_s: u32,
-    /// At least so much delay.
+    /// The static delay.
     pub delay_base_s: u32,
-    /// It has to be done (unfencing).
+    /// Whether the device must execute the action (unfencing).
     pub required: bool,
-    /// The node that answers may not do it.
+    /// Whether the replying node is barred from executing the action.
     pub disallowed: bool,
 }
 
-/// The limits of `off` and `on`, should a `reboot` become those.
+/// The settings for `off` and `on`, in case a `reboot` is remapped to them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RemapLimits {
-    /// Of `off`.
     pub off: ActionLimits,
-    /// Of `on`.
     pub on: ActionLimits,
 }
 
-/// A device that the node that answers can use.
+/// A device available to the replying node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerDevice {
-    /// Its id.
     pub id: String,
-    /// Its agent.
     pub agent: String,
-    /// The agent's kind.
+    /// The agent's namespace.
     pub namespace: Option<String>,
-    /// What it can do.
     pub flags: SupportFlags,
-    /// Of the action asked about.
+    /// The settings for the queried action.
     pub limits: ActionLimits,
-    /// If that was `reboot`.
+    /// Set if the queried action is `reboot`.
     pub remap: Option<RemapLimits>,
-    /// The device's own parameters, when no target was asked about.
+    /// The device's parameters, if the query had no target.
     pub parameters: Option<Parameters>,
 }
 
-/// The answer to a query.
+/// The reply to a device query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QueryReply {
     /// The operation the query was for.
     pub remote_op: Option<String>,
-    /// Which node was asked about.
     pub target: Option<String>,
-    /// The devices that can do it.
+    /// The devices capable of the action.
     pub devices: Vec<PeerDevice>,
 }
 
@@ -171,7 +163,7 @@ impl PeerDevice {
 
     fn from_xml(device: &Element) -> Option<PeerDevice> {
         let number = |name| device.attr(name).and_then(|text| text.parse::<u32>().ok());
-        // Fencers before 2.1.5 do not tell; they can be trusted to turn on.
+        // Fencers before 2.1.5 send no flags; assume support for `on`.
         let mut flags = number("st_device_support_flags").map_or(SupportFlags::ON, SupportFlags::from_wire);
         flags.set(SupportFlags::VERIFIED, number("st_monitor_verified").is_some_and(|verified| verified > 0));
         let inner = |action| device.child_with_id("st_device_action", action).map(ActionLimits::read);
@@ -192,7 +184,7 @@ impl PeerDevice {
 }
 
 impl QueryReply {
-    /// For the wire; `command` is the query.
+    /// Serializes the reply to `command`.
     pub fn to_xml(&self, command: &Command) -> Element {
         let mut list = Element::new("st_query");
         list.set_attr_opt("st_target", self.target.as_ref());
@@ -201,7 +193,7 @@ impl QueryReply {
         Reply::to(command, ActionResult::ok()).with_data(list).to_xml(command)
     }
 
-    /// From the wire; `None` if it is no such answer.
+    /// Parses a query reply; `None` if the message is not one.
     pub fn from_xml(reply: &Element) -> Option<QueryReply> {
         let list = reply.child(CALLDATA)?.first_element()?;
         list.attr("st-available-devices")?;
@@ -213,25 +205,23 @@ impl QueryReply {
     }
 }
 
-/// What a peer answers that was asked to fence, or tells everybody on behalf of an owner that it has fenced itself.
+/// A peer's reply to a fencing request. The peer broadcasts it if it has fenced the operation's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FenceReply {
-    /// The operation.
+    /// The operation's ID.
     pub remote_op: String,
-    /// The device that did it, or could not.
+    /// The device that was used.
     pub device: Option<String>,
-    /// Which node.
     pub target: Option<String>,
-    /// How it ended.
     pub result: ActionResult,
-    /// It was one of several equal requests.
+    /// Whether the request was merged with an identical one.
     pub merged: bool,
-    /// It is the end of the operation: everybody is told.
+    /// Whether this is the operation's final result, sent to all nodes.
     pub is_broadcast: bool,
 }
 
 impl FenceReply {
-    /// For the wire; `command` is the request it answers.
+    /// Serializes the reply to `command`.
     pub fn to_xml(&self, command: &Command) -> Element {
         let mut reply = Element::new("st-reply").with_attr("t", "stonith-ng").with_attr("st_op", "st_fence");
         reply.set_attr_opt("st_device_id", self.device.as_ref());
@@ -250,7 +240,7 @@ impl FenceReply {
         reply
     }
 
-    /// From the wire, a broadcast [`FenceNotice`](super::FenceNotice) included; `None` if it is no such answer.
+    /// Parses a reply or a broadcast [`FenceNotice`](super::FenceNotice); `None` if the message is neither.
     pub fn from_xml(reply: &Element) -> Option<FenceReply> {
         let named = reply.descendants().find(|element| element.attr("st_remote_op").is_some())?;
         let holder = ActionResult::holder(reply);

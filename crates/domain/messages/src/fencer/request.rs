@@ -1,105 +1,91 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is asked of a fencer, by clients and by other fencers.
+//! Requests to the fencer, from clients and peers.
 
 use super::{Bulletin, FencerMessageError, Level, RemoteReport, Topic};
 use crate::execd::{Parameters, parameters_from_xml, parameters_to_xml};
 use xml::Element;
 
-/// A node is to be fenced (or brought back).
+/// A request to fence or unfence a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fence {
-    /// Which node.
     pub target: String,
     /// `off`, `reboot` or `on`.
     pub action: String,
-    /// With this device (between fencers only).
+    /// The device to use (between fencers only).
     pub device: Option<String>,
-    /// One that succeeded at most so many seconds ago will do.
+    /// A fencing that succeeded within this many seconds satisfies the request.
     pub tolerance_s: u32,
-    /// Wait so many seconds before; below zero: and ignore the devices' own delays.
+    /// The delay before fencing. A negative value also disables the devices' own delays.
     pub delay_s: i32,
 }
 
-/// A device to be known.
+/// A fence device to register.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Device {
-    /// Its id.
     pub id: String,
     /// `fence_…`.
     pub agent: String,
-    /// The kind of agent: nothing, `redhat`, `stonith-ng`, `any`.
+    /// The agent's namespace: `redhat`, `stonith-ng` or `any`.
     pub namespace: Option<String>,
     /// `unfencing`, if nodes have to be unfenced by it before they may run anything.
     pub provides: Option<String>,
-    /// What the agent is told, and what only the fencer reads (`pcmk_…`).
+    /// The agent's parameters, and the fencer's own (`pcmk_…`).
     pub parameters: Parameters,
 }
 
-/// What is asked of a fencer.
+/// A request to the fencer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// The first thing a client says.
+    /// A client's first request.
     Register {
-        /// Its name.
         client_name: String,
     },
-    /// Begin or end to tell me of this.
+    /// Enable or disable a notification type.
     Subscribe {
-        /// Of what.
         topic: Topic,
-        /// Begin.
+        /// False to unsubscribe.
         activate: bool,
     },
     /// Fence a node.
     Fence(Fence),
-    /// Fence a node for another node, which would be the target (between fencers only).
+    /// Fence a node on behalf of a peer that is itself the target (between fencers only).
     Relay(Fence),
-    /// Which devices can do this?
+    /// List the devices capable of an action.
     Query {
-        /// To which node; none: tell of all devices.
+        /// The target node; `None` lists all devices.
         target: Option<String>,
         /// `off`, `reboot` or `on`.
         action: Option<String>,
     },
-    /// Let a device do something that is not fencing (`monitor`, `list`, `status`).
+    /// Run a non-fencing action (`monitor`, `list`, `status`) on a device.
     Execute {
-        /// Which device.
         device: String,
-        /// What.
         action: String,
-        /// To which node.
         target: Option<String>,
     },
-    /// Let the fencer of some node do that. C's fencers are never asked so by clients, only by ours, in their own words.
+    /// Like `Execute`, but on a given node. A Systole extension: only Systole's fencer accepts it from clients, and
+    /// translates it for Pacemaker peers.
     Rehearse {
-        /// Whose fencer.
+        /// The node that runs the action.
         host: String,
-        /// Which device.
         device: String,
-        /// What.
         action: String,
-        /// To which node.
         target: String,
     },
-    /// Know a device.
     RegisterDevice(Device),
-    /// Forget a device.
     RemoveDevice {
-        /// Its id.
         id: String,
     },
-    /// Know a level.
     AddLevel(Level),
-    /// Forget a level.
     RemoveLevel(Level),
-    /// What was fenced.
+    /// Query or synchronize the fencing history.
     History {
-        /// Only this node.
+        /// The target node; `None` means all nodes.
         target: Option<String>,
-        /// Between fencers: what the sender knows.
+        /// The sender's history (between fencers only).
         known: Option<Element>,
     },
-    /// Another node says how long a client should wait (between fencers only).
+    /// A peer's update of a client's timeout (between fencers only).
     TimeoutUpdate,
     /// The sender's knowledge of the nodes' watchdogs (between fencers only).
     Watchdogs(Bulletin),
@@ -107,18 +93,16 @@ pub enum Request {
     RemoteWatchdog {
         /// The remote node.
         node: String,
-        /// What has changed.
         report: RemoteReport,
     },
-    /// Anything else; `op` is its name.
+    /// An unrecognized request.
     Other {
-        /// The name.
         op: String,
     },
 }
 
 impl Request {
-    /// The name it has on the wire.
+    /// The request's `st_op`.
     pub fn op(&self) -> &str {
         match self {
             Request::Register { .. } => "register",
@@ -209,7 +193,7 @@ impl Fence {
 }
 
 impl Request {
-    /// From the message that carries it.
+    /// Parses the arguments of `op` from a message.
     pub(super) fn read(message: &Element, op: &str) -> Result<Request, FencerMessageError> {
         let with =
             |attribute: &'static str| message.descendants().find(|inner| inner.attr(attribute).is_some());

@@ -1,34 +1,33 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a fencing action (or any request to a fencer) ended.
+//! The result of a fencing action or other fencer request.
 
 use model::{ExecStatus, ExitCode, LegacyRc};
 use xml::Element;
 
-/// How an action ended.
+/// An exit code and execution status, with details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ActionResult {
-    /// What the agent exited with, or what a program that asked for this should.
+    /// The agent's exit code, or the one that a requesting tool should exit with.
     pub exit: ExitCode,
-    /// Whether it was executed at all, and if not why.
+    /// Whether the action was executed, and if not, why.
     pub status: ExecStatus,
-    /// Why, for people.
+    /// A human-readable reason for a failure.
     pub reason: Option<String>,
-    /// What the agent wrote to its standard output.
+    /// The agent's standard output.
     pub output: Option<String>,
 }
 
 impl ActionResult {
-    /// Done, and well.
     pub const fn ok() -> ActionResult {
         ActionResult { exit: ExitCode::OK, status: ExecStatus::Done, reason: None, output: None }
     }
 
-    /// Not executed.
+    /// The result of an action that was not executed.
     pub fn not_done(status: ExecStatus, reason: impl Into<String>) -> ActionResult {
         ActionResult { exit: ExitCode::ERROR, status, reason: Some(reason.into()), output: None }
     }
 
-    /// The request made no sense.
+    /// The result of a malformed request.
     pub fn bad_request(reason: impl Into<String>) -> ActionResult {
         ActionResult {
             exit: ExitCode::PROTOCOL,
@@ -38,22 +37,22 @@ impl ActionResult {
         }
     }
 
-    /// The request is about something that cannot be.
+    /// The result of a request with an invalid parameter.
     pub fn bad_parameter(reason: impl Into<String>) -> ActionResult {
         ActionResult { exit: ExitCode::INVALID_PARAM, ..ActionResult::bad_request(reason) }
     }
 
-    /// The client may not.
+    /// The result of a request from a client without the required privileges.
     pub fn not_permitted(reason: impl Into<String>) -> ActionResult {
         ActionResult { exit: ExitCode::INSUFFICIENT_PRIV, ..ActionResult::bad_request(reason) }
     }
 
-    /// Executed, and with success.
+    /// Whether the action was executed and succeeded.
     pub fn is_ok(&self) -> bool {
         self.status == ExecStatus::Done && self.exit == ExitCode::OK
     }
 
-    /// The one number that it is in older interfaces (and in what tools report).
+    /// The equivalent legacy return code, which older interfaces and the tools use.
     pub fn legacy(&self) -> LegacyRc {
         if self.is_ok() {
             return LegacyRc::OK;
@@ -74,13 +73,13 @@ impl ActionResult {
                 ExitCode::EXPIRED => 113,
                 _ => 61,
             },
-            // Nothing better is known: "no data available".
+            // ENODATA: no more specific code applies.
             _ => 61,
         };
         LegacyRc::new(-errno)
     }
 
-    /// Writes it into an element.
+    /// Sets the result attributes on an element.
     pub fn write(&self, element: &mut Element) {
         element.set_attr("op-status", self.status.value());
         element.set_attr("rc-code", self.exit.value());
@@ -89,7 +88,7 @@ impl ActionResult {
         element.set_attr("st_rc", self.legacy().value());
     }
 
-    /// Reads it from an element that should have it.
+    /// Parses an element's result attributes. A missing result counts as an error.
     pub fn read(element: &Element) -> ActionResult {
         let number = |name| element.attr(name).and_then(|text| text.parse::<i32>().ok());
         let text = |name| element.attr(name).map(str::to_owned);
@@ -100,7 +99,7 @@ impl ActionResult {
                 reason: text("exit-reason"),
                 output: text("st_output"),
             },
-            // Fencers before 2.1.3 tell the one number only.
+            // Fencers before 2.1.3 send only the legacy code.
             _ => match number("st_rc") {
                 Some(rc) if rc >= 0 => ActionResult { output: text("st_output"), ..ActionResult::ok() },
                 Some(rc) => {
@@ -122,7 +121,7 @@ impl ActionResult {
         }
     }
 
-    /// The element that has the result: a message, or the one inside it.
+    /// Finds the element with the result attributes: the message or a descendant.
     pub(crate) fn holder(message: &Element) -> &Element {
         let has_it =
             |element: &&Element| element.attr("rc-code").is_some() || element.attr("st_rc").is_some();

@@ -98,7 +98,6 @@ pub struct Announcement {
     pub node: String,
     /// Orders the announcements about this node.
     pub sequence: u64,
-    /// The state.
     pub state: SbdState,
     /// The node has left the cluster with no resource active.
     pub is_idle: bool,
@@ -134,9 +133,9 @@ impl Announcement {
 /// Announcements from one fencer to the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bulletin {
-    /// Those that have changed, or all that the sender knows.
+    /// The changed announcements, or all that the sender has.
     pub announcements: Vec<Announcement>,
-    /// How long the sender has been running: its node was not reset in that time.
+    /// The sender's uptime: its node was not reset in that time.
     pub uptime_ms: u64,
     /// The sender is stopping, and waits until the receiver has stored the announcements.
     pub wants_receipt: bool,
