@@ -44,7 +44,6 @@ pub enum Output {
     Send {
         /// The peer's name.
         to: Arc<str>,
-        /// The message.
         message: Envelope,
     },
     /// Call [`Election::start`] as soon as the owner is ready to lead.
@@ -57,10 +56,5 @@ pub enum Output {
         to: Arc<str>,
     },
     /// Write a log message.
-    Log {
-        /// The severity.
-        level: Level,
-        /// The message.
-        text: String,
-    },
+    Log { level: Level, text: String },
 }

@@ -34,7 +34,6 @@ impl fmt::Display for VoteKind {
 /// The contents of an election message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vote {
-    /// Vote or no-vote.
     pub kind: VoteKind,
     /// The ID of the node that started the round.
     pub owner: String,
