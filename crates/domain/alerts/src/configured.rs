@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The configuration of alerts, as Pacemaker reads it: each recipient has what its alert has, unless it says otherwise.
+//! Parses `<alerts>` as Pacemaker does: a recipient inherits its alert's settings unless it overrides them.
 
 use crate::event::What;
 use messages::execd::Parameters;
@@ -11,35 +11,35 @@ use xml::Element;
 const DEFAULT_TIMEOUT_MS: u64 = 30_000;
 const DEFAULT_TIMESTAMP: &str = "%H:%M:%S.%06N";
 
-/// One agent and whom it tells.
+/// An alert agent and one of its recipients.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Recipient {
     /// The alert's id.
     pub id: String,
-    /// The agent's file.
+    /// The agent's path.
     pub path: String,
-    /// Whom it tells; the agent knows what that means.
+    /// The recipient's `value`, which only the agent interprets.
     pub recipient: Option<String>,
     pub timeout_ms: u64,
     pub timestamp_format: String,
-    /// More variables for the agent.
+    /// Additional environment variables for the agent.
     pub variables: Parameters,
     selected: Selected,
 }
 
-/// What somebody wants to hear of.
+/// The event types that `<select>` enables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Selected {
     nodes: bool,
     fencing: bool,
     resources: bool,
     attributes: bool,
-    /// These attributes only.
+    /// Limits attribute alerts to these names; `None` means all.
     named: Option<Vec<String>>,
 }
 
 impl Selected {
-    /// Where nothing is selected.
+    /// The default, without `<select>`.
     const USUAL: Selected =
         Selected { nodes: true, fencing: true, resources: true, attributes: false, named: None };
 }
@@ -58,7 +58,7 @@ impl Recipient {
         }
     }
 
-    /// Takes over what an alert or a recipient says. False if it is disabled.
+    /// Applies the settings of an `<alert>` or `<recipient>`. Returns false if it is disabled.
     fn refine(
         &mut self,
         element: &Element,
@@ -86,7 +86,7 @@ impl Recipient {
             if self.timeout_ms == 0 {
                 self.timeout_ms = DEFAULT_TIMEOUT_MS;
                 let id = &self.id;
-                issues.push(format!("Alert {id} has 30s to be sent, because '{text}' is no timeout"));
+                issues.push(format!("Alert {id} has invalid timeout '{text}'; using 30s"));
             }
         }
         if let Some(format) = meta("timestamp-format") {
@@ -108,7 +108,7 @@ impl Recipient {
             fencing: has("select_fencing"),
             resources: has("select_resources"),
             attributes: attributes.is_some(),
-            // A recipient that names none has those that its alert names.
+            // A recipient without attribute names inherits those of its alert.
             named: if names.is_empty() { self.selected.named.take() } else { Some(names) },
         };
         let any = selected.nodes || selected.fencing || selected.resources || selected.attributes;
@@ -117,7 +117,7 @@ impl Recipient {
     }
 }
 
-/// All recipients, in the order of the configuration.
+/// Returns all recipients in configuration order, and warnings about invalid entries.
 pub(super) fn read(alerts: &Element, now: DateTime) -> (Vec<Recipient>, Vec<String>) {
     let (mut recipients, mut issues) = (Vec::new(), Vec::new());
     for alert in alerts.elements_named("alert") {
@@ -138,7 +138,7 @@ pub(super) fn read(alerts: &Element, now: DateTime) -> (Vec<Recipient>, Vec<Stri
             variables: Parameters::new(),
             selected: Selected::USUAL,
         };
-        // Nobody can enable what is disabled as a whole.
+        // A recipient cannot enable a disabled alert.
         if !common.refine(alert, alerts, now, &mut issues) {
             continue;
         }

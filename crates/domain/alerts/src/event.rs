@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can be told, and the variables in which agents are told it.
+//! Alert events, and the `CRM_alert_*` variables that describe them.
 
 use crate::LocalTime;
 use crate::configured::Recipient;
@@ -8,41 +8,38 @@ use messages::execd::{OpResult, Parameters};
 use messages::fencer::FenceNotice;
 use model::{CompatLevel, ExecStatus, OcfCode, WallTime};
 
-/// Something that has happened to a node.
+/// An event on a node that may trigger alerts.
 #[derive(Clone, Copy, Debug)]
 pub struct Event<'a> {
     /// The node's name.
     pub node: &'a str,
-    /// What.
     pub what: What<'a>,
 }
 
-/// What has happened.
+/// The type and details of an [`Event`].
 #[derive(Clone, Copy, Debug)]
 pub enum What<'a> {
-    /// It has come, or gone.
+    /// The node joined or left the cluster.
     Node {
-        /// Its number in the cluster layer; 0 if it has none.
+        /// The cluster-layer node ID; 0 if the node has none.
         id: u32,
         /// Whether it is a member of the cluster now.
         is_member: bool,
     },
-    /// It was fenced or unfenced, or could not be.
+    /// Fencing or unfencing of the node succeeded or failed.
     Fencing(&'a FenceNotice),
-    /// An operation has ended there.
+    /// A resource operation completed on the node.
     Resource {
-        /// How.
         result: &'a OpResult,
-        /// How it should have.
+        /// The expected exit code.
         target_rc: OcfCode,
     },
-    /// One of its attributes has another value.
+    /// A node attribute changed.
     Attribute {
-        /// Its number in the cluster layer; 0 if it has none.
+        /// The cluster-layer node ID; 0 if the node has none.
         id: u32,
-        /// The attribute.
         name: &'a str,
-        /// Its value; `None` if it has none any more.
+        /// The new value; `None` if the attribute was deleted.
         value: Option<&'a str>,
     },
 }
@@ -59,7 +56,7 @@ impl What<'_> {
 }
 
 impl Event<'_> {
-    /// Whether anybody should hear of it: probes that find what they should are no news.
+    /// Whether the event triggers alerts. Probes with the expected result do not.
     pub fn is_news(&self) -> bool {
         let What::Resource { result, target_rc } = &self.what else { return true };
         !(result.action == "monitor" && result.interval.is_zero() && result.rc == *target_rc)
@@ -84,7 +81,7 @@ impl Event<'_> {
         let mut variables = Parameters::new();
         for (name, value) in told {
             if compat.has_legacy_alert_variables() {
-                // For agents from before Pacemaker 1.1.15; the names went with Pacemaker 3.
+                // For agents older than Pacemaker 1.1.15; Pacemaker 3 dropped these names.
                 variables.insert(format!("CRM_notify_{name}"), value.clone());
             }
             variables.insert(format!("CRM_alert_{name}"), value);
@@ -93,7 +90,7 @@ impl Event<'_> {
         variables
     }
 
-    /// What is told of that kind of event only.
+    /// The variables specific to this event type.
     fn own(&self, compat: CompatLevel) -> Vec<(&'static str, String)> {
         let mut told = vec![("node", self.node.to_owned())];
         match &self.what {
@@ -132,7 +129,7 @@ impl Event<'_> {
     }
 }
 
-/// A fencing in one sentence.
+/// The `CRM_alert_desc` of a fencing event.
 fn description(notice: &FenceNotice) -> String {
     let FenceNotice { action, target, origin, remote_op, result, .. } = notice;
     let by = notice.delegate.as_deref().unwrap_or("the cluster");
@@ -148,7 +145,7 @@ fn description(notice: &FenceNotice) -> String {
     )
 }
 
-/// What agents are told of a code. Pacemaker 2 has words of its own for those of agents.
+/// The description of an agent's exit code, which differs between Pacemaker 2 and 3.
 fn code_text(rc: OcfCode, compat: CompatLevel) -> &'static str {
     if !compat.has_legacy_alert_variables() {
         return rc.as_str();

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts: who wants to hear of an event, and what alert agents are told.
+//! Alerts: parses `<alerts>`, selects the recipients of an event, and builds each agent's environment.
 //!
-//! Decides: what the configuration (`<alerts>`) means, which of it an event concerns, the variables of each agent's
-//! environment. Given: the configuration, the event, the moment. Leaves to others: what is an event (the controller and the
-//! attribute manager), running agents (the executor). No I/O, no clock.
+//! The controller and the attribute manager raise the events, and the executor runs the agents. This crate does no
+//! I/O and reads no clock.
 
 mod configured;
 mod event;
@@ -18,27 +17,29 @@ use messages::execd::Alert;
 use model::{CompatLevel, LegacyRc, WallTime};
 use xml::Element;
 
-/// All that want to hear of something.
+/// The configured alerts and their recipients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Alerts {
-    /// In the order in which they are told.
+    /// In notification order.
     recipients: Vec<Recipient>,
 }
 
 impl Alerts {
-    /// From `<alerts>`, or an element that has it inside; with what is wrong in it. Sets may have rules, which hold or do not at
-    /// that moment.
+    /// Parses `<alerts>` or its parent element, evaluating rules at `now`. Also returns warnings about invalid
+    /// entries.
     pub fn read(found: Option<&Element>, now: WallTime, local: &LocalTime) -> (Alerts, Vec<String>) {
         let is_alerts = |element: &&Element| element.name() == "alerts";
         let alerts = found.and_then(|found| Some(found).filter(is_alerts).or_else(|| found.child("alerts")));
         let Some(alerts) = alerts else { return (Alerts::default(), Vec::new()) };
         let (mut recipients, issues) = configured::read(alerts, local.date_time(now));
-        // The last in the configuration is told first. Agents are told the order by the executor, so it shows.
+        // The last configured recipient is notified first. Agents can see the order, because the executor numbers
+        // alerts.
         recipients.reverse();
         (Alerts { recipients }, issues)
     }
 
-    /// Takes in what a query of the CIB has brought, and gives what there is to warn of. Those known stay if it has failed.
+    /// Reloads the alerts from the result of a CIB query, and returns warnings. A failed query keeps the current
+    /// alerts.
     pub fn renew(
         &mut self,
         rc: LegacyRc,
@@ -46,21 +47,21 @@ impl Alerts {
         now: WallTime,
         local: &LocalTime,
     ) -> Vec<String> {
-        // No such thing there: none are configured.
+        // ENXIO means that no alerts are configured.
         if !rc.is_ok() && rc != LegacyRc::ENXIO {
-            return vec![format!("Could not read alerts, going on with those known: {}", rc.text())];
+            return vec![format!("Could not read alerts, keeping the previous configuration: {}", rc.text())];
         }
         let (alerts, issues) = Alerts::read(found.filter(|_| rc.is_ok()), now, local);
         *self = alerts;
         issues
     }
 
-    /// Whether nobody wants to hear anything.
+    /// Whether no alert is enabled.
     pub fn is_empty(&self) -> bool {
         self.recipients.is_empty()
     }
 
-    /// What the executor has to send because of an event.
+    /// Returns the executor requests for an event, one for each matching recipient.
     pub fn of(&self, event: &Event<'_>, now: WallTime, local: &LocalTime, compat: CompatLevel) -> Vec<Alert> {
         let wanting = self.recipients.iter().filter(|recipient| recipient.wants(&event.what));
         let mut alerts = Vec::new();
@@ -77,7 +78,7 @@ impl Alerts {
     }
 }
 
-/// Whether a change of the CIB at that path, with that content, may be one of alerts.
+/// Whether a CIB change with this path and content may affect alerts.
 pub fn are_touched(path: &str, content: &Element) -> bool {
     path.starts_with("/cib/configuration/alerts")
         || matches!(path, "/cib" | "/cib/configuration")

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clocks on the wall say where this machine is: a table of the offsets from UTC, as no core reads the system's.
+//! The local time zone as a table of UTC offsets, because cores may not read the system's time zone.
 
 use model::WallTime;
 use rules::DateTime;
 
-/// The offsets of a place, each from its moment on.
+/// A time zone's UTC offsets, each with the time at which it takes effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LocalTime(Vec<(i64, i32)>);
 
 impl LocalTime {
-    /// From moments (seconds since the epoch) in order, each with the offset in seconds that holds from then on. The first one
-    /// holds before its moment, too. Without any it is UTC.
+    /// Takes ascending pairs of Unix time and UTC offset, both in seconds. The first offset also applies before its
+    /// time. An empty list means UTC.
     pub fn new(offsets: Vec<(i64, i32)>) -> LocalTime {
         LocalTime(offsets)
     }
 
-    /// A moment, as it is spoken of here.
+    /// Converts a timestamp to local time.
     pub fn date_time(&self, now: WallTime) -> DateTime {
         let begun = self.0.iter().take_while(|(from, _)| *from <= now.secs).last();
         let offset_s = begun.or(self.0.first()).map_or(0, |&(_, offset_s)| offset_s);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts from configurations, and what their agents are told.
+//! Tests alert parsing and the environment of alert agents.
 
 use super::*;
 use messages::execd::{OpResult, ParameterLists, Parameters};
@@ -35,7 +35,7 @@ fn a_recipient_has_what_its_alert_has_unless_it_says_otherwise() {
          <nvpair id='5' name='color' value='blue'/></instance_attributes><meta_attributes id='n'>\
          <nvpair id='6' name='timeout' value='soon'/></meta_attributes></recipient></alert>",
     );
-    assert_eq!(issues, ["Alert a has 30s to be sent, because 'soon' is no timeout"]);
+    assert_eq!(issues, ["Alert a has invalid timeout 'soon'; using 30s"]);
     let sent = told(&alerts, NODE);
     let seen: Vec<_> = sent
         .iter()
@@ -156,7 +156,7 @@ fn clocks_are_changed_when_the_table_says() {
     assert_eq!((offset(5), offset(199), offset(200)), (3600, 3600, 7200));
 }
 
-/// What an agent is told of an event, but for what every alert has.
+/// The variables of an event, without those common to all alerts.
 fn own(what: What<'_>) -> String {
     let (alerts, _) = read(
         "<alert id='a' path='/a.sh'><select><select_nodes/><select_fencing/><select_resources/>\

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Moments as users want them written (`timestamp-format`): the patterns of `strftime`, and `%6N` for parts of a second.
+//! Implements `timestamp-format`: `strftime` patterns, and `%6N` for fractional seconds.
 
 use rules::DateTime;
 
@@ -19,7 +19,7 @@ const MONTHS: [&str; 12] = [
     "December",
 ];
 
-/// `None` if nothing would be written.
+/// Formats a timestamp; `None` if the result is empty.
 pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<String> {
     let mut text = String::with_capacity(pattern.len() * 2);
     let mut rest = pattern;
@@ -37,7 +37,7 @@ pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<St
         };
         rest = &after[flags + digits + specifier.len_utf8()..];
         if specifier == 'N' {
-            // Without a width there is nothing to see, as in Pacemaker.
+            // Without a width, `%N` prints nothing, as in Pacemaker.
             let width = told.trim_start_matches('0').parse::<usize>().unwrap_or(0).min(6);
             text.push_str(&format!("{micros:06}")[..width]);
             continue;
@@ -55,10 +55,10 @@ pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<St
     Some(text).filter(|text| !text.is_empty())
 }
 
-/// A part of the moment: its text, and what it is filled with by itself.
+/// The value of one conversion specifier, before flags apply.
 struct Part {
     text: String,
-    /// The number, its width and what is before it, if it is one.
+    /// The value, width and default padding of a numeric field.
     number: Option<(i64, usize, char)>,
 }
 
