@@ -1,31 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencing levels: which devices have to succeed together, and what is tried next.
+//! The fencing topology: parses fencing levels and finds those that apply to a node.
 //!
-//! Decides: which levels of a configuration make sense, which are a node's. Given: the configuration, nodes' attributes. Leaves
-//! to others: the devices, and trying them.
+//! All devices of a level must succeed; otherwise the fencer tries the next level.
 
 use messages::fencer::{Level, LevelTarget};
 use rules::{Pattern, PatternError};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// The number of the highest level.
+/// The highest valid level index.
 pub const HIGHEST: u32 = 9;
 
-/// Levels of one target: number to devices.
+/// The device IDs of one target, by level index.
 pub type Levels = BTreeMap<u32, Vec<String>>;
 
-/// Attributes of nodes, by the node's name.
+/// Node attributes, by node name.
 pub type NodeAttributes = BTreeMap<String, BTreeMap<String, String>>;
 
 #[derive(Debug)]
 struct Entry {
-    /// Read once; a target that is a pattern has it.
+    /// The compiled `target-pattern`; `None` for other targets.
     pattern: Option<Pattern>,
     levels: Levels,
 }
 
-/// What a `<configuration>` says of levels, and what of it makes no sense.
+/// Returns the levels in a `<configuration>`, and a warning for each invalid one.
 pub fn configured(configuration: &Element) -> (Vec<Level>, Vec<String>) {
     let (mut levels, mut issues) = (Vec::new(), Vec::new());
     let topology = configuration.child("fencing-topology");
@@ -44,17 +43,17 @@ pub fn configured(configuration: &Element) -> (Vec<Level>, Vec<String>) {
 /// The levels of all nodes.
 #[derive(Debug, Default)]
 pub struct Topology {
-    /// What the CIB and clients have registered together.
+    /// The levels from the CIB and those that clients have registered.
     targets: BTreeMap<LevelTarget, Entry>,
-    /// What the CIB said last.
+    /// The levels last read from the CIB.
     from_cib: Vec<Level>,
-    /// Permanent ones.
+    /// Permanent node attributes.
     attributes: NodeAttributes,
 }
 
 impl Topology {
-    /// If the CIB says something else now than before, that takes the place of all there is. What it said wrongly is given
-    /// back.
+    /// Updates the node attributes. If the CIB's levels have changed, they replace all levels, including those from
+    /// clients. Returns the errors of invalid patterns.
     pub fn set_from_cib(&mut self, levels: Vec<Level>, attributes: NodeAttributes) -> Vec<PatternError> {
         self.attributes = attributes;
         if levels == self.from_cib {
@@ -66,7 +65,7 @@ impl Topology {
         errors
     }
 
-    /// Devices for a level that is known already are needed besides those it has.
+    /// Adds a level, or appends its devices to an existing one. Fails if the target pattern is invalid.
     pub fn add(&mut self, level: Level) -> Result<(), PatternError> {
         let pattern = match &level.target {
             LevelTarget::Pattern(pattern) => Some(Pattern::parse(pattern)?),
@@ -79,7 +78,7 @@ impl Topology {
         let entry = self.targets.entry(level.target).or_insert_with(fresh);
         let devices = entry.levels.entry(level.index).or_default();
         for device in level.devices {
-            // One that is named twice has no more to do than once.
+            // A device that is listed twice runs once.
             if !devices.contains(&device) {
                 devices.push(device);
             }
@@ -87,7 +86,7 @@ impl Topology {
         Ok(())
     }
 
-    /// Number zero stands for all levels.
+    /// Removes a level. Index 0 removes all levels of the target.
     pub fn remove(&mut self, level: &Level) {
         if let Some(entry) = self.targets.get_mut(&level.target) {
             entry.levels.remove(&level.index);
@@ -97,7 +96,7 @@ impl Topology {
         }
     }
 
-    /// The levels for a node, lowest first: those for its name, else the first that match.
+    /// Returns the levels that target the node by name, or else those of the first matching target.
     pub fn levels_for(&self, node: &str) -> Option<&Levels> {
         // Names are sorted before patterns, and those before attributes.
         let found = self.targets.iter().find(|(target, entry)| match target {
@@ -113,7 +112,7 @@ impl Topology {
         own.and_then(|(_, own)| own.get(name)).is_some_and(|own| own == value)
     }
 
-    /// The devices of the next level after this one.
+    /// Returns the index and devices of the node's first level above `after`.
     pub fn next_level(&self, node: &str, after: u32) -> Option<(u32, Vec<String>)> {
         let levels = self.levels_for(node)?;
         let (index, devices) = levels.range(after + 1..=HIGHEST).next()?;
