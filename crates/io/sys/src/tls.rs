@@ -18,7 +18,7 @@ const SERVER: c_uint = 1;
 const CLIENT: c_uint = 1 << 1;
 const NONBLOCK: c_uint = 1 << 3;
 const BY_CERTIFICATE: c_int = 1;
-const BY_NOTHING: c_int = 2;
+const ANONYMOUS: c_int = 2;
 const BY_SHARED_KEY: c_int = 4;
 const KEY_IS_RAW: c_int = 0;
 const PEM: c_int = 1;
@@ -152,7 +152,7 @@ impl TlsCredentials {
         let is_server = side == TlsSide::Server;
         let new = if is_server { gnutls.new_anonymous_server } else { gnutls.new_anonymous_client };
         let handle = allocate(gnutls, new)?;
-        let credentials = TlsCredentials { gnutls, side, kind: BY_NOTHING, handle, expected: Vec::new() };
+        let credentials = TlsCredentials { gnutls, side, kind: ANONYMOUS, handle, expected: Vec::new() };
         if is_server {
             // SAFETY: the handle is valid, and the other argument is an integer.
             check(gnutls, unsafe { (gnutls.set_anonymous_primes)(handle, MEDIUM) })?;
@@ -205,8 +205,8 @@ impl Drop for TlsCredentials {
     fn drop(&mut self) {
         let free = match (self.kind, self.side) {
             (BY_CERTIFICATE, _) => self.gnutls.free_certificates,
-            (BY_NOTHING, TlsSide::Server) => self.gnutls.free_anonymous_server,
-            (BY_NOTHING, TlsSide::Client) => self.gnutls.free_anonymous_client,
+            (ANONYMOUS, TlsSide::Server) => self.gnutls.free_anonymous_server,
+            (ANONYMOUS, TlsSide::Client) => self.gnutls.free_anonymous_client,
             (_, TlsSide::Server) => self.gnutls.free_psk_server,
             (_, TlsSide::Client) => self.gnutls.free_psk_client,
         };
@@ -230,7 +230,7 @@ pub struct TlsSession {
     handle: Handle,
     /// Shared with GnuTLS, which uses it only while one of its functions runs.
     bytes: NonNull<Bytes>,
-    introduced: bool,
+    is_established: bool,
 }
 
 // SAFETY: any thread may use a GnuTLS session, one at a time; all methods that use it take `&mut self`.
@@ -263,7 +263,7 @@ impl TlsSession {
         });
         let bytes = NonNull::from(Box::leak(bytes));
         // From here on, dropping it frees both.
-        let session = TlsSession { gnutls, handle, bytes, introduced: false };
+        let session = TlsSession { gnutls, handle, bytes, is_established: false };
         let own = bytes.as_ptr().cast::<c_void>();
         // SAFETY: a live session, here and below; GnuTLS keeps the pointer, which lives longer than the session.
         unsafe { (gnutls.set_own)(handle, own) };
@@ -317,7 +317,7 @@ impl TlsSession {
 
     /// Advances the handshake, and returns whether it is complete.
     pub fn shake_hands(&mut self) -> Result<bool, TlsError> {
-        if self.introduced {
+        if self.is_established {
             // Another call would start a new handshake.
             return Ok(true);
         }
@@ -325,7 +325,7 @@ impl TlsSession {
         let rc = unsafe { (self.gnutls.handshake)(self.handle) };
         match rc {
             0 => {
-                self.introduced = true;
+                self.is_established = true;
                 Ok(true)
             }
             // SAFETY: the call takes no pointers.
