@@ -4,7 +4,7 @@
 use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
 use crate::link::{Heard, Link};
-use crate::options::MESSAGE_SIZE_WISH;
+use crate::options::REQUESTED_MESSAGE_SIZE;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
 use messages::core::Credentials;
 use std::collections::VecDeque;
@@ -49,13 +49,13 @@ impl Client {
         let mut link = Link::connect_in(
             options.sockets.folders(&options.name_prefix),
             &name,
-            MESSAGE_SIZE_WISH,
+            REQUESTED_MESSAGE_SIZE,
             options.connect_timeout,
         )
         .await?;
         let dialect = match options.dialect {
             Some(dialect) => dialect,
-            None => match timeout_at(deadline, dialect::find_out(service, &mut link)).await {
+            None => match timeout_at(deadline, dialect::detect(service, &mut link)).await {
                 Ok(dialect) => dialect?,
                 Err(_elapsed) => {
                     return Err(ConnectError::Timeout { name, timeout: options.connect_timeout });
@@ -167,7 +167,7 @@ impl Client {
                 Err(_elapsed) => {
                     if index > 0 {
                         // After a partial send, the server would treat the next message as the remainder.
-                        self.link.give_up();
+                        self.link.mark_broken();
                     }
                     return Err(RequestError::Timeout { name: self.name.clone(), timeout });
                 }
@@ -178,8 +178,8 @@ impl Client {
 
     async fn receive(&mut self) -> Result<ClientEvent, RequestError> {
         loop {
-            let heard = self.link.receive().await?;
-            let (assembler, bytes, is_event) = match &heard {
+            let incoming = self.link.receive().await?;
+            let (assembler, bytes, is_event) = match &incoming {
                 Heard::Response(bytes) => (&mut self.responses_in, bytes, false),
                 Heard::Event(bytes) => (&mut self.events_in, bytes, true),
             };
@@ -187,7 +187,7 @@ impl Client {
                 Ok(Some(received)) => received,
                 Ok(None) => continue,
                 Err(error) => {
-                    self.link.give_up();
+                    self.link.mark_broken();
                     return Err(error.into());
                 }
             };

@@ -16,12 +16,12 @@ use xml::Element;
 pub const UNDERSTANDS_BOTH: &str = "systole";
 
 /// The time to wait for a reply to the probe before assuming the newer framing.
-const PATIENCE: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the framing to use with a service's server.
-pub async fn find_out(service: &str, link: &mut Link) -> Result<Dialect, ConnectError> {
+pub async fn detect(service: &str, link: &mut Link) -> Result<Dialect, ConnectError> {
     let newest = Dialect::Multipart;
-    if link.remark() == UNDERSTANDS_BOTH {
+    if link.framing_marker() == UNDERSTANDS_BOTH {
         return Ok(newest);
     }
     let invalid = |what| ConnectError::Protocol { name: service.to_owned(), what };
@@ -31,7 +31,7 @@ pub async fn find_out(service: &str, link: &mut Link) -> Result<Dialect, Connect
     let flags_if_older = if service == "lrmd" { WANTS_RESPONSE } else { 0 };
     let datagram =
         encode_for_any(&question, flags_if_older).map_err(|_| invalid("cannot encode the framing probe"))?;
-    match timeout(PATIENCE, ask(link, &datagram)).await {
+    match timeout(PROBE_TIMEOUT, ask(link, &datagram)).await {
         Ok(Ok(dialect)) => Ok(dialect),
         Ok(Err(_)) => Err(invalid("connection closed during the framing probe")),
         Err(_elapsed) => Ok(newest),

@@ -57,7 +57,7 @@ pub struct Link {
     due: usize,
     due_since: Instant,
     /// Sending blocks while the request ring's flow control value is between 1 and this.
-    patience: i32,
+    flow_control_max: i32,
     /// Messages received while sending, or while waiting for a response.
     waiting: VecDeque<Heard>,
     /// Whether the channels are out of sync or the server has disconnected.
@@ -114,13 +114,13 @@ impl Link {
 
     /// The handshake field that the socket transport leaves unused, in which Systole's daemons announce their
     /// framing.
-    pub(crate) fn remark(&self) -> &str {
+    pub(crate) fn framing_marker(&self) -> &str {
         &self.answer.event
     }
 
     /// Blocks sending at flow control level 2 as well as 1, as Corosync expects of CPG senders.
     pub fn be_patient(&mut self) {
-        self.patience = 2;
+        self.flow_control_max = 2;
     }
 
     /// Records an outstanding response, so that [`Link::receive`] polls for it.
@@ -139,7 +139,7 @@ impl Link {
     }
 
     /// Marks the connection as unusable.
-    pub(crate) fn give_up(&mut self) {
+    pub(crate) fn mark_broken(&mut self) {
         self.broken = true;
     }
 
@@ -156,10 +156,10 @@ impl Link {
             }
             let is_due = self.is_due();
             tokio::select! {
-                ready = room(&self.channels) => ready.map_err(|error| self.failed(error))?,
-                heard = hear(&self.stream, &self.channels, is_due) => {
-                    let heard = self.take(heard)?;
-                    self.waiting.push_back(heard);
+                ready = wait_writable(&self.channels) => ready.map_err(|error| self.failed(error))?,
+                incoming = receive_any(&self.stream, &self.channels, is_due) => {
+                    let incoming = self.take(incoming)?;
+                    self.waiting.push_back(incoming);
                 }
             }
         }
@@ -175,7 +175,7 @@ impl Link {
             Channels::Sockets { requests, .. } => requests.try_send(message).map(drop),
             Channels::Rings { requests, unannounced, .. } => {
                 let load = requests.flow_control();
-                if load > 0 && load <= self.patience {
+                if load > 0 && load <= self.flow_control_max {
                     return Ok(false);
                 }
                 if !requests.is_shared() {
@@ -197,15 +197,15 @@ impl Link {
 
     /// Waits for the next response or event. Cancel-safe.
     pub async fn receive(&mut self) -> Result<Heard, RequestError> {
-        if let Some(heard) = self.waiting.pop_front() {
-            return Ok(heard);
+        if let Some(incoming) = self.waiting.pop_front() {
+            return Ok(incoming);
         }
         if self.broken {
             return Err(self.disconnected());
         }
         let is_due = self.is_due();
-        let heard = hear(&self.stream, &self.channels, is_due).await;
-        self.take(heard)
+        let incoming = receive_any(&self.stream, &self.channels, is_due).await;
+        self.take(incoming)
     }
 
     /// Sends a request and returns the next response, for services that respond in order. Events stay queued.
@@ -225,9 +225,9 @@ impl Link {
         Ok(response)
     }
 
-    fn take(&mut self, heard: io::Result<Option<Heard>>) -> Result<Heard, RequestError> {
-        match heard {
-            Ok(Some(heard)) => Ok(heard),
+    fn take(&mut self, incoming: io::Result<Option<Heard>>) -> Result<Heard, RequestError> {
+        match incoming {
+            Ok(Some(incoming)) => Ok(incoming),
             Ok(None) => {
                 self.broken = true;
                 Err(self.disconnected())
@@ -251,7 +251,7 @@ pub async fn probe(folders: &[PathBuf], name: &str, timeout: Duration) -> Result
     let look = async {
         let mut stream = dial(folders, name).await?;
         let server = check_server(name, &stream).await?;
-        let answer = shake_hands(name, &mut stream, crate::options::MESSAGE_SIZE).await?;
+        let answer = perform_handshake(name, &mut stream, crate::options::MESSAGE_SIZE).await?;
         match answer.error {
             0 => Ok(server),
             error if error == -nix::libc::EAGAIN => Ok(server),
@@ -284,7 +284,7 @@ fn announce(stream: &UnixStream, unannounced: &AtomicUsize) -> io::Result<()> {
 }
 
 /// Waits until it is worth trying again to send.
-async fn room(channels: &Channels) -> io::Result<()> {
+async fn wait_writable(channels: &Channels) -> io::Result<()> {
     match channels {
         Channels::Sockets { requests, control, .. } => {
             if !is_held_off(control) {
@@ -301,7 +301,7 @@ async fn room(channels: &Channels) -> io::Result<()> {
 }
 
 /// Waits for a response or event; `None` if the server has disconnected. Cancel-safe.
-async fn hear(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Heard>> {
+async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Heard>> {
     match channels {
         Channels::Sockets { requests, events, .. } => {
             tokio::select! {
@@ -370,7 +370,7 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
     loop {
         let mut stream = dial(folders, name).await?;
         let server = check_server(name, &stream).await?;
-        let answer = shake_hands(name, &mut stream, message_size).await?;
+        let answer = perform_handshake(name, &mut stream, message_size).await?;
         if answer.error == -nix::libc::EAGAIN {
             sleep(RETRY_PAUSE).await;
             continue;
@@ -391,7 +391,7 @@ async fn connect(folders: &[PathBuf], name: &str, message_size: u32) -> Result<L
             stream,
             due: 0,
             due_since: Instant::now(),
-            patience: 1,
+            flow_control_max: 1,
             waiting: VecDeque::new(),
             broken: false,
         });
@@ -430,10 +430,10 @@ async fn check_server(name: &str, stream: &UnixStream) -> Result<Credentials, Co
     let peer = Peer { uid: kernel.uid(), gid: kernel.gid(), pid };
     let looked_up = tokio::task::spawn_blocking(move || {
         let trust = Trust::look_up();
-        (trust.believes(peer), trust.admit(peer))
+        (trust.trusts_server(peer), trust.admit(peer))
     });
-    let (believed, credentials) = looked_up.await.map_err(|error| io(io::Error::other(error)))?;
-    if !believed {
+    let (is_trusted, credentials) = looked_up.await.map_err(|error| io(io::Error::other(error)))?;
+    if !is_trusted {
         return Err(ConnectError::Untrusted { name: name.to_owned(), pid, uid: peer.uid, gid: peer.gid });
     }
     Ok(credentials.unwrap_or_else(|| Credentials {
@@ -445,7 +445,7 @@ async fn check_server(name: &str, stream: &UnixStream) -> Result<Credentials, Co
     }))
 }
 
-async fn shake_hands(
+async fn perform_handshake(
     name: &str,
     stream: &mut UnixStream,
     message_size: u32,

@@ -10,7 +10,7 @@ pub const MESSAGE_SIZE: u32 = 131_072;
 
 /// The message size that clients request, in bytes. Pacemaker servers with the older framing cannot exceed it, and
 /// a CIB may be large.
-pub const MESSAGE_SIZE_WISH: u32 = 1 << 20;
+pub const REQUESTED_MESSAGE_SIZE: u32 = 1 << 20;
 
 /// Options for connecting to a server.
 #[derive(Clone, Debug)]

@@ -50,7 +50,7 @@ impl Trust {
     }
 
     /// Whether a server with these credentials is trusted.
-    pub fn believes(&self, server: Peer) -> bool {
+    pub fn trusts_server(&self, server: Peer) -> bool {
         self.is_privileged(server.uid) || Some(server.gid) == self.cluster_gid
     }
 
@@ -97,11 +97,15 @@ mod tests {
 
     #[test]
     fn servers_are_believed_by_their_ids() {
-        assert!(TRUST.believes(peer(0, 0)) && TRUST.believes(peer(102, 9)) && TRUST.believes(peer(1000, 9)));
-        assert!(TRUST.believes(peer(4000, 105)));
-        assert!(!TRUST.believes(peer(4000, 9)));
+        assert!(
+            TRUST.trusts_server(peer(0, 0))
+                && TRUST.trusts_server(peer(102, 9))
+                && TRUST.trusts_server(peer(1000, 9))
+        );
+        assert!(TRUST.trusts_server(peer(4000, 105)));
+        assert!(!TRUST.trusts_server(peer(4000, 9)));
         let bare = Trust { own_uid: 1000, cluster_uid: None, cluster_gid: None };
-        assert!(!bare.believes(peer(4000, 105)));
+        assert!(!bare.trusts_server(peer(4000, 105)));
     }
 
     #[test]

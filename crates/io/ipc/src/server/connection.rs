@@ -29,12 +29,12 @@ const ASSEMBLING_BYTES_MAX: usize = 256 << 20;
 /// The number of queued responses at which the server stops reading from a client.
 const RESPONSES_MAX: usize = 1000;
 /// A client over the event backlog limit is evicted if it has read no event for this long.
-const EVICTION_PATIENCE: Duration = Duration::from_secs(1);
+const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// A client is always evicted at this multiple of the backlog limit.
 const EVICTION_FACTOR: usize = 20;
 
 /// The time that a client has to read its queued messages when the server closes the connection.
-const FINISH_PATIENCE: Duration = Duration::from_secs(5);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A request from the daemon to a connection's task.
 #[derive(Debug)]
@@ -184,15 +184,15 @@ impl Connection {
         drop(self);
         shared.lock().remove(&client);
         // The daemon may be gone already.
-        let _ = shared.happenings.send(ServerEvent::Gone { client }).await;
+        let _ = shared.server_events.send(ServerEvent::Gone { client }).await;
     }
 
     async fn serve(&mut self) -> End {
-        let happenings = self.shared.happenings.clone();
-        let mut spoken: Option<ServerEvent> = None;
+        let server_events = self.shared.server_events.clone();
+        let mut pending: Option<ServerEvent> = None;
         loop {
             if self.hung_up {
-                return self.hear_last_words(&happenings, spoken).await;
+                return self.drain_requests(&server_events, pending).await;
             }
             if let Err(error) = self.flush() {
                 tracing::debug!("Cannot send to client {}: {error}", self.client.0);
@@ -205,13 +205,13 @@ impl Connection {
             {
                 return End::Finished;
             }
-            let may_read = spoken.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing;
+            let may_read = pending.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing;
             let may_send = self.dialect.is_some();
             tokio::select! {
                 biased;
                 () = hang_up(&self.stream) => self.hung_up = true,
                 command = self.commands.recv() => match command {
-                    Some(command) => if let Some(end) = self.obey(command) { return end },
+                    Some(command) => if let Some(end) = self.execute(command) { return end },
                         None => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
@@ -221,7 +221,7 @@ impl Connection {
                 ready = self.channels.events.writable(), if may_send && !self.events.is_empty() => {
                     if let Err(error) = ready { return End::Io(error) }
                 }
-                permit = happenings.reserve(), if spoken.is_some() => match (permit, spoken.take()) {
+                permit = server_events.reserve(), if pending.is_some() => match (permit, pending.take()) {
                     (Ok(permit), Some(event)) => permit.send(event),
                     // The daemon is exiting, but its queued messages are still sent.
                     _ => self.finish(),
@@ -232,7 +232,7 @@ impl Connection {
                         tracing::warn!("Ignoring a message from another user on client {}'s socket", self.client.0);
                     }
                     Ok(datagram) => match self.take(&datagram.bytes) {
-                        Ok(event) => spoken = event,
+                        Ok(event) => pending = event,
                         Err(end) => return end,
                     },
                     Err(error) => return End::Io(error),
@@ -242,21 +242,21 @@ impl Connection {
     }
 
     /// Delivers the requests that the client sent before it disconnected.
-    async fn hear_last_words(
+    async fn drain_requests(
         &mut self,
-        happenings: &mpsc::Sender<ServerEvent>,
-        mut spoken: Option<ServerEvent>,
+        server_events: &mpsc::Sender<ServerEvent>,
+        mut pending: Option<ServerEvent>,
     ) -> End {
         loop {
-            if let Some(event) = spoken.take()
-                && happenings.send(event).await.is_err()
+            if let Some(event) = pending.take()
+                && server_events.send(event).await.is_err()
             {
                 return End::HungUp;
             }
             match receive_now(self.channels.requests.as_raw_fd()) {
                 Ok(datagram) if datagram.uid == Some(self.channels.client_uid) => {
                     match self.take(&datagram.bytes) {
-                        Ok(event) => spoken = event,
+                        Ok(event) => pending = event,
                         Err(end) => return end,
                     }
                 }
@@ -266,15 +266,15 @@ impl Connection {
         }
     }
 
-    /// Closes the connection once the queues are flushed, or after [`FINISH_PATIENCE`].
+    /// Closes the connection once the queues are flushed, or after [`FLUSH_TIMEOUT`].
     fn finish(&mut self) {
         if !self.finishing {
             self.finishing = true;
-            self.finish_at = Instant::now() + FINISH_PATIENCE;
+            self.finish_at = Instant::now() + FLUSH_TIMEOUT;
         }
     }
 
-    fn obey(&mut self, command: Command) -> Option<End> {
+    fn execute(&mut self, command: Command) -> Option<End> {
         match command {
             Command::Respond { request, message } => self.responses.messages.push_back((request, message)),
             Command::Event { message } => {
@@ -284,7 +284,7 @@ impl Connection {
                 self.events.messages.push_back((self.next_event, message));
                 self.next_event = self.next_event.checked_add(1).unwrap_or(1);
                 let limit = self.shared.options.backlog_max;
-                let stuck = self.events_moved.elapsed() > EVICTION_PATIENCE;
+                let stuck = self.events_moved.elapsed() > EVICTION_TIMEOUT;
                 if self.events.len() > limit && (stuck || self.events.len() > limit * EVICTION_FACTOR) {
                     return Some(End::Evicted);
                 }
@@ -315,7 +315,7 @@ impl Connection {
         let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
         if self.dialect.is_none() && !self.hung_up {
             // The client's sockets may be gone already, in which case it is disconnecting.
-            self.hung_up |= self.meet().is_err();
+            self.hung_up |= self.connect_to_client().is_err();
         }
         self.dialect = Some(dialect);
         let wants_response = flags & WANTS_RESPONSE != 0;
@@ -335,7 +335,7 @@ impl Connection {
 
     /// Connects the server's sockets to the client's. The client bound them before its first request, so no other
     /// user can hold the names.
-    fn meet(&self) -> io::Result<()> {
+    fn connect_to_client(&self) -> io::Result<()> {
         use std::os::fd::AsFd;
         let connect = |socket: &UnixDatagram, name: &str| {
             let socket = std::os::unix::net::UnixDatagram::from(socket.as_fd().try_clone_to_owned()?);

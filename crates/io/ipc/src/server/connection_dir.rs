@@ -54,7 +54,7 @@ fn clear(folder: &Path) {
 
 /// The directory of one connection, removed on drop.
 #[derive(Debug)]
-pub struct Rendezvous {
+pub struct ConnectionDir {
     directory: PathBuf,
     /// The path of the control file.
     pub control: PathBuf,
@@ -62,29 +62,29 @@ pub struct Rendezvous {
     pub base: String,
 }
 
-impl Rendezvous {
+impl ConnectionDir {
     /// Creates the directory and control file, accessible to the client but not to untrusted users.
-    pub fn make(below: &Path, name: &str, client: Peer, trust: Trust) -> io::Result<Rendezvous> {
+    pub fn make(below: &Path, name: &str, client: Peer, trust: Trust) -> io::Result<ConnectionDir> {
         let template = below.join(format!("qb-{}-{}-XXXXXX", std::process::id(), client.pid));
         let directory = mkdtemp(&template)?;
         let base = base_name(&directory, name);
         let control = directory.join(format!("qb-control-{name}"));
         // From here on, dropping it cleans up.
-        let rendezvous = Rendezvous { directory, control, base };
-        if rendezvous.base.len() + "-event-tx".len() > NAME_BYTES {
+        let connection_dir = ConnectionDir { directory, control, base };
+        if connection_dir.base.len() + "-event-tx".len() > NAME_BYTES {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name is too long for its sockets"));
         }
-        fs::set_permissions(&rendezvous.directory, Permissions::from_mode(0o770))?;
-        OpenOptions::new().write(true).create_new(true).mode(0o660).open(&rendezvous.control)?;
-        fs::set_permissions(&rendezvous.control, Permissions::from_mode(0o660))?;
-        fs::write(&rendezvous.control, CONTROL_BYTES)?;
+        fs::set_permissions(&connection_dir.directory, Permissions::from_mode(0o770))?;
+        OpenOptions::new().write(true).create_new(true).mode(0o660).open(&connection_dir.control)?;
+        fs::set_permissions(&connection_dir.control, Permissions::from_mode(0o660))?;
+        fs::write(&connection_dir.control, CONTROL_BYTES)?;
         // Root and the server's user have access anyway. Group members cannot be served unless the chown succeeds.
         if let Some(gid) = trust.cluster_gid().filter(|_| client.uid != 0 && client.uid != trust.own_uid()) {
-            for path in [&rendezvous.directory, &rendezvous.control] {
+            for path in [&connection_dir.directory, &connection_dir.control] {
                 chown(path, None, Some(Gid::from_raw(gid)))?;
             }
         }
-        Ok(rendezvous)
+        Ok(connection_dir)
     }
 }
 
@@ -94,7 +94,7 @@ fn base_name(directory: &Path, name: &str) -> String {
     format!("/{own}/qb-{name}")
 }
 
-impl Drop for Rendezvous {
+impl Drop for ConnectionDir {
     fn drop(&mut self) {
         // libqb clients also remove both, and may be first.
         let _ = fs::remove_file(&self.control);

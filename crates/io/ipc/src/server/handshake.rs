@@ -2,8 +2,8 @@
 //! The server side of the libqb handshake: checks credentials and limits, then sets up the channels.
 
 use super::connection::{Channels, Connection};
-use super::rendezvous::Rendezvous;
-use super::{Handle, Seat, ServerEvent, Shared};
+use super::connection_dir::ConnectionDir;
+use super::{Handle, ServerEvent, Shared, Slot};
 use crate::address::datagram_socket;
 use crate::dialect::UNDERSTANDS_BOTH;
 use crate::options::MESSAGE_SIZE;
@@ -23,15 +23,15 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
     let Some((peer, credentials)) = identify(&shared, &stream).await else {
         return refuse(&shared, stream, EACCES).await;
     };
-    let Some(seat) = Seat::to_be_served(&shared) else {
+    let Some(slot) = Slot::to_be_served(&shared) else {
         tracing::warn!("Refused a connection to {name}: limit of {} reached", shared.options.clients_max);
         return refuse(&shared, stream, EAGAIN).await;
     };
-    let patience = shared.options.handshake_timeout;
-    let Ok(Ok(true)) = tokio::time::timeout(patience, is_greeted(&mut stream)).await else {
+    let time_limit = shared.options.handshake_timeout;
+    let Ok(Ok(true)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await else {
         return;
     };
-    let (rendezvous, channels) = match open(&shared, name, peer) {
+    let (connection_dir, channels) = match open(&shared, name, peer) {
         Ok(opened) => opened,
         Err(error) => {
             tracing::warn!("Could not set up a connection to {name} for process {}: {error}", peer.pid);
@@ -42,14 +42,14 @@ pub async fn admit(shared: Arc<Shared>, mut stream: UnixStream, name: &'static s
         error: 0,
         transport: TRANSPORT_SOCKET,
         message_size: MESSAGE_SIZE,
-        request: rendezvous.control.to_string_lossy().into_owned(),
-        response: rendezvous.base.clone(),
+        request: connection_dir.control.to_string_lossy().into_owned(),
+        response: connection_dir.base.clone(),
         event: UNDERSTANDS_BOTH.to_owned(),
     };
-    let Ok(Ok(())) = tokio::time::timeout(patience, stream.write_all(&answer.to_bytes())).await else {
+    let Ok(Ok(())) = tokio::time::timeout(time_limit, stream.write_all(&answer.to_bytes())).await else {
         return;
     };
-    start(shared, seat, stream, rendezvous, channels, name, credentials).await;
+    start(shared, slot, stream, connection_dir, channels, name, credentials).await;
 }
 
 async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Credentials)> {
@@ -69,16 +69,16 @@ async fn identify(shared: &Arc<Shared>, stream: &UnixStream) -> Option<(Peer, Cr
     Some((peer, credentials?))
 }
 
-async fn is_greeted(stream: &mut UnixStream) -> io::Result<bool> {
+async fn read_setup_request(stream: &mut UnixStream) -> io::Result<bool> {
     let mut request = [0; SETUP_REQUEST_BYTES];
     stream.read_exact(&mut request).await?;
     Ok(is_setup_request(&request))
 }
 
 async fn refuse(shared: &Arc<Shared>, mut stream: UnixStream, errno: i32) {
-    let Some(_seat) = Seat::to_be_refused(shared) else { return };
-    let patience = shared.options.handshake_timeout;
-    if let Ok(Ok(true)) = tokio::time::timeout(patience, is_greeted(&mut stream)).await {
+    let Some(_slot) = Slot::to_be_refused(shared) else { return };
+    let time_limit = shared.options.handshake_timeout;
+    if let Ok(Ok(true)) = tokio::time::timeout(time_limit, read_setup_request(&mut stream)).await {
         refuse_greeted(shared, stream, errno).await;
     }
 }
@@ -88,9 +88,9 @@ async fn refuse_greeted(shared: &Arc<Shared>, mut stream: UnixStream, errno: i32
     let _ = tokio::time::timeout(shared.options.handshake_timeout, stream.write_all(&answer)).await;
 }
 
-fn open(shared: &Arc<Shared>, name: &str, peer: Peer) -> io::Result<(Rendezvous, Channels)> {
-    let rendezvous = Rendezvous::make(&shared.options.directory, name, peer, shared.trust)?;
-    let base = &rendezvous.base;
+fn open(shared: &Arc<Shared>, name: &str, peer: Peer) -> io::Result<(ConnectionDir, Channels)> {
+    let connection_dir = ConnectionDir::make(&shared.options.directory, name, peer, shared.trust)?;
+    let base = &connection_dir.base;
     let requests = datagram_socket(&format!("{base}-request"), MESSAGE_SIZE)?;
     // Any user can see the socket's name, so each datagram's sender must be checked.
     nix::sys::socket::setsockopt(&requests, nix::sys::socket::sockopt::PassCred, &true)?;
@@ -102,14 +102,14 @@ fn open(shared: &Arc<Shared>, name: &str, peer: Peer) -> io::Result<(Rendezvous,
         client_events: format!("{base}-event"),
         client_uid: peer.uid,
     };
-    Ok((rendezvous, channels))
+    Ok((connection_dir, channels))
 }
 
 async fn start(
     shared: Arc<Shared>,
-    seat: Seat,
+    slot: Slot,
     stream: UnixStream,
-    rendezvous: Rendezvous,
+    connection_dir: ConnectionDir,
     channels: Channels,
     name: &'static str,
     credentials: Credentials,
@@ -120,14 +120,15 @@ async fn start(
     let connection = Connection::new(Arc::clone(&shared), client, stream, channels, received);
     let task = tokio::spawn(async move {
         // Held as long as the connection lives.
-        let (_seat, _rendezvous) = (seat, rendezvous);
+        let (_slot, _connection_dir) = (slot, connection_dir);
         if told.await.is_ok() {
             connection.run().await;
         }
     });
     shared.lock().insert(client, Handle { commands, task: task.abort_handle() });
     // The daemon must receive `Connected` before any message from the client.
-    if shared.happenings.send(ServerEvent::Connected { client, channel: name, credentials }).await.is_ok() {
+    if shared.server_events.send(ServerEvent::Connected { client, channel: name, credentials }).await.is_ok()
+    {
         let _ = go.send(());
     }
 }

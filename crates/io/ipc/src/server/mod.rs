@@ -5,15 +5,15 @@
 //! so a busy daemon applies backpressure instead of buffering.
 
 mod connection;
-mod entrance;
+mod connection_dir;
 mod handshake;
-mod rendezvous;
+mod socket_file;
 
 use crate::trust::Trust;
 use crate::{ListenError, ServerOptions};
 use connection::Command;
-use entrance::Entrance;
 use messages::core::{ClientId, Credentials};
+use socket_file::SocketFile;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -25,7 +25,7 @@ use tokio::task::AbortHandle;
 use xml::Element;
 
 /// The events queued for the daemon before clients are blocked.
-const HAPPENINGS_MAX: usize = 256;
+const EVENT_QUEUE_MAX: usize = 256;
 
 /// The maximum number of concurrent user database lookups.
 const LOOK_UPS_MAX: usize = 4;
@@ -60,7 +60,7 @@ pub enum ServerEvent {
 #[derive(Debug)]
 pub struct Server {
     shared: Arc<Shared>,
-    listeners: Vec<(AbortHandle, Option<Entrance>)>,
+    listeners: Vec<(AbortHandle, Option<SocketFile>)>,
 }
 
 /// The state shared by all connections.
@@ -68,7 +68,7 @@ pub struct Server {
 struct Shared {
     options: ServerOptions,
     trust: Trust,
-    happenings: mpsc::Sender<ServerEvent>,
+    server_events: mpsc::Sender<ServerEvent>,
     connections: Mutex<BTreeMap<ClientId, Handle>>,
     next_client: AtomicU64,
     /// The number of connections, including those still in the handshake.
@@ -91,11 +91,11 @@ impl Server {
     /// Creates a server that is not listening yet, and the receiver of its events. May block while looking up the
     /// cluster user and group.
     pub fn new(options: ServerOptions) -> (Server, mpsc::Receiver<ServerEvent>) {
-        let (happenings, receiver) = mpsc::channel(HAPPENINGS_MAX);
+        let (server_events, receiver) = mpsc::channel(EVENT_QUEUE_MAX);
         let shared = Shared {
             options,
             trust: Trust::look_up(),
-            happenings,
+            server_events,
             connections: Mutex::default(),
             next_client: AtomicU64::new(1),
             connected: AtomicUsize::new(0),
@@ -114,19 +114,19 @@ impl Server {
             io::ErrorKind::InvalidInput => ListenError::NameTooLong(full.clone()),
             _ => ListenError::Io { name: full.clone(), source },
         };
-        rendezvous::prepare(&self.shared.options.directory).map_err(io)?;
+        connection_dir::prepare(&self.shared.options.directory).map_err(io)?;
         let folders = self.shared.options.sockets.folders(&self.shared.options.name_prefix);
-        let entrances = entrance::open(&full, folders).map_err(|source| match source.kind() {
+        let socket_files = socket_file::open(&full, folders).map_err(|source| match source.kind() {
             io::ErrorKind::PermissionDenied if !folders.is_empty() => {
                 ListenError::Closed { name: full.clone(), folders: folders.to_owned() }
             }
             _ => io(source),
         })?;
-        for (listener, entrance) in entrances {
+        for (listener, socket_file) in socket_files {
             listener.set_nonblocking(true).map_err(io)?;
             let listener = UnixListener::from_std(listener).map_err(io)?;
             let task = tokio::spawn(accept(Arc::clone(&self.shared), listener, name)).abort_handle();
-            self.listeners.push((task, entrance));
+            self.listeners.push((task, socket_file));
         }
         Ok(())
     }
@@ -154,8 +154,8 @@ impl Server {
         }
     }
 
-    /// Stops listening and closes all connections, waiting at most `patience` for their queues to flush.
-    pub async fn close(mut self, patience: Duration) {
+    /// Stops listening and closes all connections, waiting at most `time_limit` for their queues to flush.
+    pub async fn close(mut self, time_limit: Duration) {
         self.stop_listening();
         let clients: Vec<ClientId> = self.shared.lock().keys().copied().collect();
         for client in clients {
@@ -166,11 +166,11 @@ impl Server {
                 tokio::time::sleep(Duration::from_millis(2)).await;
             }
         };
-        let _ = tokio::time::timeout(patience, gone).await;
+        let _ = tokio::time::timeout(time_limit, gone).await;
     }
 
     fn stop_listening(&mut self) {
-        for (listener, _entrance) in self.listeners.drain(..) {
+        for (listener, _socket_file) in self.listeners.drain(..) {
             listener.abort();
         }
     }
@@ -208,30 +208,30 @@ async fn accept(shared: Arc<Shared>, listener: UnixListener, name: &'static str)
 
 /// A slot under a connection limit, released on drop.
 #[derive(Debug)]
-struct Seat {
+struct Slot {
     shared: Arc<Shared>,
     of: fn(&Shared) -> &AtomicUsize,
 }
 
-impl Seat {
+impl Slot {
     /// Reserves a slot for serving a client; `None` at the limit.
-    fn to_be_served(shared: &Arc<Shared>) -> Option<Seat> {
-        Seat::take(shared, shared.options.clients_max, |shared| &shared.connected)
+    fn to_be_served(shared: &Arc<Shared>) -> Option<Slot> {
+        Slot::take(shared, shared.options.clients_max, |shared| &shared.connected)
     }
 
     /// Reserves a slot for sending a rejection; `None` at the limit.
-    fn to_be_refused(shared: &Arc<Shared>) -> Option<Seat> {
-        Seat::take(shared, REFUSALS_MAX, |shared| &shared.refusing)
+    fn to_be_refused(shared: &Arc<Shared>) -> Option<Slot> {
+        Slot::take(shared, REFUSALS_MAX, |shared| &shared.refusing)
     }
 
-    fn take(shared: &Arc<Shared>, max: usize, of: fn(&Shared) -> &AtomicUsize) -> Option<Seat> {
+    fn take(shared: &Arc<Shared>, max: usize, of: fn(&Shared) -> &AtomicUsize) -> Option<Slot> {
         // Dropping the guard undoes the increment, also at the limit.
-        let seat = Seat { shared: Arc::clone(shared), of };
-        (of(shared).fetch_add(1, Ordering::Relaxed) < max).then_some(seat)
+        let slot = Slot { shared: Arc::clone(shared), of };
+        (of(shared).fetch_add(1, Ordering::Relaxed) < max).then_some(slot)
     }
 }
 
-impl Drop for Seat {
+impl Drop for Slot {
     fn drop(&mut self) {
         (self.of)(&self.shared).fetch_sub(1, Ordering::Relaxed);
     }

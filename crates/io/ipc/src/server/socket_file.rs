@@ -13,14 +13,14 @@ use std::path::{Path, PathBuf};
 
 /// A socket file. Removed on drop, unless another server has replaced it.
 #[derive(Debug)]
-pub struct Entrance {
+pub struct SocketFile {
     path: PathBuf,
     /// The device and inode numbers.
     identity: (u64, u64),
 }
 
 /// Listens on a socket file in each writable directory, or on an abstract socket if `folders` is empty.
-pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Option<Entrance>)>> {
+pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Option<SocketFile>)>> {
     if folders.is_empty() {
         return Ok(vec![(UnixListener::bind_addr(&address(name)?)?, None)]);
     }
@@ -28,7 +28,7 @@ pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Op
     let mut refusal = None;
     for folder in folders {
         match open_file(name, folder) {
-            Ok((listener, entrance)) => opened.push((listener, Some(entrance))),
+            Ok((listener, socket_file)) => opened.push((listener, Some(socket_file))),
             // Non-root daemons cannot write to every directory; clients search all of them.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => refusal = Some(error),
             Err(error) => return Err(error),
@@ -40,20 +40,20 @@ pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Op
     }
 }
 
-fn open_file(name: &str, folder: &Path) -> io::Result<(UnixListener, Entrance)> {
+fn open_file(name: &str, folder: &Path) -> io::Result<(UnixListener, SocketFile)> {
     let path = file(name, folder).ok_or(io::ErrorKind::InvalidInput)?;
-    make_room(&path)?;
+    remove_stale(&path)?;
     let listener = UnixListener::bind(&path)?;
     let identity = identity(&path)?;
-    let entrance = Entrance { path, identity };
+    let socket_file = SocketFile { path, identity };
     // Any user may connect; the handshake checks credentials.
-    fs::set_permissions(&entrance.path, Permissions::from_mode(0o777))?;
-    Ok((listener, entrance))
+    fs::set_permissions(&socket_file.path, Permissions::from_mode(0o777))?;
+    Ok((listener, socket_file))
 }
 
 /// Removes a stale socket file. libqb also removes a live one, which lets a second daemon take over the name; this
 /// fails instead, as with abstract sockets.
-fn make_room(path: &Path) -> io::Result<()> {
+fn remove_stale(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
@@ -85,7 +85,7 @@ fn identity(path: &Path) -> io::Result<(u64, u64)> {
     Ok((about.dev(), about.ino()))
 }
 
-impl Drop for Entrance {
+impl Drop for SocketFile {
     fn drop(&mut self) {
         if identity(&self.path).is_ok_and(|found| found == self.identity) {
             let _ = fs::remove_file(&self.path);
@@ -101,16 +101,16 @@ mod tests {
     fn a_file_is_there_as_long_as_its_server_and_a_left_one_is_replaced() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("cib_rw");
-        let (listener, entrance) = open_file("cib_rw", place.path()).unwrap();
+        let (listener, socket_file) = open_file("cib_rw", place.path()).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o777);
         let again = open("cib_rw", &[place.path().to_owned()]).unwrap_err();
         assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
         // A killed server leaves its file.
         drop(listener);
-        std::mem::forget(entrance);
+        std::mem::forget(socket_file);
         assert!(path.exists());
-        let (_listener, entrance) = open_file("cib_rw", place.path()).unwrap();
-        drop(entrance);
+        let (_listener, socket_file) = open_file("cib_rw", place.path()).unwrap();
+        drop(socket_file);
         assert!(!path.exists());
     }
 
@@ -118,11 +118,11 @@ mod tests {
     fn the_file_of_another_server_or_of_no_server_is_left_alone() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("cib_rw");
-        let (_first, entrance) = open_file("cib_rw", place.path()).unwrap();
+        let (_first, socket_file) = open_file("cib_rw", place.path()).unwrap();
         // As libqb does when it is started a second time.
         fs::rename(&path, place.path().join("old")).unwrap();
         let second = UnixListener::bind(&path).unwrap();
-        drop(entrance);
+        drop(socket_file);
         assert!(path.exists());
         drop(second);
         fs::remove_file(&path).unwrap();
