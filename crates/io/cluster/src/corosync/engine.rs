@@ -4,7 +4,7 @@
 //! Corosync drops messages when its queues are full, and reports that only in its log. The engine therefore limits
 //! the bytes in flight. Its own messages are delivered back in order, so it detects gaps and retransmits.
 
-use super::envelope::{Envelope, Party, seal};
+use super::envelope::{Envelope, Party, encode};
 use super::map::Map;
 use super::packet::{self, GroupEvent, Packet, Part};
 use super::pieces::Assembly;
@@ -21,24 +21,24 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// The controllers' group, which requires a quorum provider.
-const DECIDING_GROUP: &str = "crmd";
+const CONTROLLER_GROUP: &str = "crmd";
 /// The delay before a blocked send is retried.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
 /// The maximum bytes in flight. A single message may exceed it.
-const ON_THE_WAY_MAX: usize = 512 << 10;
+const IN_FLIGHT_BYTES_MAX: usize = 512 << 10;
 
 /// A request from the daemon to the engine thread.
 #[derive(Debug)]
-pub enum Order {
+pub enum Command {
     /// Send a message to one node, or to all.
-    Say { to: Option<String>, text: String },
+    Send { to: Option<String>, text: String },
     /// Signal when all queued messages have been delivered back to this node.
     Flush(oneshot::Sender<()>),
 }
 
 /// An encoded message, with its envelope.
 #[derive(Debug)]
-struct Letter {
+struct OutgoingMessage {
     number: u32,
     bytes: Vec<u8>,
     /// The bytes sent so far, if the message is fragmented.
@@ -56,15 +56,15 @@ pub struct Engine {
     quorum_late_at: Option<Instant>,
     assembly: Assembly,
     events: mpsc::Sender<ClusterEvent>,
-    orders: mpsc::UnboundedReceiver<Order>,
+    commands: mpsc::UnboundedReceiver<Command>,
     /// Bytes of text that the daemon has queued, and that are not in `to_send` yet.
     unsent: Arc<AtomicUsize>,
     next_number: u32,
-    to_send: VecDeque<Letter>,
+    to_send: VecDeque<OutgoingMessage>,
     /// Whether a fragment of the first queued message awaits its response.
     piece_is_out: bool,
     /// Messages sent, but not yet delivered back.
-    on_the_way: VecDeque<Letter>,
+    in_flight: VecDeque<OutgoingMessage>,
     flushes: Vec<oneshot::Sender<()>>,
 }
 
@@ -73,7 +73,7 @@ impl Engine {
     pub async fn join(
         node: &str,
         group_name: &str,
-        orders: mpsc::UnboundedReceiver<Order>,
+        commands: mpsc::UnboundedReceiver<Command>,
         events: mpsc::Sender<ClusterEvent>,
         unsent: Arc<AtomicUsize>,
     ) -> Result<Engine, JoinError> {
@@ -84,7 +84,7 @@ impl Engine {
         let has_list = !list.is_empty();
         let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
         let answer = call(&mut group, &packet::local_node()).await?;
-        let id = Packet::new(&answer).node_id().ok_or_else(|| misunderstood("cpg"))?;
+        let id = Packet::new(&answer).node_id().ok_or_else(|| invalid_response("cpg"))?;
         let (mut tracker, doubles) = Tracker::new(id, list);
         let refused = |reason: String| Err(JoinError::Misconfigured { reason });
         if has_list && !tracker.names().is_listed(id) {
@@ -108,7 +108,7 @@ impl Engine {
         let mut quorum = connect("quorum", CONNECT_TIMEOUT).await?;
         let answer = call(&mut quorum, &packet::quorum_type()).await?;
         let has_quorum = Packet::new(&answer).has_quorum_provider();
-        if !has_quorum && group_name == DECIDING_GROUP {
+        if !has_quorum && group_name == CONTROLLER_GROUP {
             let reason = "Corosync has no quorum provider: set 'provider: corosync_votequorum' in section 'quorum' of \
                           /etc/corosync/corosync.conf";
             return refused(reason.to_owned());
@@ -116,7 +116,7 @@ impl Engine {
         if has_quorum {
             let answer = call(&mut quorum, &packet::track_quorum()).await?;
             if Packet::new(&answer).error() != Some(packet::OK) {
-                return Err(misunderstood("quorum"));
+                return Err(invalid_response("quorum"));
             }
         } else {
             tracker.quorum(u64::MAX, false);
@@ -142,12 +142,12 @@ impl Engine {
             quorum_late_at: None,
             assembly: Assembly::default(),
             events,
-            orders,
+            commands,
             unsent,
             next_number: 1,
             to_send: VecDeque::new(),
             piece_is_out: false,
-            on_the_way: VecDeque::new(),
+            in_flight: VecDeque::new(),
             flushes: Vec::new(),
         })
     }
@@ -155,7 +155,7 @@ impl Engine {
     /// Runs until Corosync or the daemon is gone.
     pub async fn run(mut self) {
         let reason = loop {
-            if let Err(reason) = self.send_what_can_be() {
+            if let Err(reason) = self.send_queued() {
                 break reason;
             }
             let waits = self.tracker.waits_for_quorum();
@@ -166,18 +166,18 @@ impl Engine {
                     self.tracker.quorum_is_late().inspect(|text| tracing::info!("{text}"));
                     Ok(())
                 },
-                heard = self.group.receive(), if !waits => match heard {
+                incoming = self.group.receive(), if !waits => match incoming {
                     Ok(Heard::Event(bytes)) => self.event(&bytes).await,
                     Ok(Heard::Response(bytes)) => self.piece_answered(&bytes),
                     Err(error) => Err(error.to_string()),
                 },
-                heard = self.quorum.receive() => match heard {
+                incoming = self.quorum.receive() => match incoming {
                     Ok(Heard::Event(bytes)) => self.quorum_event(&bytes).await,
                     Ok(Heard::Response(_)) => Ok(()),
                     Err(error) => Err(error.to_string()),
                 },
-                order = self.orders.recv() => match order {
-                    Some(order) => self.order(order),
+                command = self.commands.recv() => match command {
+                    Some(command) => self.command(command),
                     // The daemon has left.
                     None => return,
                 },
@@ -199,27 +199,27 @@ impl Engine {
 
     // --- sending ---
 
-    fn order(&mut self, order: Order) -> Result<(), String> {
-        match order {
-            Order::Say { to, text } => {
+    fn command(&mut self, command: Command) -> Result<(), String> {
+        match command {
+            Command::Send { to, text } => {
                 self.unsent.fetch_sub(text.len(), Ordering::Relaxed);
                 let number = self.next_number;
                 self.next_number = number.wrapping_add(1);
                 let name = to.as_deref().unwrap_or_default();
                 let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
-                match seal(number, to, &self.local.name, &text) {
-                    Some(bytes) => self.to_send.push_back(Letter { number, bytes, sent: 0 }),
+                match encode(number, to, &self.local.name, &text) {
+                    Some(bytes) => self.to_send.push_back(OutgoingMessage { number, bytes, sent: 0 }),
                     None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
                 }
             }
-            Order::Flush(done) => self.flushes.push(done),
+            Command::Flush(done) => self.flushes.push(done),
         }
         self.settle_flushes();
         Ok(())
     }
 
     fn settle_flushes(&mut self) {
-        if self.to_send.is_empty() && self.on_the_way.is_empty() {
+        if self.to_send.is_empty() && self.in_flight.is_empty() {
             for done in self.flushes.drain(..) {
                 let _ = done.send(());
             }
@@ -231,9 +231,9 @@ impl Engine {
     }
 
     fn has_room(&self) -> bool {
-        let on_the_way: usize = self.on_the_way.iter().map(|letter| letter.bytes.len()).sum();
-        let next = self.to_send.front().map_or(0, |letter| letter.bytes.len());
-        on_the_way == 0 || on_the_way + next <= ON_THE_WAY_MAX
+        let in_flight: usize = self.in_flight.iter().map(|outgoing| outgoing.bytes.len()).sum();
+        let next = self.to_send.front().map_or(0, |outgoing| outgoing.bytes.len());
+        in_flight == 0 || in_flight + next <= IN_FLIGHT_BYTES_MAX
     }
 
     /// The maximum sizes of an unfragmented message and of a fragment, in bytes.
@@ -244,22 +244,22 @@ impl Engine {
         (size_max, size_max - packet::PIECE_HEADER)
     }
 
-    fn send_what_can_be(&mut self) -> Result<(), String> {
+    fn send_queued(&mut self) -> Result<(), String> {
         let (size_max, piece_max) = self.size_limits();
         while self.has_something_to_send() {
-            let Some(letter) = self.to_send.front_mut() else { break };
-            let whole = letter.bytes.len();
+            let Some(outgoing) = self.to_send.front_mut() else { break };
+            let whole = outgoing.bytes.len();
             let is_piece = whole > size_max;
-            let end = whole.min(letter.sent + piece_max);
+            let end = whole.min(outgoing.sent + piece_max);
             let request = if is_piece {
-                let part = match (letter.sent, end) {
+                let part = match (outgoing.sent, end) {
                     (0, _) => Part::First,
                     (_, end) if end == whole => Part::Last,
                     _ => Part::Middle,
                 };
-                packet::piece(letter.bytes.get(letter.sent..end).unwrap_or_default(), whole, part)
+                packet::piece(outgoing.bytes.get(outgoing.sent..end).unwrap_or_default(), whole, part)
             } else {
-                packet::message(&letter.bytes)
+                packet::message(&outgoing.bytes)
             };
             if !self.group.try_send(&request).map_err(|error| error.to_string())? {
                 break;
@@ -268,7 +268,7 @@ impl Engine {
                 self.group.expect_response();
                 self.piece_is_out = true;
             } else {
-                self.on_the_way.extend(self.to_send.pop_front());
+                self.in_flight.extend(self.to_send.pop_front());
             }
         }
         Ok(())
@@ -278,17 +278,17 @@ impl Engine {
         self.group.response_is_there();
         self.piece_is_out = false;
         let (_, piece_max) = self.size_limits();
-        let Some(letter) = self.to_send.front_mut() else { return Ok(()) };
+        let Some(outgoing) = self.to_send.front_mut() else { return Ok(()) };
         match Packet::new(bytes).error() {
             Some(packet::OK) => {
-                letter.sent += piece_max;
-                if letter.sent >= letter.bytes.len() {
-                    letter.sent = 0;
-                    self.on_the_way.extend(self.to_send.pop_front());
+                outgoing.sent += piece_max;
+                if outgoing.sent >= outgoing.bytes.len() {
+                    outgoing.sent = 0;
+                    self.in_flight.extend(self.to_send.pop_front());
                 }
             }
             Some(packet::TRY_AGAIN) => {}
-            Some(packet::INTERRUPTED) => letter.sent = 0,
+            Some(packet::INTERRUPTED) => outgoing.sent = 0,
             error => {
                 return Err(format!("Corosync rejected a message (error {})", error.unwrap_or_default()));
             }
@@ -298,16 +298,16 @@ impl Engine {
 
     /// Handles the delivery of a local message. Earlier messages that are still in flight were dropped, and are
     /// queued again.
-    fn came_back(&mut self, number: u32) {
-        if !self.on_the_way.iter().any(|letter| letter.number == number) {
+    fn on_own_message(&mut self, number: u32) {
+        if !self.in_flight.iter().any(|outgoing| outgoing.number == number) {
             return;
         }
         let mut dropped = Vec::new();
-        while let Some(letter) = self.on_the_way.pop_front() {
-            if letter.number == number {
+        while let Some(outgoing) = self.in_flight.pop_front() {
+            if outgoing.number == number {
                 break;
             }
-            dropped.push(letter);
+            dropped.push(outgoing);
         }
         if !dropped.is_empty() {
             tracing::warn!(
@@ -315,8 +315,8 @@ impl Engine {
                 dropped.len()
             );
         }
-        for letter in dropped.into_iter().rev() {
-            self.to_send.push_front(letter);
+        for outgoing in dropped.into_iter().rev() {
+            self.to_send.push_front(outgoing);
         }
         self.settle_flushes();
     }
@@ -330,7 +330,7 @@ impl Engine {
                     self.assembly.forget((process.node, process.pid));
                 }
                 self.tracker.processes(&members, &left, &joined);
-                self.tell().await
+                self.report().await
             }
             Some(GroupEvent::Ring { ring, nodes }) => {
                 self.tracker.ring(ring, &nodes);
@@ -338,7 +338,7 @@ impl Engine {
                     self.quorum_late_at = Some(Instant::now() + QUORUM_LATE);
                     self.deliver(ClusterEvent::QuorumUnknown).await?;
                 }
-                self.tell().await
+                self.report().await
             }
             Some(GroupEvent::Message { node, pid, data }) => self.message((node, pid), data).await,
             Some(GroupEvent::Piece { node, pid, whole, part, data }) => {
@@ -358,7 +358,7 @@ impl Engine {
     /// Follows a change of the node list.
     async fn read_names(&mut self) -> Result<(), String> {
         self.read_list().await?;
-        self.tell().await
+        self.report().await
     }
 
     async fn read_list(&mut self) -> Result<(), String> {
@@ -385,7 +385,7 @@ impl Engine {
             Err(what) => return ignored(what),
         };
         if node == self.local.id && pid == std::process::id() {
-            self.came_back(envelope.number);
+            self.on_own_message(envelope.number);
         }
         if envelope.from.id != 0 && envelope.from.id != node {
             return ignored("sender ID does not match");
@@ -400,7 +400,7 @@ impl Engine {
             }
         };
         if known.as_ref() != Some(&name) {
-            self.tell().await?;
+            self.report().await?;
         }
         if !envelope.is_for(self.local.id, &self.local.name) {
             return Ok(());
@@ -426,12 +426,12 @@ impl Engine {
                 self.group.response_is_there();
                 self.group.expect_response();
             }
-            self.tell().await?;
+            self.report().await?;
         }
         Ok(())
     }
 
-    async fn tell(&mut self) -> Result<(), String> {
+    async fn report(&mut self) -> Result<(), String> {
         if self.tracker.is_forming() {
             return Ok(());
         }
@@ -451,6 +451,6 @@ impl Engine {
     }
 }
 
-fn misunderstood(service: &str) -> JoinError {
+fn invalid_response(service: &str) -> JoinError {
     JoinError::Corosync { reason: format!("invalid response from service '{service}'") }
 }

@@ -42,7 +42,7 @@ pub struct Party<'a> {
 }
 
 /// Encodes a message; an empty `to` means all nodes. Returns `None` if the text is too large.
-pub fn seal(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Vec<u8>> {
+pub fn encode(number: u32, to: Party<'_>, own_name: &str, text: &str) -> Option<Vec<u8>> {
     let text_bytes = text.len() + 1;
     if text_bytes > TEXT_BYTES_MAX {
         return None;
@@ -170,7 +170,7 @@ mod tests {
     fn small_and_large_texts_survive() {
         for length in [0, 10, COMPRESS_FROM - 2, COMPRESS_FROM - 1, COMPRESS_FROM, 300_000] {
             let text = "<a/>".repeat(length / 4 + 1);
-            let bytes = seal(7, Party { id: 2, name: "n2" }, "n1", &text).unwrap();
+            let bytes = encode(7, Party { id: 2, name: "n2" }, "n1", &text).unwrap();
             let envelope = Envelope::read(&bytes).unwrap();
             assert_eq!((envelope.number, envelope.from), (7, Party { id: 0, name: "n1" }));
             assert!(envelope.is_for(2, "N2") && !envelope.is_for(3, "n3") && envelope.is_for(2, "renamed"));
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn lies_are_refused() {
-        let good = seal(1, ALL, "n1", "<a/>").unwrap();
+        let good = encode(1, ALL, "n1", "<a/>").unwrap();
         let lie = |at: usize, value: &[u8]| {
             let mut bytes = good.clone();
             put(&mut bytes, at, value);
@@ -219,7 +219,7 @@ mod tests {
             .int("size", 5)
             .bytes("data", b"<a/>\0")
             .total_size("header.size");
-        assert_eq!(seal(7, Party { id: 2, name: "other" }, "n1", "<a/>").unwrap(), expected.build());
+        assert_eq!(encode(7, Party { id: 2, name: "other" }, "n1", "<a/>").unwrap(), expected.build());
         let field = |name| crate::abi::field("pcmk__cpg_msg_s", name);
         assert_eq!(
             ["is_compressed", "compressed_size", "sender.id"].map(field),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The daemon's handle to the Corosync engine, which exchanges messages and events with the I/O thread.
 
-use super::engine::{self, Order};
+use super::engine::{self, Command};
 use super::envelope::TEXT_BYTES_MAX;
 use crate::{Cluster, ClusterEvent, JoinError, Pending, SendError};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ const WAITING_BYTES_MAX: usize = 512 << 20;
 #[derive(Debug)]
 pub struct Group {
     events: mpsc::Receiver<ClusterEvent>,
-    orders: mpsc::UnboundedSender<Order>,
+    commands: mpsc::UnboundedSender<Command>,
     /// Bytes of text that the engine thread has not picked up yet.
     waiting: Arc<AtomicUsize>,
 }
@@ -26,7 +26,7 @@ pub struct Group {
 impl Group {
     /// Joins a group. `node` is this node's name if corosync.conf gives it none.
     pub async fn join(node: &str, group: &str) -> Result<Group, JoinError> {
-        let (orders, orders_in) = mpsc::unbounded_channel();
+        let (commands, commands_in) = mpsc::unbounded_channel();
         let (events_out, events) = mpsc::channel(EVENTS_MAX);
         let (joined, is_joined) = oneshot::channel();
         let waiting = Arc::new(AtomicUsize::new(0));
@@ -37,7 +37,7 @@ impl Group {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let run = move || {
             runtime.block_on(async {
-                match engine::Engine::join(&node, &group, orders_in, events_out, counter).await {
+                match engine::Engine::join(&node, &group, commands_in, events_out, counter).await {
                     Ok(engine) => {
                         if joined.send(Ok(())).is_ok() {
                             engine.run().await;
@@ -51,7 +51,7 @@ impl Group {
         };
         std::thread::Builder::new().name("corosync".into()).spawn(run).map_err(failed)?;
         is_joined.await.unwrap_or(Err(JoinError::CorosyncNotThere))?;
-        Ok(Group { events, orders, waiting })
+        Ok(Group { events, commands, waiting })
     }
 }
 
@@ -73,12 +73,12 @@ impl Cluster for Group {
             self.waiting.fetch_sub(text.len(), Ordering::Relaxed);
             return Err(SendError::Congested { bytes: waiting });
         }
-        self.orders.send(Order::Say { to: to.map(str::to_owned), text }).map_err(|_| SendError::Lost)
+        self.commands.send(Command::Send { to: to.map(str::to_owned), text }).map_err(|_| SendError::Lost)
     }
 
     fn flush(&mut self) -> Pending<'_, ()> {
         let (done, is_done) = oneshot::channel();
-        let asked = self.orders.send(Order::Flush(done));
+        let asked = self.commands.send(Command::Flush(done));
         Box::pin(async move {
             if asked.is_ok() {
                 let _ = is_done.await;

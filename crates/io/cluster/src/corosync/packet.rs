@@ -94,8 +94,8 @@ impl Request {
 
 /// Joins a group, and requests the initial ring membership.
 pub fn join(group: &str, pid: u32) -> Vec<u8> {
-    const TELL_THE_RING: u32 = 1;
-    Request::new(0, REQUEST_HEADER).group(group).u32(pid).u32(TELL_THE_RING).done()
+    const DELIVER_INITIAL_RING: u32 = 1;
+    Request::new(0, REQUEST_HEADER).group(group).u32(pid).u32(DELIVER_INITIAL_RING).done()
 }
 
 /// Requests the local node ID.

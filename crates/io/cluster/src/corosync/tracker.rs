@@ -38,7 +38,7 @@ impl Tracker {
         if flaw::has(Flaw::NodeListIsFixed) {
             return Vec::new();
         }
-        self.view.retell();
+        self.view.force_report();
         self.names.set_list(list)
     }
 
@@ -87,7 +87,7 @@ impl Tracker {
         }
         let name = self.names.learn(id, name)?;
         if !name.is_empty() && known.as_ref() != Some(&name) {
-            self.view.retell();
+            self.view.force_report();
         }
         Ok(name)
     }
@@ -104,8 +104,8 @@ impl Tracker {
         }
         let (members, running) = self.view.present();
         if self.names.resolve(&members, &running) {
-            self.view.retell();
+            self.view.force_report();
         }
-        self.view.tell(&self.names)
+        self.view.report(&self.names)
     }
 }

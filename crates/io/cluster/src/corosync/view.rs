@@ -23,7 +23,7 @@ pub const NODE_UP: u32 = 4;
 
 /// The membership at one position in the message order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Scene {
+struct Snapshot {
     /// Nodes of the ring.
     nodes: BTreeSet<u32>,
     /// The PIDs in the group, by node ID.
@@ -34,12 +34,12 @@ struct Scene {
 #[derive(Clone, Debug)]
 pub struct View {
     local: u32,
-    now: Scene,
+    now: Snapshot,
     /// Snapshots that have not been reported yet.
-    untold: Vec<Scene>,
-    told: Option<(Scene, bool)>,
+    unreported: Vec<Snapshot>,
+    reported: Option<(Snapshot, bool)>,
     /// The ring of the last membership that was reported.
-    told_ring: Option<u64>,
+    reported_ring: Option<u64>,
     /// Whether the ring has changed, and its node list is still to come.
     ring_is_due: bool,
     /// The ring number, which increases across restarts and partitions: a new ring's number exceeds those of all
@@ -56,10 +56,10 @@ impl View {
     pub fn new(local: u32) -> View {
         View {
             local,
-            now: Scene::default(),
-            untold: Vec::new(),
-            told: None,
-            told_ring: None,
+            now: Snapshot::default(),
+            unreported: Vec::new(),
+            reported: None,
+            reported_ring: None,
             ring_is_due: true,
             ring: None,
             quorum: None,
@@ -86,7 +86,7 @@ impl View {
         // If a node has two processes, the one that has just joined wins.
         self.now.processes =
             members.iter().chain(joined).map(|process| (process.node, process.pid)).collect();
-        self.untold.push(self.now.clone());
+        self.unreported.push(self.now.clone());
     }
 
     /// Records a new ring.
@@ -95,7 +95,7 @@ impl View {
         self.now.processes.retain(|node, _| nodes.contains(node));
         self.ring = Some(ring);
         self.ring_is_due = false;
-        self.untold.push(self.now.clone());
+        self.unreported.push(self.now.clone());
     }
 
     /// Records the quorum of a ring.
@@ -125,15 +125,15 @@ impl View {
     }
 
     /// Forces a new report, after a node name or the node list has changed.
-    pub fn retell(&mut self) {
-        self.told = None;
-        self.untold.push(self.now.clone());
+    pub fn force_report(&mut self) {
+        self.reported = None;
+        self.unreported.push(self.now.clone());
     }
 
     /// Returns the memberships that are ready to report, in order.
-    pub fn tell(&mut self, names: &Names) -> Vec<Membership> {
+    pub fn report(&mut self, names: &Names) -> Vec<Membership> {
         let is_in = self.now.processes.contains_key(&self.local) && self.now.nodes.contains(&self.local);
-        if self.is_forming() || (self.told.is_none() && self.generation == 0 && !is_in) {
+        if self.is_forming() || (self.reported.is_none() && self.generation == 0 && !is_in) {
             return Vec::new();
         }
         let Some((known, quorate)) = self.quorum else { return Vec::new() };
@@ -141,28 +141,34 @@ impl View {
         // ring's nodes.
         let quorate = quorate && (Some(known) <= self.ring || self.was_quorate);
         self.was_quorate = quorate;
-        let mut scenes = std::mem::take(&mut self.untold);
+        let mut snapshots = std::mem::take(&mut self.unreported);
         if self.generation == 0 {
             // Changes before the first report are irrelevant.
-            scenes.clear();
+            snapshots.clear();
         }
-        scenes.push(self.now.clone());
-        let is_told =
-            |scene: &Scene| self.told.as_ref().is_some_and(|(told, was)| told == scene && *was == quorate);
+        snapshots.push(self.now.clone());
+        let is_reported = |snapshot: &Snapshot| {
+            self.reported.as_ref().is_some_and(|(reported, was)| reported == snapshot && *was == quorate)
+        };
         // Every ring is reported, even with the same nodes: that ends the time in which quorum is unknown.
-        if std::mem::replace(&mut self.told_ring, self.ring) != self.ring && scenes.iter().all(is_told) {
-            self.told = None;
+        if std::mem::replace(&mut self.reported_ring, self.ring) != self.ring
+            && snapshots.iter().all(is_reported)
+        {
+            self.reported = None;
         }
         let mut memberships = Vec::new();
-        for scene in scenes {
-            if self.told.as_ref() == Some(&(scene.clone(), quorate)) {
+        for snapshot in snapshots {
+            if self.reported.as_ref() == Some(&(snapshot.clone(), quorate)) {
                 continue;
             }
             self.generation += 1;
             let member = |(id, name): (u32, &Arc<str>)| {
                 let node = messages::core::ClusterNode { id, name: Arc::clone(name) };
-                let member =
-                    self.sightings.note(node, scene.nodes.contains(&id), scene.processes.get(&id).copied());
+                let member = self.sightings.note(
+                    node,
+                    snapshot.nodes.contains(&id),
+                    snapshot.processes.get(&id).copied(),
+                );
                 Member { votes: names.votes(id), ..member }
             };
             let nodes = names.iter().map(member).collect();
@@ -172,7 +178,7 @@ impl View {
                 quorate,
                 nodes,
             });
-            self.told = Some((scene, quorate));
+            self.reported = Some((snapshot, quorate));
         }
         memberships
     }
@@ -200,7 +206,7 @@ mod tests {
     }
 
     /// `+a ~b -c ?d q`: a peer, a member, a lost one, one never seen; quorate.
-    fn told(view: &mut View) -> Vec<String> {
+    fn reported(view: &mut View) -> Vec<String> {
         let words = |membership: Membership| {
             let mut words: Vec<String> = membership
                 .nodes
@@ -223,17 +229,17 @@ mod tests {
             words.extend(membership.quorate.then(|| "q".to_owned()));
             words.join(" ")
         };
-        view.tell(&names()).into_iter().map(words).collect()
+        view.report(&names()).into_iter().map(words).collect()
     }
 
     fn joined() -> View {
         let mut view = View::new(1);
         view.processes(&[process(1, 0), process(2, 0)], &[], &[process(1, JOIN)]);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(8, &[1, 2]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(8, true);
-        assert_eq!(told(&mut view), ["+a +b ?c q"]);
+        assert_eq!(reported(&mut view), ["+a +b ?c q"]);
         view
     }
 
@@ -241,12 +247,12 @@ mod tests {
     fn a_minority_is_never_told_that_it_has_quorum() {
         let mut view = joined();
         view.processes(&[process(1, 0)], &[process(2, NODE_DOWN)], &[]);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(12, &[1]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(12, false);
-        assert_eq!(told(&mut view), ["+a -b ?c"]);
-        assert!(told(&mut view).is_empty());
+        assert_eq!(reported(&mut view), ["+a -b ?c"]);
+        assert!(reported(&mut view).is_empty());
     }
 
     #[test]
@@ -256,16 +262,16 @@ mod tests {
         assert!(!view.waits_for_quorum());
         view.processes(&[process(1, 0)], &[process(2, NODE_DOWN)], &[]);
         view.ring(12, &[1]);
-        assert_eq!(told(&mut view), ["+a -b ?c"]);
+        assert_eq!(reported(&mut view), ["+a -b ?c"]);
         view.quorum(16, true);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(16, &[1, 3]);
-        assert_eq!(told(&mut view), ["+a -b ~c q"]);
+        assert_eq!(reported(&mut view), ["+a -b ~c q"]);
         view.ring(20, &[1, 3]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(20, true);
-        assert_eq!(told(&mut view), ["+a -b ~c q"], "a ring with the same nodes is reported too");
-        assert!(told(&mut view).is_empty());
+        assert_eq!(reported(&mut view), ["+a -b ~c q"], "a ring with the same nodes is reported too");
+        assert!(reported(&mut view).is_empty());
     }
 
     #[test]
@@ -275,16 +281,16 @@ mod tests {
         view.processes(&[process(1, 0), process(2, 0)], &[], &[process(2, NODE_UP)]);
         view.ring(12, &[1, 2]);
         view.quorum(12, true);
-        assert_eq!(told(&mut view), ["+a -b ?c q", "+a +b2 ?c q"]);
+        assert_eq!(reported(&mut view), ["+a -b ?c q", "+a +b2 ?c q"]);
     }
 
     #[test]
     fn a_process_comes_and_goes_without_a_new_ring() {
         let mut view = joined();
         view.processes(&[process(1, 0)], &[process(2, LEAVE)], &[]);
-        assert_eq!(told(&mut view), ["+a ~b ?c q"]);
+        assert_eq!(reported(&mut view), ["+a ~b ?c q"]);
         let successor = Process { pid: 99, ..process(2, JOIN) };
         view.processes(&[process(1, 0), successor], &[], &[successor]);
-        assert_eq!(told(&mut view), ["+a +b2 ?c q"]);
+        assert_eq!(reported(&mut view), ["+a +b2 ?c q"]);
     }
 }

@@ -31,14 +31,14 @@ pub async fn serve(shared: Arc<Shared>, mut stream: UnixStream) {
         if !matches!(got, Ok(1..)) {
             return;
         }
-        let answer = shared.change(|order| obey(order, line.trim()));
+        let answer = shared.change(|order| execute(order, line.trim()));
         if write.write_all(answer.as_bytes()).await.is_err() {
             return;
         }
     }
 }
 
-fn obey(order: &mut Order, line: &str) -> String {
+fn execute(order: &mut Order, line: &str) -> String {
     let (command, rest) = line.split_once(' ').unwrap_or((line, ""));
     let done = match (command, rest.trim()) {
         ("list", "") => return format!("{}ok\n", order.list()),
@@ -72,14 +72,14 @@ mod tests {
         let names = ["a".to_owned(), "b".to_owned(), "c".to_owned()];
         let mut order = Order::new(&names, QuorumRule { expected_votes: 3, two_node: false });
         order.join(LinkId(1), "a", "crmd").unwrap();
-        assert_eq!(obey(&mut order, "cut a, b | c"), "ok\n");
+        assert_eq!(execute(&mut order, "cut a, b | c"), "ok\n");
         let list = "1 a up side=1 groups=crmd\n2 b gone side=1 groups=-\n3 c gone side=2 groups=-\nok\n";
-        assert_eq!(obey(&mut order, "list"), list);
-        assert_eq!(obey(&mut order, "heal"), "ok\n");
-        assert_eq!(obey(&mut order, "down a"), "ok\n");
-        assert!(obey(&mut order, "list").starts_with("1 a down side=0 groups=-\n"));
-        assert_eq!(obey(&mut order, "kill x"), "error: unknown node 'x' (known nodes: a, b, c)\n");
-        assert!(obey(&mut order, "").starts_with("error: expected"));
-        assert!(obey(&mut order, "cut a|a").starts_with("error: node 'a' cannot be"));
+        assert_eq!(execute(&mut order, "list"), list);
+        assert_eq!(execute(&mut order, "heal"), "ok\n");
+        assert_eq!(execute(&mut order, "down a"), "ok\n");
+        assert!(execute(&mut order, "list").starts_with("1 a down side=0 groups=-\n"));
+        assert_eq!(execute(&mut order, "kill x"), "error: unknown node 'x' (known nodes: a, b, c)\n");
+        assert!(execute(&mut order, "").starts_with("error: expected"));
+        assert!(execute(&mut order, "cut a|a").starts_with("error: node 'a' cannot be"));
     }
 }

@@ -24,7 +24,7 @@ pub enum Frame {
     /// From a daemon: join a group as this node.
     Hello { node: String, group: String },
     /// From a daemon: send a message to one node, or to all.
-    Say { to: Option<String>, text: Arc<str> },
+    Send { to: Option<String>, text: Arc<str> },
     /// From the hub: the join is accepted.
     Welcome { local: ClusterNode },
     /// From the hub: the join is rejected.
@@ -41,7 +41,7 @@ impl Frame {
         let mut out = Writer(vec![0; 4]);
         match self {
             Frame::Hello { node, group } => out.byte(1).number(VERSION).text(node).text(group),
-            Frame::Say { to, text } => out.byte(2).text(to.as_deref().unwrap_or("")).text(text),
+            Frame::Send { to, text } => out.byte(2).text(to.as_deref().unwrap_or("")).text(text),
             Frame::Welcome { local } => out.byte(3).node(local),
             Frame::Refused { reason } => out.byte(4).text(reason),
             Frame::Membership(membership) => out.byte(5).membership(membership),
@@ -65,7 +65,7 @@ impl Frame {
             }
             2 => {
                 let to = input.text()?;
-                Frame::Say { to: (!to.is_empty()).then(|| to.to_owned()), text: Arc::from(input.text()?) }
+                Frame::Send { to: (!to.is_empty()).then(|| to.to_owned()), text: Arc::from(input.text()?) }
             }
             3 => Frame::Welcome { local: input.node()? },
             4 => Frame::Refused { reason: input.text()?.to_owned() },
@@ -199,8 +199,8 @@ mod tests {
         let member = Member::new(node.clone(), true, false);
         vec![
             Frame::Hello { node: "n1".into(), group: "crmd".into() },
-            Frame::Say { to: None, text: Arc::from("<a/>") },
-            Frame::Say { to: Some("n2".into()), text: Arc::from("<b/>") },
+            Frame::Send { to: None, text: Arc::from("<a/>") },
+            Frame::Send { to: Some("n2".into()), text: Arc::from("<b/>") },
             Frame::Welcome { local: node.clone() },
             Frame::Refused { reason: "no".into() },
             Frame::Membership(Membership { generation: 7, ring: 0, quorate: true, nodes: vec![member] }),

@@ -83,13 +83,13 @@ pub(super) struct Shared {
 #[derive(Debug)]
 struct State {
     order: Order,
-    links: BTreeMap<LinkId, Line>,
+    links: BTreeMap<LinkId, SendQueue>,
     next_link: u64,
 }
 
 /// The send queue of one daemon's connection.
 #[derive(Debug)]
-struct Line {
+struct SendQueue {
     frames: mpsc::UnboundedSender<Vec<u8>>,
     waiting_bytes: Arc<AtomicUsize>,
     /// Dropping this closes the connection.
@@ -108,12 +108,13 @@ impl Hub {
         let shared = Arc::new(Shared { state: Mutex::new(state) });
         let mut hub = Hub { shared: Arc::clone(&shared), sockets: Vec::new(), _tasks: JoinSet::new() };
         let daemons = hub.listen(&options.socket)?;
-        let people = options.control.as_deref().map(|path| hub.listen(path)).transpose()?;
+        let control_listener = options.control.as_deref().map(|path| hub.listen(path)).transpose()?;
         hub._tasks
             .spawn(accept(Arc::clone(&shared), daemons, |shared, stream| Box::pin(serve(shared, stream))));
-        if let Some(people) = people {
-            hub._tasks
-                .spawn(accept(shared, people, |shared, stream| Box::pin(control::serve(shared, stream))));
+        if let Some(control_listener) = control_listener {
+            hub._tasks.spawn(accept(shared, control_listener, |shared, stream| {
+                Box::pin(control::serve(shared, stream))
+            }));
         }
         Ok(hub)
     }
@@ -188,7 +189,7 @@ impl Shared {
         result
     }
 
-    fn join(&self, line: Line, node: &str, group: &str) -> Result<LinkId, Refusal> {
+    fn join(&self, line: SendQueue, node: &str, group: &str) -> Result<LinkId, Refusal> {
         let mut state = self.lock();
         let link = LinkId(state.next_link);
         state.next_link += 1;
@@ -229,7 +230,7 @@ impl State {
     }
 }
 
-impl Line {
+impl SendQueue {
     fn queue(&self, bytes: Vec<u8>) -> bool {
         let waiting = self.waiting_bytes.fetch_add(bytes.len(), Ordering::Relaxed) + bytes.len();
         waiting <= BACKLOG_BYTES_MAX && self.frames.send(bytes).is_ok()
@@ -276,7 +277,7 @@ async fn serve(shared: Arc<Shared>, stream: UnixStream) {
     let (frames, queue) = mpsc::unbounded_channel();
     let waiting_bytes = Arc::new(AtomicUsize::new(0));
     let (open, mut closed) = oneshot::channel();
-    let line = Line { frames, waiting_bytes: Arc::clone(&waiting_bytes), _open: open };
+    let line = SendQueue { frames, waiting_bytes: Arc::clone(&waiting_bytes), _open: open };
     let link = match shared.join(line, &node, &group) {
         Ok(link) => link,
         Err(refusal) => {
@@ -287,19 +288,19 @@ async fn serve(shared: Arc<Shared>, stream: UnixStream) {
     };
     let listening = async {
         while let Ok(Some(frame)) = reader.next(&mut read).await {
-            let Frame::Say { to, text } = frame else { return };
+            let Frame::Send { to, text } = frame else { return };
             shared.change(|order| order.say(link, to.as_deref(), &text));
         }
     };
     tokio::select! {
         _ = &mut closed => {}
         () = listening => {}
-        () = speak(&mut write, queue, &waiting_bytes) => {}
+        () = write_frames(&mut write, queue, &waiting_bytes) => {}
     }
     shared.leave(link);
 }
 
-async fn speak(
+async fn write_frames(
     write: &mut OwnedWriteHalf,
     mut queue: mpsc::UnboundedReceiver<Vec<u8>>,
     waiting_bytes: &AtomicUsize,

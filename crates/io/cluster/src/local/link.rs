@@ -37,13 +37,13 @@ enum Outgoing {
 impl Link {
     /// Joins a group as a node of this name, which the hub must know.
     pub async fn join(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
-        match tokio::time::timeout(JOIN_TIMEOUT, Link::join_patiently(path, node, group)).await {
+        match tokio::time::timeout(JOIN_TIMEOUT, Link::join_without_timeout(path, node, group)).await {
             Ok(result) => result,
             Err(_elapsed) => Err(JoinError::Timeout { path: path.to_owned() }),
         }
     }
 
-    async fn join_patiently(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
+    async fn join_without_timeout(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
         let unreachable = |source| JoinError::Unreachable { path: path.to_owned(), source };
         let mut stream = UnixStream::connect(path).await.map_err(unreachable)?;
         let uid = stream.peer_cred().map_err(unreachable)?.uid();
@@ -111,7 +111,7 @@ impl Cluster for Link {
         if text.len() > TEXT_BYTES_MAX {
             return Err(SendError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
         }
-        let frame = Frame::Say { to: to.map(str::to_owned), text };
+        let frame = Frame::Send { to: to.map(str::to_owned), text };
         self.outgoing.send(Outgoing::Bytes(frame.to_bytes())).map_err(|_| SendError::Lost)
     }
 

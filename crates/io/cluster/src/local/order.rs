@@ -63,7 +63,7 @@ struct Connected {
     node: usize,
     group: Arc<str>,
     /// The last membership sent, with generation 0.
-    told: Option<Membership>,
+    reported: Option<Membership>,
 }
 
 /// The hub's state.
@@ -116,28 +116,28 @@ impl Order {
             self.links.iter().filter(|(_, other)| is_same(other)).map(|(older, _)| *older).collect();
         for older in older {
             self.cut_link(older);
-            self.tell_membership();
+            self.send_memberships();
         }
-        self.links.insert(link, Connected { node, group: Arc::from(group), told: None });
-        self.tell_membership();
+        self.links.insert(link, Connected { node, group: Arc::from(group), reported: None });
+        self.send_memberships();
         Ok(local)
     }
 
     /// Removes a daemon that has disconnected.
     pub fn leave(&mut self, link: LinkId) {
         if self.links.remove(&link).is_some() {
-            self.tell_membership();
+            self.send_memberships();
         }
     }
 
     /// Sends a message to one node or to all, within the sender's group and partition.
     pub fn say(&mut self, link: LinkId, to: Option<&str>, text: &Arc<str>) {
-        let Some(speaker) = self.links.get(&link) else { return };
-        let Some(from) = self.nodes.get(speaker.node) else { return };
-        for (other, hearer) in &self.links {
-            let Some(node) = self.nodes.get(hearer.node) else { continue };
+        let Some(sender) = self.links.get(&link) else { return };
+        let Some(from) = self.nodes.get(sender.node) else { return };
+        for (other, receiver) in &self.links {
+            let Some(node) = self.nodes.get(receiver.node) else { continue };
             let is_meant = to.is_none_or(|name| node.id.name.eq_ignore_ascii_case(name));
-            if is_meant && hearer.group == speaker.group && node.side == from.side {
+            if is_meant && receiver.group == sender.group && node.side == from.side {
                 let delivery =
                     Delivery::Message { link: *other, from: from.id.clone(), text: Arc::clone(text) };
                 self.deliveries.push_back(delivery);
@@ -153,7 +153,7 @@ impl Order {
         for link in links {
             self.cut_link(link);
         }
-        self.tell_membership();
+        self.send_memberships();
         Ok(())
     }
 
@@ -189,7 +189,7 @@ impl Order {
         for (node, side) in self.nodes.iter_mut().zip(side_of) {
             node.side = side;
         }
-        self.tell_membership();
+        self.send_memberships();
         Ok(())
     }
 
@@ -198,7 +198,7 @@ impl Order {
         for node in &mut self.nodes {
             node.side = 0;
         }
-        self.tell_membership();
+        self.send_memberships();
     }
 
     /// Returns a line per node: ID, name, `up`, `gone` or `down`, partition and groups.
@@ -242,7 +242,7 @@ impl Order {
     }
 
     /// Queues a membership for each daemon whose view has changed.
-    fn tell_membership(&mut self) {
+    fn send_memberships(&mut self) {
         let up: Vec<bool> = (0..self.nodes.len()).map(|node| self.is_up(node)).collect();
         let together =
             |side: usize| self.nodes.iter().zip(&up).filter(|(node, up)| **up && node.side == side).count();
@@ -258,8 +258,8 @@ impl Order {
         self.generation += 1;
         for (link, mut membership) in views {
             let Some(own) = self.links.get_mut(&link) else { continue };
-            if own.told.as_ref() != Some(&membership) {
-                own.told = Some(membership.clone());
+            if own.reported.as_ref() != Some(&membership) {
+                own.reported = Some(membership.clone());
                 membership.generation = self.generation;
                 self.deliveries.push_back(Delivery::Membership { link, membership });
             }
