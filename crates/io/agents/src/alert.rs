@@ -33,14 +33,14 @@ fn cluster_user() -> Result<(Uid, Gid), String> {
 }
 
 fn invocation(call: &Call<'_>, surroundings: &Surroundings) -> Result<Invocation, String> {
-    let can_be_told = |(name, value): &(&String, &String)| {
+    let is_valid_variable = |(name, value): &(&String, &String)| {
         let can = !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0');
         if !can {
             tracing::warn!("Omitting invalid environment variable {name:?} for alert agent {}", call.path);
         }
         can
     };
-    let variables = call.variables.iter().filter(can_be_told);
+    let variables = call.variables.iter().filter(is_valid_variable);
     let around = surroundings.around(Invocation {
         program: call.path.into(),
         arguments: Vec::new(),

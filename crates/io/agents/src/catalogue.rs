@@ -12,21 +12,21 @@ use tokio::time::Instant;
 
 /// The time for which a failure is cached. Without it, an agent that hangs or floods its output would do so on
 /// every operation.
-const RETRY: Duration = Duration::from_secs(300);
+const RETRY_DELAY: Duration = Duration::from_secs(300);
 
 /// A metadata cache, keyed by agent path and invalidated by modification time.
 #[derive(Debug)]
 pub struct Catalogue {
     finder: Finder,
-    known: Mutex<BTreeMap<PathBuf, (SystemTime, Arc<Answer>)>>,
+    known: Mutex<BTreeMap<PathBuf, (SystemTime, Arc<CacheEntry>)>>,
 }
 
 /// The cached result for one version of an agent.
 #[derive(Debug, Default)]
-struct Answer {
+struct CacheEntry {
     description: OnceCell<Arc<Description>>,
     /// The time and error of the last failed attempt.
-    refusal: Mutex<Option<(Instant, DescribeError)>>,
+    failure: Mutex<Option<(Instant, DescribeError)>>,
 }
 
 /// An error from fetching an agent's metadata.
@@ -66,15 +66,15 @@ impl Catalogue {
         match file.as_ref().and_then(|file| Some((file, changed(file)?))) {
             Some((file, changed)) => {
                 let name = file.display().to_string();
-                let answer = self.place(file, changed);
-                let ask = || answer.unless_refused(self.ask(standard, provider, agent, name));
-                answer.description.get_or_try_init(ask).await.cloned()
+                let answer = self.cache_entry(file, changed);
+                let fetch = || answer.unless_failed_recently(self.fetch(standard, provider, agent, name));
+                answer.description.get_or_try_init(fetch).await.cloned()
             }
-            None => self.ask(standard, provider, agent, agent.to_owned()).await,
+            None => self.fetch(standard, provider, agent, agent.to_owned()).await,
         }
     }
 
-    async fn ask(
+    async fn fetch(
         &self,
         standard: Standard,
         provider: &str,
@@ -87,7 +87,7 @@ impl Catalogue {
     }
 
     /// Returns the cache entry for a file, replacing it if the modification time has changed.
-    fn place(&self, file: &Path, changed: SystemTime) -> Arc<Answer> {
+    fn cache_entry(&self, file: &Path, changed: SystemTime) -> Arc<CacheEntry> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let (then, answer) = known.entry(file.to_owned()).or_insert_with(|| (changed, Arc::default()));
         if *then != changed {
@@ -97,21 +97,21 @@ impl Catalogue {
     }
 }
 
-impl Answer {
+impl CacheEntry {
     /// Awaits the fetch, unless a failure is still cached.
-    async fn unless_refused(
+    async fn unless_failed_recently(
         &self,
         asked: impl Future<Output = Result<Arc<Description>, DescribeError>>,
     ) -> Result<Arc<Description>, DescribeError> {
-        let refusal = || self.refusal.lock().unwrap_or_else(PoisonError::into_inner);
-        let last = refusal().clone();
+        let failure = || self.failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = failure().clone();
         if let Some((when, error)) = last
-            && when.elapsed() < RETRY
+            && when.elapsed() < RETRY_DELAY
         {
             return Err(error);
         }
         let answer = asked.await;
-        *refusal() = answer.as_ref().err().map(|error| (Instant::now(), error.clone()));
+        *failure() = answer.as_ref().err().map(|error| (Instant::now(), error.clone()));
         answer
     }
 }

@@ -5,7 +5,7 @@
 //! See <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/iniscrptact.html> and, for the
 //! header, <https://refspecs.linuxbase.org/LSB_5.0.0/LSB-Core-generic/LSB-Core-generic/initscrcomconv.html>.
 
-use crate::made_up::Sheet;
+use crate::service_metadata::ServiceMetadata;
 use crate::standard::Call;
 use crate::{End, Finder, Invocation, Outcome, Verdict, find::BadName, verdict_without_code};
 use model::{ExecStatus, OcfCode};
@@ -68,7 +68,7 @@ pub fn metadata(name: &str, script: &str) -> String {
     let head = Head::read(script);
     let value = |key: &str| head.0.get(key).map(String::as_str);
     let details = DETAILS.map(|key| (key, value(key).unwrap_or_default()));
-    Sheet {
+    ServiceMetadata {
         quote: '\'',
         name,
         long: value("Description").unwrap_or(name),

@@ -32,10 +32,10 @@ const KILL_WAIT: Duration = Duration::from_secs(5);
 
 /// The idle time that ends the draining of a pipe after the agent has exited. There is no EOF if a child holds the
 /// pipe open.
-const SILENCE: Duration = Duration::from_millis(20);
+const DRAIN_IDLE_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Bounds the draining if a child keeps writing. The agent's own output is read long before this.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A command to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,7 +121,7 @@ pub async fn watch(
     let pid = child.id();
     let leader = pid.and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw);
     let mut entry = ledger.zip(leader).and_then(|((ledger, call), pid)| ledger.begun(pid, call));
-    let (mut stdout, mut stderr) = (Gathered::default(), Gathered::default());
+    let (mut stdout, mut stderr) = (OutputBuffer::default(), OutputBuffer::default());
     let (mut out, mut err, stdin) = (child.stdout.take(), child.stderr.take(), child.stdin.take());
     let feed = async {
         if let Some(mut pipe) = stdin {
@@ -162,7 +162,7 @@ pub async fn watch(
     }
     let rest = async { tokio::join!(stdout.drain(&mut out), stderr.drain(&mut err)) };
     // A timeout keeps the output read so far.
-    let _ = tokio::time::timeout(LAST_WORDS, rest).await;
+    let _ = tokio::time::timeout(DRAIN_TIMEOUT, rest).await;
     (Outcome { pid, end, stdout: stdout.into_text(), stderr: stderr.into_text() }, left)
 }
 
@@ -214,18 +214,18 @@ fn lost(error: &std::io::Error) -> End {
 }
 
 #[derive(Default)]
-struct Gathered {
+struct OutputBuffer {
     bytes: Vec<u8>,
     ended: bool,
 }
 
-impl Gathered {
+impl OutputBuffer {
     async fn fill(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) {
         while self.read_once(pipe).await {}
     }
 
     async fn drain(&mut self, pipe: &mut Option<impl AsyncRead + Unpin>) {
-        while matches!(tokio::time::timeout(SILENCE, self.read_once(pipe)).await, Ok(true)) {}
+        while matches!(tokio::time::timeout(DRAIN_IDLE_TIMEOUT, self.read_once(pipe)).await, Ok(true)) {}
     }
 
     /// Reads one chunk, and returns false at EOF or on error. Cancel-safe.

@@ -5,7 +5,7 @@
 use std::fmt::Write;
 
 /// The contents of a service's generated metadata.
-pub(crate) struct Sheet<'t> {
+pub(crate) struct ServiceMetadata<'t> {
     /// The quote character for attribute values.
     pub quote: char,
     /// The agent's name.
@@ -22,7 +22,7 @@ pub(crate) struct Sheet<'t> {
     pub details: &'t [(&'t str, &'t str)],
 }
 
-impl Sheet<'_> {
+impl ServiceMetadata<'_> {
     /// Renders the XML document.
     pub fn text(&self) -> String {
         let q = self.quote;

@@ -81,7 +81,7 @@ impl Bus {
         loop {
             let result = async { call(self.connected().await?).await }.await;
             let Some(outage) = &self.outage else { return result };
-            let error = result.as_ref().err().filter(|error| is_absence(error)).cloned();
+            let error = result.as_ref().err().filter(|error| is_unavailable(error)).cloned();
             let is_answered = error.is_none();
             *outage.lock().unwrap_or_else(PoisonError::into_inner) = error;
             if is_answered {
@@ -259,7 +259,7 @@ pub(super) fn is_denied(error: &Error) -> bool {
 }
 
 /// Whether systemd or the bus is temporarily unavailable.
-fn is_absence(error: &Error) -> bool {
+fn is_unavailable(error: &Error) -> bool {
     match error {
         Error::InputOutput(_) | Error::Connection(..) | Error::Handshake(_) => true,
         Error::FDO(error) => matches!(
@@ -277,7 +277,7 @@ fn is_absence(error: &Error) -> bool {
 }
 
 /// Formats an error for users.
-pub(super) fn explained(error: &Error) -> String {
+pub(super) fn error_text(error: &Error) -> String {
     match error {
         Error::MethodError(_, Some(text), _) => text.trim_end_matches('.').to_owned(),
         Error::Connection(error, address) => format!("No D-Bus connection at {address}: {error}"),

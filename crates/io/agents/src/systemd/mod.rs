@@ -4,21 +4,21 @@
 //! As specified in org.freedesktop.systemd1(5), `JobRemoved` signals the end of a job, and the unit's properties
 //! give its resulting state.
 
-mod acts;
 mod bus;
 mod drop_in;
+mod operations;
 
 use crate::DescribeError;
-use crate::made_up::Sheet;
+use crate::service_metadata::ServiceMetadata;
 use bus::{Bus, Unit};
 use std::future::Future;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use acts::{late, verdict};
+pub use operations::{late, verdict};
 
 /// The timeout of read-only queries.
-const SOON: Duration = Duration::from_secs(10);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The unit types that can be resources: name suffix and D-Bus interface.
 const KINDS: [(&str, &str); 5] = [
@@ -63,10 +63,10 @@ fn is_name(unit: &str) -> bool {
     !unit.starts_with('.') && unit.len() < 256 && !unit.contains(|c: char| c == '/' || c.is_control())
 }
 
-/// Applies [`SOON`] to a query.
-async fn soon<T>(answer: impl Future<Output = zbus::Result<T>>) -> zbus::Result<T> {
+/// Applies [`QUERY_TIMEOUT`] to a query.
+async fn with_timeout<T>(answer: impl Future<Output = zbus::Result<T>>) -> zbus::Result<T> {
     let late = |_| zbus::fdo::Error::TimedOut("systemd did not respond".to_owned());
-    tokio::time::timeout(SOON, answer).await.map_err(late)?
+    tokio::time::timeout(QUERY_TIMEOUT, answer).await.map_err(late)?
 }
 
 impl Units {
@@ -77,7 +77,7 @@ impl Units {
 
     /// Lists the units that can be resources, without `.service`. Empty if systemd is unavailable.
     pub async fn names(&self) -> Vec<String> {
-        let files = soon(self.bus.unit_files()).await.unwrap_or_default();
+        let files = with_timeout(self.bus.unit_files()).await.unwrap_or_default();
         let name = |file: &String| {
             let name = file.rsplit('/').next()?;
             let (stem, ending) = split(name);
@@ -96,16 +96,16 @@ impl Units {
     /// Like [`Units::has`], but true while systemd is temporarily unreachable, so that an outage cannot change a
     /// resource's class.
     pub async fn may_have(&self, name: &str) -> bool {
-        self.known(name).await.map_or_else(|_| self.is_in_charge(), |unit| unit.is_some())
+        self.known(name).await.map_or_else(|_| self.is_booted(), |unit| unit.is_some())
     }
 
     /// Whether systemd booted this host (sd_booted(3)).
-    fn is_in_charge(&self) -> bool {
+    fn is_booted(&self) -> bool {
         self.folder.is_dir()
     }
 
     async fn known(&self, name: &str) -> zbus::Result<Option<Unit>> {
-        soon(async {
+        with_timeout(async {
             let unit = self.bus.unit(&full_name(name, true)).await?;
             let state = unit.get("LoadState").await?;
             Ok(Some(unit).filter(|_| matches!(&*state, "loaded" | "masked")))
@@ -115,10 +115,10 @@ impl Units {
 
     /// Generates agent metadata for a unit.
     pub async fn metadata(&self, name: &str) -> Result<String, DescribeError> {
-        let unit = self.known(name).await.map_err(|error| DescribeError::NotRun(bus::explained(&error)))?;
+        let unit = self.known(name).await.map_err(|error| DescribeError::NotRun(bus::error_text(&error)))?;
         let unit = unit.ok_or_else(|| DescribeError::NotRun(format!("systemd unit {name} not found")))?;
         let words = unit.get("Description").await.unwrap_or_else(|_| name.to_owned());
-        let sheet = Sheet {
+        let sheet = ServiceMetadata {
             quote: '"',
             name,
             long: &format!("    {words}\n"),

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 /// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
 /// process exists.
-const MOMENT: Duration = Duration::from_millis(100);
+const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
 
-fn is_between(state: &str) -> bool {
+fn is_transitional(state: &str) -> bool {
     matches!(state, "activating" | "deactivating")
 }
 
@@ -39,11 +39,8 @@ impl Units {
             }
         };
         // Only the action's timeout ends the wait for a systemd that is restarting: a failed stop would mean fencing.
-        let units = if self.is_in_charge() {
-            Units { bus: self.bus.retrying(), ..self.clone() }
-        } else {
-            self.clone()
-        };
+        let units =
+            if self.is_booted() { Units { bus: self.bus.retrying(), ..self.clone() } } else { self.clone() };
         let verdict = tokio::select! {
             biased;
             verdict = units.act(call) => verdict,
@@ -74,7 +71,7 @@ impl Units {
         };
         match done {
             Ok(verdict) => verdict,
-            Err(error) if self.is_in_charge() => refused(call.action, &name, &error),
+            Err(error) if self.is_booted() => refused(call.action, &name, &error),
             // Without systemd, no unit can be running.
             Err(_) if call.action == "stop" => ok(),
             Err(_) => not_installed("This machine was not started by systemd".to_owned()),
@@ -85,13 +82,13 @@ impl Units {
     /// own.
     async fn reload(&self) {
         if let Err(error) = self.bus.reload().await {
-            tracing::warn!("Could not reload the systemd configuration: {}", bus::explained(&error));
+            tracing::warn!("Could not reload the systemd configuration: {}", bus::error_text(&error));
         }
     }
 
     async fn monitor(&self, name: &str) -> zbus::Result<Verdict> {
         let unit = self.bus.unit(name).await?;
-        let state = unit.until(|state| !is_between(state)).await?;
+        let state = unit.until(|state| !is_transitional(state)).await?;
         let verdict = verdict("monitor", name, &state, "");
         Ok(if state == "failed" { unit.with_result(verdict).await } else { verdict })
     }
@@ -144,11 +141,11 @@ impl Units {
                 return Ok(unit.with_result(failed(reason)).await);
             }
         }
-        let mut state = unit.until(|state| !is_between(state)).await?;
+        let mut state = unit.until(|state| !is_transitional(state)).await?;
         let kind = if action == "stop" { String::new() } else { unit.service_type().await };
         if is_up(&state) && matches!(&*kind, "simple" | "exec" | "idle") {
-            let down = unit.until(|state| !is_up(state) && !is_between(state));
-            if let Ok(down) = tokio::time::timeout(MOMENT, down).await {
+            let down = unit.until(|state| !is_up(state) && !is_transitional(state));
+            if let Ok(down) = tokio::time::timeout(EARLY_EXIT_WINDOW, down).await {
                 state = down?;
             }
         }
@@ -188,7 +185,7 @@ fn refused(action: &str, name: &str, error: &zbus::Error) -> Verdict {
     if bus::is_unknown_unit(error) {
         return not_installed(format!("systemd unit {name} not found"));
     }
-    let verdict = failed(format!("Unable to {action} systemd unit {name}: {}", bus::explained(error)));
+    let verdict = failed(format!("Unable to {action} systemd unit {name}: {}", bus::error_text(error)));
     let rc = if bus::is_denied(error) { OcfCode::INSUFFICIENT_PRIV } else { verdict.rc };
     Verdict { rc, ..verdict }
 }
