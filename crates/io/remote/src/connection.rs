@@ -55,19 +55,19 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Performs the TLS handshake, failing if it takes longer than `patience`.
+    /// Performs the TLS handshake, failing if it takes longer than `time_limit`.
     pub async fn agree(
         stream: TcpStream,
         side: TlsSide,
         credentials: &Arc<TlsCredentials>,
         settings: &Settings,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Connection, LinkError> {
         let bits = settings.min_prime_bits(side);
         let session = TlsSession::new(credentials, &settings.priorities(credentials.trust()), bits)?;
         let mut connection = Connection::over(stream, Channel::Tls(session))?;
-        let agreed = timeout(patience, connection.shake_hands()).await;
-        match agreed.map_err(|_| LinkError::Silent(patience))? {
+        let agreed = timeout(time_limit, connection.shake_hands()).await;
+        match agreed.map_err(|_| LinkError::Silent(time_limit))? {
             Err(LinkError::Closed) if side == TlsSide::Client => Err(LinkError::Refused),
             agreed => agreed.map(|()| connection),
         }
@@ -161,9 +161,9 @@ impl Connection {
                 }
                 self.may_have_more = false;
             }
-            let has_more_to_say = !self.session.outgoing().is_empty();
+            let has_output = !self.session.outgoing().is_empty();
             tokio::select! {
-                ready = self.stream.writable(), if has_more_to_say => {
+                ready = self.stream.writable(), if has_output => {
                     ready?;
                     self.flush()?;
                 }
@@ -187,25 +187,25 @@ impl Connection {
 
     /// Returns the next complete message from the buffered input.
     fn read(&mut self) -> Result<Option<Element>, LinkError> {
-        let mut room = [0; 16 << 10];
+        let mut buffer = [0; 16 << 10];
         loop {
             if let Some(message) = self.assembler.next_message()? {
                 return Ok(Some(message));
             }
-            match self.session.read(&mut room)? {
+            match self.session.read(&mut buffer)? {
                 None => return Ok(None),
                 Some(0) => return Err(LinkError::Closed),
-                Some(count) => self.assembler.take(room.get(..count).unwrap_or_default()),
+                Some(count) => self.assembler.take(buffer.get(..count).unwrap_or_default()),
             }
         }
     }
 
     /// Reads available bytes from the socket. Returns false at EOF.
     fn pull(&mut self) -> Result<bool, LinkError> {
-        let mut room = [0; 16 << 10];
-        match self.stream.try_read(&mut room) {
+        let mut buffer = [0; 16 << 10];
+        match self.stream.try_read(&mut buffer) {
             Ok(count) => {
-                self.session.received(room.get(..count).unwrap_or_default());
+                self.session.received(buffer.get(..count).unwrap_or_default());
                 self.may_have_more = true;
                 Ok(count > 0)
             }

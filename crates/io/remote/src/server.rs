@@ -14,11 +14,11 @@ use tokio::task::JoinHandle;
 use xml::Element;
 
 /// The maximum number of unauthenticated connections. Further ones wait in the listen backlog.
-const STRANGERS_MAX: usize = 64;
+const UNAUTHENTICATED_MAX: usize = 64;
 /// The maximum number of authenticated connections. Further ones are refused.
-const GUESTS_MAX: usize = 1000;
+const CLIENTS_MAX: usize = 1000;
 /// The time that a client has to read its queued messages when the server closes the connection.
-const FAREWELL: Duration = Duration::from_secs(5);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A daemon's callbacks for a remote listener.
 pub trait Host: Send + Sync + 'static {
@@ -45,13 +45,13 @@ pub trait Host: Send + Sync + 'static {
     fn gone(&self, link: u64, reason: String) -> impl Future<Output = ()> + Send;
 }
 
-type Mouths = Arc<Mutex<BTreeMap<u64, mpsc::UnboundedSender<Element>>>>;
+type Senders = Arc<Mutex<BTreeMap<u64, mpsc::UnboundedSender<Element>>>>;
 
 /// A remote listener and its connections.
 #[derive(Debug, Default)]
 pub struct Guests {
     /// The send queue of each connection.
-    mouths: Mouths,
+    senders: Senders,
     listener: Option<JoinHandle<()>>,
 }
 
@@ -59,12 +59,12 @@ impl Guests {
     /// Starts listening, and numbers connections from `first`. An `address` of `None` means all local addresses.
     pub fn receive<H: Host>(&mut self, address: Option<String>, port: u16, first: u64, host: H) {
         self.stop_listening();
-        let (mouths, host) = (Arc::clone(&self.mouths), Arc::new(host));
+        let (senders, host) = (Arc::clone(&self.senders), Arc::new(host));
         self.listener = Some(tokio::spawn(async move {
             match bind(address.as_deref(), port).await {
                 Ok((listener, address)) => {
                     host.listening(Ok(address));
-                    welcome(&listener, first, &host, &mouths).await;
+                    accept_loop(&listener, first, &host, &senders).await;
                 }
                 Err(reason) => host.listening(Err(reason)),
             }
@@ -80,25 +80,25 @@ impl Guests {
 
     /// Whether a connection with this ID is open.
     pub fn has(&self, link: u64) -> bool {
-        lock(&self.mouths).contains_key(&link)
+        lock(&self.senders).contains_key(&link)
     }
 
     /// Queues a message for a client.
     pub fn send(&self, to: u64, message: Element) {
-        if let Some(mouth) = lock(&self.mouths).get(&to) {
+        if let Some(sender) = lock(&self.senders).get(&to) {
             // A closed connection is reported by its own task.
-            let _ = mouth.send(message);
+            let _ = sender.send(message);
         }
     }
 
     /// Closes a connection after flushing its queue.
     pub fn hang_up(&self, on: u64) {
-        lock(&self.mouths).remove(&on);
+        lock(&self.senders).remove(&on);
     }
 
     /// Closes all connections after flushing their queues.
     pub fn hang_up_on_all(&self) {
-        lock(&self.mouths).clear();
+        lock(&self.senders).clear();
     }
 }
 
@@ -108,8 +108,8 @@ impl Drop for Guests {
     }
 }
 
-fn lock(mouths: &Mouths) -> MutexGuard<'_, BTreeMap<u64, mpsc::UnboundedSender<Element>>> {
-    mouths.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(senders: &Senders) -> MutexGuard<'_, BTreeMap<u64, mpsc::UnboundedSender<Element>>> {
+    senders.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Binds the first usable address of `name`, or the wildcard address for `None`. Prefers IPv6, which also accepts
@@ -133,11 +133,11 @@ async fn bind(name: Option<&str>, port: u16) -> Result<(TcpListener, SocketAddr)
     Err(reason)
 }
 
-async fn welcome<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, mouths: &Mouths) {
-    let strangers = Arc::new(Semaphore::new(STRANGERS_MAX));
+async fn accept_loop<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, senders: &Senders) {
+    let unauthenticated = Arc::new(Semaphore::new(UNAUTHENTICATED_MAX));
     let mut next = first;
     loop {
-        let Ok(seat) = Arc::clone(&strangers).acquire_owned().await else { return };
+        let Ok(permit) = Arc::clone(&unauthenticated).acquire_owned().await else { return };
         let (stream, from) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(error) => {
@@ -151,16 +151,16 @@ async fn welcome<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, mou
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
         let link = next;
         next += 1;
-        let (host, mouths) = (Arc::clone(host), Arc::clone(mouths));
+        let (host, senders) = (Arc::clone(host), Arc::clone(senders));
         tokio::spawn(async move {
             let admitted = host.admit(stream, from).await;
-            drop(seat);
+            drop(permit);
             match admitted {
-                Ok((connection, guest)) if lock(&mouths).len() < GUESTS_MAX => {
-                    serve(link, from, connection, guest, &*host, &mouths).await;
+                Ok((connection, guest)) if lock(&senders).len() < CLIENTS_MAX => {
+                    serve(link, from, connection, guest, &*host, &senders).await;
                 }
                 Ok(_) => {
-                    tracing::error!("Refused a remote client from {from}: limit of {GUESTS_MAX} reached")
+                    tracing::error!("Refused a remote client from {from}: limit of {CLIENTS_MAX} reached")
                 }
                 Err(reason) => tracing::error!("Refused a remote client from {from}: {reason}"),
             }
@@ -175,10 +175,10 @@ async fn serve<H: Host>(
     mut connection: Connection,
     guest: H::Guest,
     host: &H,
-    mouths: &Mouths,
+    senders: &Senders,
 ) {
-    let (mouth, mut said) = mpsc::unbounded_channel();
-    lock(mouths).insert(link, mouth);
+    let (sender, mut said) = mpsc::unbounded_channel();
+    lock(senders).insert(link, sender);
     host.connected(link, from, guest).await;
     let reason = loop {
         tokio::select! {
@@ -189,12 +189,12 @@ async fn serve<H: Host>(
             message = said.recv() => match message {
                 Some(message) => if let Err(end) = connection.send(&message) { break end.to_string() },
                 None => {
-                    let _ = tokio::time::timeout(FAREWELL, connection.close()).await;
+                    let _ = tokio::time::timeout(FLUSH_TIMEOUT, connection.close()).await;
                     break "connection closed by the local node".to_owned();
                 }
             },
         }
     };
-    lock(mouths).remove(&link);
+    lock(senders).remove(&link);
     host.gone(link, reason).await;
 }
