@@ -17,11 +17,11 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
 /// The time to wait for a previous instance to release the IPC name.
-const NAME_PATIENCE: Duration = Duration::from_secs(5);
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The remote client events queued for the daemon before backpressure applies.
-const GUESTS_WAIT_MAX: usize = 16;
+const REMOTE_EVENT_QUEUE_MAX: usize = 16;
 /// The timeout for flushing each kind of outgoing message at exit.
-const FLUSH_PATIENCE: Duration = Duration::from_secs(2);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A running daemon.
 pub struct Driver<C: Core, E> {
@@ -52,7 +52,7 @@ struct Signals {
 }
 
 /// The action that a signal requests.
-enum Told {
+enum SignalAction {
     End,
     Log {
         debug: bool,
@@ -74,14 +74,14 @@ impl Signals {
         })
     }
 
-    async fn next(&mut self) -> Told {
+    async fn next(&mut self) -> SignalAction {
         tokio::select! {
-            _ = self.terminate.recv() => Told::End,
-            _ = self.interrupt.recv() => Told::End,
-            _ = self.more.recv() => Told::Log { debug: true },
-            _ = self.less.recv() => Told::Log { debug: false },
-            _ = self.hang_up.recv() => Told::ReopenLog,
-            _ = self.trap.recv() => Told::Record,
+            _ = self.terminate.recv() => SignalAction::End,
+            _ = self.interrupt.recv() => SignalAction::End,
+            _ = self.more.recv() => SignalAction::Log { debug: true },
+            _ = self.less.recv() => SignalAction::Log { debug: false },
+            _ = self.hang_up.recv() => SignalAction::ReopenLog,
+            _ = self.trap.recv() => SignalAction::Record,
         }
     }
 }
@@ -107,7 +107,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             listen(&mut server, name).await.map_err(|error| fatal(format!("Cannot start: {error}")))?;
         }
         let (sender, outcomes_in) = mpsc::unbounded_channel();
-        let (guest, guests) = mpsc::channel(GUESTS_WAIT_MAX);
+        let (guest, guests) = mpsc::channel(REMOTE_EVENT_QUEUE_MAX);
         effects.begin(guest);
         let group = match daemon.service.group().filter(|_| daemon.cluster) {
             Some(group) => {
@@ -169,14 +169,14 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
                 // A respawn would fail too; this code makes pacemakerd stop the node.
                 None => return self.exit = Some(ExitCode::FATAL),
             },
-            told = self.signals.next() => match told {
-                Told::End => Input::Shutdown,
-                Told::Log { debug } => {
+            requested = self.signals.next() => match requested {
+                SignalAction::End => Input::Shutdown,
+                SignalAction::Log { debug } => {
                     self.log.set_debug(debug);
                     return self.log.set_recording(debug);
                 }
-                Told::ReopenLog => return self.log.reopen(),
-                Told::Record => return self.log.write_blackbox(Reason::Asked),
+                SignalAction::ReopenLog => return self.log.reopen(),
+                SignalAction::Record => return self.log.write_blackbox(Reason::Asked),
             },
             () = sleep_until(alarm.unwrap_or_else(Instant::now)), if alarm.is_some() => Input::Tick,
         };
@@ -221,17 +221,17 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     }
 
     async fn end(mut self, code: ExitCode) -> ExitCode {
-        let _ = timeout(FLUSH_PATIENCE, self.group.flush()).await;
-        let _ = timeout(FLUSH_PATIENCE, self.services.flush()).await;
+        let _ = timeout(FLUSH_TIMEOUT, self.group.flush()).await;
+        let _ = timeout(FLUSH_TIMEOUT, self.services.flush()).await;
         // The core takes no more input, so connection tasks must not block on this channel.
         self.clients.close();
-        self.server.close(FLUSH_PATIENCE).await;
+        self.server.close(FLUSH_TIMEOUT).await;
         code
     }
 }
 
 async fn listen(server: &mut Server, name: &'static str) -> Result<(), ListenError> {
-    let deadline = Instant::now() + NAME_PATIENCE;
+    let deadline = Instant::now() + LISTEN_TIMEOUT;
     loop {
         match server.listen(name) {
             Err(ListenError::InUse(_)) if Instant::now() < deadline => {

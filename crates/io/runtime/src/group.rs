@@ -9,7 +9,7 @@ use tokio::task::JoinHandle;
 use xml::Element;
 
 /// The time to wait for the cluster layer to start.
-const JOIN_PATIENCE: Duration = Duration::from_secs(30);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// The delay between attempts.
 const JOIN_PAUSE: Duration = Duration::from_millis(200);
 
@@ -84,7 +84,7 @@ async fn join(
     group: &'static str,
 ) -> Result<Box<dyn Cluster>, JoinError> {
     let address = address.map_err(|error| JoinError::Misconfigured { reason: error.to_string() })?;
-    let deadline = tokio::time::Instant::now() + JOIN_PATIENCE;
+    let deadline = tokio::time::Instant::now() + JOIN_TIMEOUT;
     loop {
         match cluster::join(&address, &node, group).await {
             Ok(cluster) => return Ok(cluster),

@@ -121,7 +121,7 @@ pub fn run_as<C: Core, E: Effects<C>>(
     raise_file_limit();
     let log = Log::open(&environment.log, &environment.local_node_name(), program);
     log.adopt_libraries();
-    tell_of_panics(&log);
+    log_panics(&log);
     crate::core_files::enable(daemon.service, &environment.paths, &log);
     log.write("shell", Level::Notice, &format!("Starting Pacemaker {}", guise.description));
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
@@ -147,7 +147,7 @@ pub fn run_as<C: Core, E: Effects<C>>(
 }
 
 /// Installs a panic hook that writes to the log, for bug reports.
-fn tell_of_panics(log: &Log) {
+fn log_panics(log: &Log) {
     let (log, usual) = (log.clone(), std::panic::take_hook());
     std::panic::set_hook(Box::new(move |panic| {
         log.write("shell", Level::Critical, &format!("Internal error (bug): {panic}"));

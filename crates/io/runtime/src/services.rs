@@ -8,11 +8,11 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// The initial reconnect backoff, which doubles up to [`PAUSE_LAST`].
-const PAUSE_FIRST: Duration = Duration::from_millis(50);
-const PAUSE_LAST: Duration = Duration::from_secs(1);
+/// The initial reconnect backoff, which doubles up to [`BACKOFF_MAX`].
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 /// The events queued for the core before backpressure applies.
-const HAPPENINGS_MAX: usize = 64;
+const EVENT_QUEUE_MAX: usize = 64;
 
 /// An event on the connection to another daemon.
 #[derive(Debug)]
@@ -51,24 +51,24 @@ struct Link {
 #[derive(Debug)]
 pub struct Services {
     links: BTreeMap<Service, Link>,
-    happenings: mpsc::Receiver<(Service, ServiceEvent)>,
+    events: mpsc::Receiver<(Service, ServiceEvent)>,
 }
 
 impl Services {
     /// Starts connecting, in the background.
     pub fn start(services: &[Service], options: &ClientOptions) -> Services {
-        let (sender, happenings) = mpsc::channel(HAPPENINGS_MAX);
+        let (sender, events) = mpsc::channel(EVENT_QUEUE_MAX);
         let link = |service: &Service| {
             let (commands, queue) = mpsc::unbounded_channel();
             tokio::spawn(keep_connected(*service, options.clone(), queue, sender.clone()));
             (*service, Link { commands, connection: 0, up: false })
         };
-        Services { links: services.iter().map(link).collect(), happenings }
+        Services { links: services.iter().map(link).collect(), events }
     }
 
     /// Waits for the next event; never completes if there are no services. Cancel-safe.
     pub async fn next(&mut self) -> (Service, ServiceEvent) {
-        let Some((service, event)) = self.happenings.recv().await else {
+        let Some((service, event)) = self.events.recv().await else {
             return std::future::pending().await;
         };
         if let Some(link) = self.links.get_mut(&service) {
@@ -106,21 +106,21 @@ async fn keep_connected(
     service: Service,
     options: ClientOptions,
     mut commands: mpsc::UnboundedReceiver<Command>,
-    happenings: mpsc::Sender<(Service, ServiceEvent)>,
+    events: mpsc::Sender<(Service, ServiceEvent)>,
 ) {
-    let mut pause = PAUSE_FIRST;
+    let mut pause = BACKOFF_MIN;
     let mut connection = 0;
-    let mut complaint = String::new();
+    let mut last_error = String::new();
     loop {
         match Client::connect(service.ipc_name(), &options).await {
             Ok(client) => {
-                (pause, connection) = (PAUSE_FIRST, connection + 1);
-                complaint.clear();
-                if talk(service, client, connection, &mut commands, &happenings).await.is_none() {
+                (pause, connection) = (BACKOFF_MIN, connection + 1);
+                last_error.clear();
+                if relay(service, client, connection, &mut commands, &events).await.is_none() {
                     return;
                 }
             }
-            Err(error) => complain(service, &error, &mut complaint),
+            Err(error) => log_connect_error(service, &error, &mut last_error),
         }
         let retry = tokio::time::sleep(pause);
         tokio::pin!(retry);
@@ -131,13 +131,13 @@ async fn keep_connected(
                 command = commands.recv() => if command.is_none() { return },
             }
         }
-        pause = (pause * 2).min(PAUSE_LAST);
+        pause = (pause * 2).min(BACKOFF_MAX);
     }
 }
 
 /// Logs a connection error: at debug level if the daemon is not running yet, otherwise as a warning, without
 /// repeats.
-fn complain(service: Service, error: &ConnectError, last: &mut String) {
+fn log_connect_error(service: Service, error: &ConnectError, last: &mut String) {
     let text = error.to_string();
     match error {
         ConnectError::NotRunning { .. } => tracing::debug!("Waiting for {}: {text}", service.program()),
@@ -148,14 +148,14 @@ fn complain(service: Service, error: &ConnectError, last: &mut String) {
 }
 
 /// Relays messages until the connection closes. Returns `None` if the event loop has exited.
-async fn talk(
+async fn relay(
     service: Service,
     mut client: Client,
     connection: u64,
     commands: &mut mpsc::UnboundedReceiver<Command>,
-    happenings: &mpsc::Sender<(Service, ServiceEvent)>,
+    events: &mpsc::Sender<(Service, ServiceEvent)>,
 ) -> Option<()> {
-    happenings.send((service, ServiceEvent::Up)).await.ok()?;
+    events.send((service, ServiceEvent::Up)).await.ok()?;
     loop {
         tokio::select! {
             command = commands.recv() => match command? {
@@ -170,8 +170,8 @@ async fn talk(
                 }
                 Command::Flush(done) => drop(done.send(())),
             },
-            said = client.next() => {
-                let event = match said {
+            received = client.next() => {
+                let event = match received {
                     Ok(ClientEvent::Response { request, message }) => {
                         ServiceEvent::Response { call: request, message }
                     }
@@ -181,9 +181,9 @@ async fn talk(
                         break;
                     }
                 };
-                happenings.send((service, event)).await.ok()?;
+                events.send((service, event)).await.ok()?;
             }
         }
     }
-    happenings.send((service, ServiceEvent::Down)).await.ok()
+    events.send((service, ServiceEvent::Down)).await.ok()
 }
