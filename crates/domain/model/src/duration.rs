@@ -15,7 +15,7 @@ pub struct Duration {
 }
 
 /// The limit for each amount. The total of each component must also fit in 32 bits.
-const MOST: i64 = i32::MAX as i64;
+const AMOUNT_MAX: i64 = i32::MAX as i64;
 
 /// An error from parsing a duration. The messages match Pacemaker's, for scripts that rely on them.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -125,7 +125,7 @@ fn amount(text: &str) -> Option<(i64, &str)> {
         _ => (false, text),
     };
     let length = digits.bytes().take(10).take_while(u8::is_ascii_digit).count();
-    let amount = digits.get(..length)?.parse::<i64>().ok().filter(|&amount| amount <= MOST)?;
+    let amount = digits.get(..length)?.parse::<i64>().ok().filter(|&amount| amount <= AMOUNT_MAX)?;
     Some((if negative { -amount } else { amount }, digits.get(length..)?))
 }
 
