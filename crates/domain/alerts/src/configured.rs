@@ -40,7 +40,7 @@ struct Selected {
 
 impl Selected {
     /// The default, without `<select>`.
-    const USUAL: Selected =
+    const DEFAULT: Selected =
         Selected { nodes: true, fencing: true, resources: true, attributes: false, named: None };
 }
 
@@ -136,7 +136,7 @@ pub(super) fn read(alerts: &Element, now: DateTime) -> (Vec<Recipient>, Vec<Stri
             timeout_ms: DEFAULT_TIMEOUT_MS,
             timestamp_format: DEFAULT_TIMESTAMP.to_owned(),
             variables: Parameters::new(),
-            selected: Selected::USUAL,
+            selected: Selected::DEFAULT,
         };
         // A recipient cannot enable a disabled alert.
         if !common.refine(alert, alerts, now, &mut issues) {

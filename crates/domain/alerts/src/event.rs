@@ -69,17 +69,17 @@ impl Event<'_> {
         local: &LocalTime,
         compat: CompatLevel,
     ) -> Parameters {
-        let mut told = self.own(compat);
+        let mut pairs = self.own(compat);
         let micros = now.nanos / 1000;
-        told.push(("kind", self.what.kind().to_owned()));
-        told.push(("version", compat.release().to_owned()));
-        told.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
+        pairs.push(("kind", self.what.kind().to_owned()));
+        pairs.push(("version", compat.release().to_owned()));
+        pairs.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
         let timestamp = timestamp::format(&recipient.timestamp_format, &local.date_time(now), micros);
-        told.extend(timestamp.map(|text| ("timestamp", text)));
-        told.push(("timestamp_epoch", now.secs.to_string()));
-        told.push(("timestamp_usec", format!("{micros:06}")));
+        pairs.extend(timestamp.map(|text| ("timestamp", text)));
+        pairs.push(("timestamp_epoch", now.secs.to_string()));
+        pairs.push(("timestamp_usec", format!("{micros:06}")));
         let mut variables = Parameters::new();
-        for (name, value) in told {
+        for (name, value) in pairs {
             if compat.has_legacy_alert_variables() {
                 // For agents older than Pacemaker 1.1.15; Pacemaker 3 dropped these names.
                 variables.insert(format!("CRM_notify_{name}"), value.clone());
@@ -92,16 +92,16 @@ impl Event<'_> {
 
     /// The variables specific to this event type.
     fn own(&self, compat: CompatLevel) -> Vec<(&'static str, String)> {
-        let mut told = vec![("node", self.node.to_owned())];
+        let mut pairs = vec![("node", self.node.to_owned())];
         match &self.what {
             What::Node { id, is_member } => {
-                told.push(("nodeid", id.to_string()));
-                told.push(("desc", if *is_member { "member" } else { "lost" }.to_owned()));
+                pairs.push(("nodeid", id.to_string()));
+                pairs.push(("desc", if *is_member { "member" } else { "lost" }.to_owned()));
             }
             What::Fencing(notice) => {
-                told.push(("task", "st_notify_fence".to_owned()));
-                told.push(("desc", description(notice)));
-                told.push(("rc", notice.result.legacy().value().to_string()));
+                pairs.push(("task", "st_notify_fence".to_owned()));
+                pairs.push(("desc", description(notice)));
+                pairs.push(("rc", notice.result.legacy().value().to_string()));
             }
             What::Resource { result, target_rc } => {
                 let timed_out = result.status == ExecStatus::Timeout && result.exec_time_ms == 0;
@@ -110,22 +110,22 @@ impl Event<'_> {
                     ExecStatus::Done => code_text(result.rc, compat),
                     status => status_text(status, compat),
                 };
-                told.push(("rsc", result.resource.clone()));
-                told.push(("task", result.action.clone()));
-                told.push(("interval", result.interval.as_ms().to_string()));
-                told.push(("target_rc", target_rc.value().to_string()));
-                told.push(("status", result.status.value().to_string()));
-                told.push(("rc", result.rc.value().to_string()));
-                told.push(("exec_time", exec_time_ms.to_string()));
-                told.push(("desc", desc.to_owned()));
+                pairs.push(("rsc", result.resource.clone()));
+                pairs.push(("task", result.action.clone()));
+                pairs.push(("interval", result.interval.as_ms().to_string()));
+                pairs.push(("target_rc", target_rc.value().to_string()));
+                pairs.push(("status", result.status.value().to_string()));
+                pairs.push(("rc", result.rc.value().to_string()));
+                pairs.push(("exec_time", exec_time_ms.to_string()));
+                pairs.push(("desc", desc.to_owned()));
             }
             What::Attribute { id, name, value } => {
-                told.push(("nodeid", id.to_string()));
-                told.push(("attribute_name", (*name).to_owned()));
-                told.push(("attribute_value", value.unwrap_or_default().to_owned()));
+                pairs.push(("nodeid", id.to_string()));
+                pairs.push(("attribute_name", (*name).to_owned()));
+                pairs.push(("attribute_value", value.unwrap_or_default().to_owned()));
             }
         }
-        told
+        pairs
     }
 }
 

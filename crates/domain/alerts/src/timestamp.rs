@@ -20,7 +20,7 @@ const MONTHS: [&str; 12] = [
 ];
 
 /// Formats a timestamp; `None` if the result is empty.
-pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<String> {
+pub(super) fn format(pattern: &str, time: &DateTime, micros: u32) -> Option<String> {
     let mut text = String::with_capacity(pattern.len() * 2);
     let mut rest = pattern;
     while let Some(place) = rest.find('%') {
@@ -29,7 +29,7 @@ pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<St
         let flags = after.len() - after.trim_start_matches(['_', '-', '0', '^', '#', 'E', 'O', ':']).len();
         let digits =
             after[flags..].len() - after[flags..].trim_start_matches(|c: char| c.is_ascii_digit()).len();
-        let (told, specifier) = (&after[..flags + digits], after[flags + digits..].chars().next());
+        let (modifiers, specifier) = (&after[..flags + digits], after[flags + digits..].chars().next());
         let Some(specifier) = specifier else {
             text.push_str(&rest[place..]);
             rest = "";
@@ -38,15 +38,15 @@ pub(super) fn format(pattern: &str, moment: &DateTime, micros: u32) -> Option<St
         rest = &after[flags + digits + specifier.len_utf8()..];
         if specifier == 'N' {
             // Without a width, `%N` prints nothing, as in Pacemaker.
-            let width = told.trim_start_matches('0').parse::<usize>().unwrap_or(0).min(6);
+            let width = modifiers.trim_start_matches('0').parse::<usize>().unwrap_or(0).min(6);
             text.push_str(&format!("{micros:06}")[..width]);
             continue;
         }
-        match part(specifier, moment) {
-            Some(part) => text.push_str(&with_flags(part, &told[..flags])),
+        match part(specifier, time) {
+            Some(part) => text.push_str(&with_flags(part, &modifiers[..flags])),
             None => {
                 text.push('%');
-                text.push_str(told);
+                text.push_str(modifiers);
                 text.push(specifier);
             }
         }
@@ -76,10 +76,10 @@ fn with_flags(part: Part, flags: &str) -> String {
     if flags.contains('^') { text.to_uppercase() } else { text }
 }
 
-fn part(specifier: char, moment: &DateTime) -> Option<Part> {
-    let (year, month, day) = moment.calendar();
-    let (hour, minute, second) = moment.time_of_day();
-    let (week, (_, ordinal)) = (moment.week_date(), moment.ordinal());
+fn part(specifier: char, time: &DateTime) -> Option<Part> {
+    let (year, month, day) = time.calendar();
+    let (hour, minute, second) = time.time_of_day();
+    let (week, (_, ordinal)) = (time.week_date(), time.ordinal());
     let name = |names: &[&'static str], number: i64| {
         let place = usize::try_from(number - 1).unwrap_or(0);
         names.get(place).copied().unwrap_or_default()
@@ -88,7 +88,7 @@ fn part(specifier: char, moment: &DateTime) -> Option<Part> {
     let filled = |number: i64, width: usize, with: char| {
         Some(Part { text: String::new(), number: Some((number, width, with)) })
     };
-    let whole = |pattern: &str| text(&format(pattern, moment, 0).unwrap_or_default());
+    let whole = |pattern: &str| text(&format(pattern, time, 0).unwrap_or_default());
     let hour12 = (hour + 11) % 12 + 1;
     let sunday_first = week.weekday % 7;
     match specifier {
@@ -116,7 +116,7 @@ fn part(specifier: char, moment: &DateTime) -> Option<Part> {
         'P' => text(if hour < 12 { "am" } else { "pm" }),
         'r' => whole("%I:%M:%S %p"),
         'R' => whole("%H:%M"),
-        's' => filled(moment.epoch_s(), 1, '0'),
+        's' => filled(time.epoch_s(), 1, '0'),
         'S' => filled(second, 2, '0'),
         't' => text("\t"),
         'T' | 'X' => whole("%H:%M:%S"),
@@ -127,16 +127,16 @@ fn part(specifier: char, moment: &DateTime) -> Option<Part> {
         'W' => filled((ordinal + 7 - week.weekday) / 7, 2, '0'),
         'y' => filled(year % 100, 2, '0'),
         'Y' => filled(year, 1, '0'),
-        'z' => text(&offset(moment, "")),
-        'Z' if moment.offset_s() == 0 => text("UTC"),
-        'Z' => text(&offset(moment, ":")),
+        'z' => text(&offset(time, "")),
+        'Z' if time.offset_s() == 0 => text("UTC"),
+        'Z' => text(&offset(time, ":")),
         '%' => text("%"),
         _ => None,
     }
 }
 
-fn offset(moment: &DateTime, between: &str) -> String {
-    let offset_s = moment.offset_s();
+fn offset(time: &DateTime, between: &str) -> String {
+    let offset_s = time.offset_s();
     let (sign, minutes) = (if offset_s < 0 { '-' } else { '+' }, offset_s.abs() / 60);
     format!("{sign}{:02}{between}{:02}", minutes / 60, minutes % 60)
 }
