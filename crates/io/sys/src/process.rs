@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Process attributes that have no safe wrapper elsewhere: priorities, supplementary groups of a child, fault signals.
 //!
-//! Linux keeps the scheduling policy, the nice value and the I/O class per thread. New threads and children inherit them from
-//! the thread that creates them, see sched(7).
+//! Linux keeps the scheduling policy, the nice value and the I/O class per thread. New threads and children inherit
+//! them from the thread that creates them, see sched(7).
 
 use nix::libc::{self, c_int};
 use nix::sys::signal::{SigHandler, Signal, signal};
@@ -18,8 +18,8 @@ const IO_OF_THREAD: c_int = 1;
 /// `IOPRIO_CLASS_RT` with level 1.
 const IO_REALTIME: c_int = (1 << 13) | 1;
 
-/// Gives the calling thread the highest priority it can get: `SCHED_RR`, or else the lowest nice value, and the real-time I/O
-/// class. Returns each step that the kernel refused, with the reason.
+/// Gives the calling thread the highest priority it can get: `SCHED_RR`, or else the lowest nice value, and the
+/// real-time I/O class. Returns each step that the kernel refused, with the reason.
 pub fn maximize_priority() -> Vec<(&'static str, io::Error)> {
     // SAFETY: the call takes no pointers.
     raise_priority(unsafe { libc::sched_get_priority_max(libc::SCHED_RR) })
@@ -47,7 +47,8 @@ pub fn has_default_priority() -> bool {
     policy == libc::SCHED_OTHER && nice == 0
 }
 
-/// Gives the calling thread policy `SCHED_OTHER` and nice value 0. Only a privileged thread can raise its priority to that.
+/// Gives the calling thread policy `SCHED_OTHER` and nice value 0. Only a privileged thread can raise its priority
+/// to that.
 pub fn reset_priority() -> io::Result<()> {
     let policy = set_policy(libc::SCHED_OTHER, 0);
     set_nice(0).and(policy)
@@ -75,17 +76,17 @@ pub fn run_as(command: &mut Command, uid: Uid, gid: Gid, groups: Vec<Gid>) {
         setgid(gid)?;
         Ok(setuid(uid)?)
     };
-    // SAFETY: between fork and exec the closure makes the same three system calls that the standard library makes there. It
-    // neither allocates nor locks.
+    // SAFETY: between fork and exec the closure makes the same three system calls that the standard library makes
+    // there. It neither allocates nor locks.
     unsafe { command.pre_exec(switch) };
 }
 
-/// Makes `SIGSEGV` and `SIGBUS` end this process with a core dump. Rust's handler for stack overflows ignores the first such
-/// signal if it comes from kill(2).
+/// Makes `SIGSEGV` and `SIGBUS` end this process with a core dump. Rust's handler for stack overflows ignores the
+/// first such signal if it comes from kill(2).
 pub fn dump_core_on_fault_signals() {
     for fault in [Signal::SIGSEGV, Signal::SIGBUS] {
-        // SAFETY: the default disposition runs no code in this process; a stack overflow still hits the guard page and ends it.
-        // The call fails only for an invalid signal.
+        // SAFETY: the default disposition runs no code in this process; a stack overflow still hits the guard page
+        // and ends it. The call fails only for an invalid signal.
         let _ = unsafe { signal(fault, SigHandler::SigDfl) };
     }
 }

@@ -141,8 +141,9 @@ impl Header {
     }
 
     fn number(&self, offset: usize) -> &AtomicU32 {
-        // SAFETY: the offsets above are within the mapping (`map` has checked its length), multiples of 4, and live as long
-        // as `self`; every access of ours is atomic, and C's are plain accesses of one word by another process.
+        // SAFETY: the offsets above are within the mapping (`map` has checked its length), multiples of 4, and live
+        // as long as `self`; every access of ours is atomic, and C's are plain accesses of one word by another
+        // process.
         unsafe { AtomicU32::from_ptr(self.place(offset).cast()) }
     }
 

@@ -381,7 +381,8 @@ impl Drop for TlsSession {
     }
 }
 
-/// Returns whether GnuTLS's system-wide configuration defines the priorities `@SYSTEM`, as the crypto policies of RHEL and SUSE do.
+/// Returns whether GnuTLS's system-wide configuration defines the priorities `@SYSTEM`, as the crypto policies of
+/// RHEL and SUSE do.
 pub fn has_system_tls_policy() -> bool {
     let Ok(gnutls) = gnutls() else { return false };
     let mut handle = null_mut();
