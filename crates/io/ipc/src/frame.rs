@@ -178,9 +178,9 @@ pub(crate) fn encode_for_any(message: &Element, flags_if_older: u32) -> Result<V
         compressed_bytes: 0,
         part: 0,
     };
-    // The newer layout has its version in the first byte of the older one's flags. The older dialect ignores that bit in either
-    // byte order: it is unused, or it is `COMPRESSED`, where only the size counts. The newer one ignores the other three bytes of
-    // a message that has one part.
+    // The newer layout has its version in the first byte of the older one's flags. The older dialect ignores that
+    // bit in either byte order: it is unused, or it is `COMPRESSED`, where only the size counts. The newer one
+    // ignores the other three bytes of a message that has one part.
     header.flags = u32::from_ne_bytes([1, 0, 0, 0]) | flags_if_older;
     header.write(&text)
 }
