@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The engine against a real Corosync with one node, in network, mount and PID namespaces of its own.
 //!
-//! For another processor, `SYSTOLE_TEST_RUNNER` names the emulator, and `QEMU_LD_PREFIX` the tree with that processor's Corosync.
+//! For another processor, `SYSTOLE_TEST_RUNNER` names the emulator, and `QEMU_LD_PREFIX` the tree with that
+//! processor's Corosync.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use cluster::corosync::{Group, Map, Shutdown};

@@ -63,8 +63,9 @@ impl Map {
         Ok(is_changed)
     }
 
-    /// Reads corosync.conf's `nodelist`. With [`Map::track_nodes`], the result is never a mix of the lists before and after a reload:
-    /// Corosync reloads between two requests, and has queued the notifications before the next response.
+    /// Reads corosync.conf's `nodelist`. With [`Map::track_nodes`], the result is never a mix of the lists before
+    /// and after a reload: Corosync reloads between two requests, and has queued the notifications before the next
+    /// response.
     pub(super) async fn nodes(&mut self) -> Result<Vec<Listed>, JoinError> {
         self.take_changes().await?;
         loop {

@@ -55,8 +55,9 @@ async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
 
 /// Sends a request until Corosync accepts it, and returns the response.
 ///
-/// There is no timeout. During a membership change Corosync serves only `votequorum` (`cs_ipcs_check_for_flow_control` in its
-/// `ipc_glue.c`), and a quorum device prolongs that by up to its `sync_timeout`.
+/// There is no timeout. During a membership change Corosync serves only `votequorum`
+/// (`cs_ipcs_check_for_flow_control` in its `ipc_glue.c`), and a quorum device prolongs that by up to its
+/// `sync_timeout`.
 async fn call(link: &mut Link, request: &[u8]) -> Result<Vec<u8>, JoinError> {
     loop {
         let response = link.call(request).await.map_err(error_of)?;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The table of node IDs, names and votes, which follows the `nodelist` of corosync.conf.
 //!
-//! As in Pacemaker, a node's name is its `name` in the list, else its `ring0_addr` unless that is an IP address, else the sender
-//! name in its messages. A daemon reads its own name once, so a node with a process in the group keeps the name that process uses,
-//! whatever the list says. A node that is neither listed nor a member is dropped.
+//! As in Pacemaker, a node's name is its `name` in the list, else its `ring0_addr` unless that is an IP address,
+//! else the sender name in its messages. A daemon reads its own name once, so a node with a process in the group
+//! keeps the name that process uses, whatever the list says. A node that is neither listed nor a member is dropped.
 //!
-//! A name belongs to one node. If the list gives it to several, the one that is running or has the lowest ID gets it and messages
-//! from the others are ignored, so that the mistake harms only the new node.
+//! A name belongs to one node. If the list gives it to several, the one that is running or has the lowest ID gets
+//! it and messages from the others are ignored, so that the mistake harms only the new node.
 
 use super::envelope::NAME_BYTES_MAX;
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,7 +76,8 @@ impl Names {
         self.list.iter().filter_map(double).collect()
     }
 
-    /// Applies the list to the ring's `members`, of which `running` have a process in the group. Returns whether a name changed.
+    /// Applies the list to the ring's `members`, of which `running` have a process in the group. Returns whether a
+    /// name changed.
     pub fn resolve(&mut self, members: &BTreeSet<u32>, running: &BTreeSet<u32>) -> bool {
         let before = std::mem::take(&mut self.nodes);
         let known = || before.iter().map(|(id, name)| (*id, &**name));
@@ -108,7 +109,8 @@ impl Names {
         self.listed(id)?.name().filter(|name| self.of(id).is_some_and(|current| **current != **name))
     }
 
-    /// Returns a node's votes. The default is that of `votequorum_read_nodelist_configuration` in Corosync's `votequorum.c`.
+    /// Returns a node's votes. The default is that of `votequorum_read_nodelist_configuration` in Corosync's
+    /// `votequorum.c`.
     pub fn votes(&self, id: u32) -> u32 {
         self.listed(id).and_then(|listed| listed.votes).unwrap_or(1)
     }
@@ -126,8 +128,8 @@ impl Names {
         self.nodes.iter().map(|(id, name)| (*id, name))
     }
 
-    /// Records the name that a node's process uses, and returns the name in effect: empty if there is none. Fails with the ID of
-    /// the node that has this name already.
+    /// Records the name that a node's process uses, and returns the name in effect: empty if there is none. Fails
+    /// with the ID of the node that has this name already.
     pub fn learn(&mut self, id: u32, name: &str) -> Result<Arc<str>, u32> {
         let is_current =
             |known: &str| known == name || name.len() == NAME_BYTES_MAX && known.starts_with(name);

@@ -10,7 +10,8 @@ use ipc::{Heard, Link};
 pub struct Shutdown(Link);
 
 impl Shutdown {
-    /// Connects, and subscribes to shutdown requests. Corosync before 3.1.1 has none; the connection then only reports its end.
+    /// Connects, and subscribes to shutdown requests. Corosync before 3.1.1 has none; the connection then only
+    /// reports its end.
     pub async fn watch() -> Result<Shutdown, JoinError> {
         let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
         // Corosync 2 would use the unknown request ID as an index without checking it. Only that version has this key.

@@ -67,7 +67,8 @@ impl Tracker {
         self.view.is_forming()
     }
 
-    /// Handles a wait for quorum that has lasted [`QUORUM_LATE`], and returns the message for the log. Quorum stays unknown (rule Q1).
+    /// Handles a wait for quorum that has lasted [`QUORUM_LATE`], and returns the message for the log. Quorum stays
+    /// unknown (rule Q1).
     pub fn quorum_is_late(&mut self) -> Option<String> {
         let ring = self.view.current_ring().filter(|_| self.waits_for_quorum())?;
         if flaw::has(Flaw::LateQuorumIsLost) {
