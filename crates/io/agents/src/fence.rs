@@ -49,8 +49,8 @@ fn is_for_the_fencer(name: &str) -> bool {
         || name.eq_ignore_ascii_case("action")
 }
 
-/// Returns the agent's options, each name once. A configured parameter takes precedence over what the fencer would fill in
-/// (`make_args` in Pacemaker's `st_actions.c`), except for a host argument with the value `dynamic`.
+/// Returns the agent's options, each name once. A configured parameter takes precedence over what the fencer would
+/// fill in (`make_args` in Pacemaker's `st_actions.c`), except for a host argument with the value `dynamic`.
 pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
     let alias_of_action = call.parameters.get(&format!("pcmk_{}_action", call.action));
     let action = alias_of_action.map_or(call.action, String::as_str);

@@ -179,8 +179,9 @@ async fn spawn(command: &mut Command) -> std::io::Result<Child> {
     spawn_with_default_priority(command)
 }
 
-/// Keeps the daemon's nice value and scheduling policy from agents and the services they start, as `action_launch_child` in
-/// Pacemaker's `services_linux.c` does. A child inherits both from the thread that spawns it.
+/// Keeps the daemon's nice value and scheduling policy from agents and the services they start, as
+/// `action_launch_child` in Pacemaker's `services_linux.c` does. A child inherits both from the thread that spawns
+/// it.
 fn spawn_with_default_priority(command: &mut Command) -> std::io::Result<Child> {
     if sys::process::has_default_priority() {
         return command.spawn();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reduces an agent's meta-data to the subset of XML that the `xml` crate accepts.
 //!
-//! That parser refuses document type declarations and foreign encodings, which no CIB or message needs. Agents print
-//! both, and Pacemaker's libxml2 accepts them. The declaration is skipped, never interpreted: no DTD is read and no entity
-//! is expanded. Line numbers are preserved for error messages. Grammar: XML 1.0, section 2.8.
+//! That parser refuses document type declarations and foreign encodings, which no CIB or message needs. Agents
+//! print both, and Pacemaker's libxml2 accepts them. The declaration is skipped, never interpreted: no DTD is read
+//! and no entity is expanded. Line numbers are preserved for error messages. Grammar: XML 1.0, section 2.8.
 
 /// Returns `text` without its encoding and document type declarations. If it had a document type, references to that
 /// type's entities become literal text. Anything malformed is left for the parser to report.

@@ -135,7 +135,8 @@ impl Unit {
         &self.name
     }
 
-    /// Starts, stops or restarts the unit. Returns the job's result; `None` if the job has ended but its signal was lost.
+    /// Starts, stops or restarts the unit. Returns the job's result; `None` if the job has ended but its signal was
+    /// lost.
     pub async fn job(&self, action: &str) -> Result<Option<String>> {
         // The name may be an alias, but signals carry the primary ID.
         let id = &self.get("Id").await?;
@@ -268,7 +269,8 @@ fn is_unavailable(error: &Error) -> bool {
                 | fdo::Error::Disconnected(_)
                 | fdo::Error::NameHasNoOwner(_)
                 | fdo::Error::ServiceUnknown(_)
-                // The bus holds calls to an activatable name without an owner, or runs its `Exec`, which is /bin/false here.
+                // The bus holds calls to an activatable name without an owner, or runs its `Exec`, which is
+                // /bin/false here.
                 | fdo::Error::TimedOut(_)
                 | fdo::Error::SpawnChildExited(_)
         ),

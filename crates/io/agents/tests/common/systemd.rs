@@ -62,7 +62,7 @@ impl Faults {
     }
 }
 
-/// What was asked of it.
+/// The requests that the mock has received.
 type Log = Arc<Mutex<Vec<String>>>;
 
 impl Systemd {
@@ -81,7 +81,7 @@ impl Systemd {
         let mut command = Command::new("dbus-daemon");
         command.arg(format!("--config-file={}", file.display())).args(["--nofork", "--nopidfile"]);
         let mut bus = command.stdin(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
-        // The socket is there before anybody listens to it.
+        // The socket file exists before the bus listens.
         while std::os::unix::net::UnixStream::connect(&socket).is_err() {
             assert!(bus.try_wait().unwrap().is_none(), "dbus-daemon has ended at once");
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -122,12 +122,12 @@ impl Systemd {
         agents::systemd::Units::at(&address(self.folder.path()), self.settings())
     }
 
-    /// Where runtime settings are.
+    /// The runtime unit directory.
     pub fn settings(&self) -> PathBuf {
         self.folder.path().join("run")
     }
 
-    /// What it was asked since the last look.
+    /// Returns and clears the request log.
     pub fn asked(&self) -> String {
         std::mem::take(&mut *self.log.lock().unwrap()).join(" ")
     }
@@ -144,7 +144,7 @@ struct Manager {
     last_job: u32,
 }
 
-/// What a unit is and how it fares; shared with who changes it later.
+/// A unit's state, shared with the tasks that change it.
 #[derive(Clone)]
 struct State(Arc<Mutex<(&'static str, &'static str)>>);
 
