@@ -116,8 +116,8 @@ impl Connection {
 
     /// Queues a message. It goes out while [`Connection::next_message`] runs.
     ///
-    /// A message that the peer would not accept is an error, unless it belongs to a proxied client. Then only that client's
-    /// session is closed, since the loss of the connection would get a remote node fenced.
+    /// A message that the peer would not accept is an error, unless it belongs to a proxied client. Then only that
+    /// client's session is closed, since the loss of the connection would get a remote node fenced.
     pub fn send(&mut self, message: &Element) -> Result<(), LinkError> {
         self.last_id += 1;
         let max = self.assembler.peer_limit();

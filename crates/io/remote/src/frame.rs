@@ -7,10 +7,11 @@ use xml::Element;
 
 /// The largest message that we accept, in bytes of text.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
-/// The largest message that every peer accepts. Pacemaker after 3.0.2 drops the connection at a frame of more than 20 MiB
-/// (`PCMK__REMOTE_MSG_MAX_SIZE` in its `remote_internal.h`).
+/// The largest message that every peer accepts. Pacemaker after 3.0.2 drops the connection at a frame of more than
+/// 20 MiB (`PCMK__REMOTE_MSG_MAX_SIZE` in its `remote_internal.h`).
 const PACEMAKER_BYTES_MAX: usize = (20 << 20) - HEADER;
-/// The sender accepts messages up to [`MESSAGE_BYTES_MAX`]. The highest bit, in case Pacemaker defines flags of its own.
+/// The sender accepts messages up to [`MESSAGE_BYTES_MAX`]. The highest bit, in case Pacemaker defines flags of its
+/// own.
 const ACCEPTS_LARGE: u64 = 1 << 63;
 
 /// Identifies the protocol and the sender's byte order.

@@ -88,8 +88,8 @@ impl Settings {
         self.port.unwrap_or(PORT)
     }
 
-    /// Returns GnuTLS's priority string. The default is the system's crypto policy, which Pacemaker's RPMs select at build time
-    /// (`pacemaker.spec.in`), or `NORMAL` where none is defined.
+    /// Returns GnuTLS's priority string. The default is the system's crypto policy, which Pacemaker's RPMs select
+    /// at build time (`pacemaker.spec.in`), or `NORMAL` where none is defined.
     pub(crate) fn priorities(&self, trust: TlsTrust) -> String {
         let default = || if sys::has_system_tls_policy() { "@SYSTEM" } else { "NORMAL" };
         let base = self.priorities.as_deref().unwrap_or_else(default);
