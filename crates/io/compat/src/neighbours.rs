@@ -92,8 +92,9 @@ impl Host {
         .collect()
     }
 
-    /// ClusterLabs' sbd unpacks the CIB with the installed libraries. Those before 2.1.7 take a node with a timestamp in
-    /// `in_ccm` for offline, and those since 2.1.8 refuse a newer feature set (`lib/pengine/{unpack,status}.c`).
+    /// ClusterLabs' sbd unpacks the CIB with the installed libraries. Those before 2.1.7 take a node with a
+    /// timestamp in `in_ccm` for offline, and those since 2.1.8 refuse a newer feature set
+    /// (`lib/pengine/{unpack,status}.c`).
     pub(crate) fn sbd(&self) -> Option<Neighbour> {
         // sbd.service has `RequiredBy=pacemaker.service`, and sbd_remote.service the same for the remote daemon.
         let units = [
@@ -111,7 +112,8 @@ impl Host {
         if setting(&settings, "SBD_PACEMAKER").and_then(model::parse_bool) == Some(false) {
             return Some(Neighbour::unlimited("sbd"));
         }
-        // With disks, sbd arms on their majority; without, only on a healthy node (`inquisitor_child()` in sbd-inquisitor.c).
+        // With disks, sbd arms on their majority; without, only on a healthy node (`inquisitor_child()` in
+        // sbd-inquisitor.c).
         let (severity, consequence) =
             match setting(&settings, "SBD_DEVICE").is_some_and(|disks| !disks.is_empty()) {
                 true => (

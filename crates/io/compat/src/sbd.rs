@@ -45,7 +45,8 @@ impl SbdFiles {
         self.run.join("sbd.state")
     }
 
-    /// Returns the ID of the process that feeds the watchdog: by the PID file, else by name, as `pcmk__locate_sbd()` does.
+    /// Returns the ID of the process that feeds the watchdog: by the PID file, else by name, as
+    /// `pcmk__locate_sbd()` does.
     pub fn locate(&self) -> Option<u32> {
         let recorded =
             fs::read_to_string(self.run.join("sbd.pid")).ok().and_then(|pid| pid.trim().parse().ok());
