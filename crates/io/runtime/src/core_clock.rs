@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A core's monotonic time, which stands still while quorum is unknown.
 //!
-//! Corosync delivers no messages while a ring forms, which takes 30 s or more with a quorum device. Timeouts for CIB updates, actions,
-//! votes and fencing queries would expire although no peer is at fault, and end a daemon or have a node fenced.
+//! Corosync delivers no messages while a ring forms, which takes 30 s or more with a quorum device. Timeouts for
+//! CIB updates, actions, votes and fencing queries would expire although no peer is at fault, and end a daemon or
+//! have a node fenced.
 
 use messages::core::Input;
 use model::Instant;

@@ -6,8 +6,8 @@ use messages::core::Service;
 use model::Level;
 use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 
-/// Changes to the directory for core files, if the node has one. Pacemakerd also raises the size limit, which the other daemons
-/// and their agents inherit (`remove_core_file_limit` in Pacemaker's `pacemakerd.c`).
+/// Changes to the directory for core files, if the node has one. Pacemakerd also raises the size limit, which the
+/// other daemons and their agents inherit (`remove_core_file_limit` in Pacemaker's `pacemakerd.c`).
 pub(crate) fn enable(service: Service, paths: &Paths, log: &Log) {
     sys::process::dump_core_on_fault_signals();
     // Below a relative root, the node's other paths depend on the current directory.

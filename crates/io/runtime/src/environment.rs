@@ -131,8 +131,8 @@ pub struct Environment {
     pub ocf_root: PathBuf,
     /// The search path for fence agents (`SYSTOLE_FENCE_PATH`, then `/usr/sbin`).
     pub fence_path: Vec<PathBuf>,
-    /// The log (`PCMK_logfile`, `PCMK_logfile_mode`, `PCMK_logfacility`, `PCMK_logpriority`, `PCMK_stderr`, `PCMK_debug`,
-    /// `PCMK_trace_...`, `PCMK_blackbox`).
+    /// The log (`PCMK_logfile`, `PCMK_logfile_mode`, `PCMK_logfacility`, `PCMK_logpriority`, `PCMK_stderr`,
+    /// `PCMK_debug`, `PCMK_trace_...`, `PCMK_blackbox`).
     pub log: LogOptions,
     /// Whether the daemon was restarted after an exit (`PCMK_respawned`).
     pub respawned: bool,

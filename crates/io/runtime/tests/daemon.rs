@@ -20,7 +20,7 @@ struct Puppet {
     watcher: Option<ClientId>,
     alarm: Option<Instant>,
     effects: u64,
-    /// Who waits for an effect, and the number of the request.
+    /// The client and request ID that wait for an effect.
     waiting: Option<(ClientId, i32)>,
     backlog: Vec<Element>,
 }
@@ -208,7 +208,7 @@ fn a_daemon_serves_waits_ticks_and_ends() {
     assert!(before.elapsed() >= Duration::from_millis(50));
     tell(&mut client, "alarm");
     hear(&mut client, "tick");
-    // The answer is there although the daemon ends at once.
+    // The response arrives although the daemon exits immediately.
     assert_eq!(tell(&mut client, "quit").name(), "ok");
     assert_eq!(daemon.join().unwrap(), ExitCode::new(42));
     let log = node.log();
@@ -237,7 +237,7 @@ fn a_daemon_follows_another_through_its_death() {
         based.join().unwrap();
         hear(&mut client, "down");
     }
-    // Nobody hears this, and nobody hears of it later.
+    // This call is dropped, and is not delivered later.
     tell(&mut client, "call");
     tell(&mut client, "quit");
     attrd.join().unwrap();
