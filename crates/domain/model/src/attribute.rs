@@ -6,8 +6,8 @@ pub const DELETE_MARKER: &str = "__delete__";
 
 /// Whether a value of the `shutdown` attribute is a shutdown request.
 ///
-/// Pacemaker takes any value but `0` (`pe__shutdown_requested()`). No controller sets an empty one: that is a deletion which
-/// was stored, so it does not count here.
+/// Pacemaker takes any value but `0` (`pe__shutdown_requested()`). No controller sets an empty one: that is a
+/// deletion which was stored, so it does not count here.
 pub fn requests_shutdown(value: &str) -> bool {
     !matches!(value, "" | "0")
 }

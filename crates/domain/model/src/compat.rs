@@ -152,13 +152,14 @@ impl CompatLevel {
         self >= Self::V2_1_8
     }
 
-    /// An XPath may select an attribute or comment itself, not its element, and is no section name (`pcmk__xpath_result()`).
+    /// An XPath may select an attribute or comment itself, not its element, and is no section name
+    /// (`pcmk__xpath_result()`).
     pub fn has_exact_xpath_results(self) -> bool {
         self >= Self::V3_0_1
     }
 
-    /// Erase keeps the order of the root's attributes, and an empty CIB starts with `admin_epoch` (`cib__process_erase()`,
-    /// `createEmptyCib()`).
+    /// Erase keeps the order of the root's attributes, and an empty CIB starts with `admin_epoch`
+    /// (`cib__process_erase()`, `createEmptyCib()`).
     pub fn erases_in_place(self) -> bool {
         self >= Self::V3_0_2
     }

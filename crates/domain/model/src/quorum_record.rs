@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
-/// The nodes that were not known to be down in the last quorate membership. Stored on disk, because the status section, which has
-/// the same information, is lost when all nodes restart.
+/// The nodes that were not known to be down in the last quorate membership. Stored on disk, because the status
+/// section, which has the same information, is lost when all nodes restart.
 ///
 /// Quorate memberships are numbered by *terms*, which the CIB manager derives from Corosync's ring numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

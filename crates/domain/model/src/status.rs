@@ -6,7 +6,8 @@ use crate::{Interval, OcfCode, lenient};
 /// The attribute of a `<node_state>` in which the DC gives its reason to fence the node. No decision depends on it.
 pub const FENCE_REASON: &str = "systole-fence-reason";
 
-/// The attribute of a remote node's `<lrm_resource>` whose operations were erased while the resource may have been active.
+/// The attribute of a remote node's `<lrm_resource>` whose operations were erased while the resource may have been
+/// active.
 pub const UNPROBED: &str = "systole-unprobed";
 
 /// Parses the `crmd` attribute: the Unix time since which the controller has been online, or 0 if it is offline.
