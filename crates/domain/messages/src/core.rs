@@ -235,9 +235,10 @@ impl Membership {
 
     /// Whether quorum, if there is any, does not depend on members that lack a daemon.
     ///
-    /// If every voting member has one, the cluster layer's decision stands, however it came about (`two_node`, a quorum device, a
-    /// tie breaker, `last_man_standing`). Otherwise those with a daemon need a majority of all nodes' votes. A quorum device does
-    /// not count then: like a node that runs Corosync alone, it knows neither the CIB nor what runs where.
+    /// If every voting member has one, the cluster layer's decision stands, however it came about (`two_node`, a
+    /// quorum device, a tie breaker, `last_man_standing`). Otherwise those with a daemon need a majority of all
+    /// nodes' votes. A quorum device does not count then: like a node that runs Corosync alone, it knows neither
+    /// the CIB nor what runs where.
     pub fn has_daemon_majority(&self, has_daemon: impl Fn(&Member) -> bool) -> bool {
         let votes = |counts: &dyn Fn(&Member) -> bool| -> u64 {
             self.nodes.iter().filter(|member| counts(member)).map(|member| u64::from(member.votes)).sum()
@@ -286,8 +287,8 @@ pub enum Input<E> {
     ClusterJoined { local: ClusterNode },
     /// The cluster layer has a name for the cluster. At most once, before the first membership.
     ClusterNamed { name: String },
-    /// The membership is changing, and quorum is neither held nor lost until the next [`Input::Membership`]. No cluster message
-    /// arrives meanwhile, so the shell stops the core's monotonic clock: no timeout expires.
+    /// The membership is changing, and quorum is neither held nor lost until the next [`Input::Membership`]. No
+    /// cluster message arrives meanwhile, so the shell stops the core's monotonic clock: no timeout expires.
     QuorumUnknown,
     /// The membership has changed. All nodes receive this at the same position in the message order.
     Membership(Membership),

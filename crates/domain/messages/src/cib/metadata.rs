@@ -14,8 +14,8 @@ pub struct CibMetadata {
     pub is_partial: bool,
     /// The record of the last quorate membership.
     pub quorum_record: Option<QuorumRecord>,
-    /// Whether the configuration has a change that [`QuorumRecord::config_term`] does not cover yet: the partition had quorum,
-    /// but the sync group did not.
+    /// Whether the configuration has a change that [`QuorumRecord::config_term`] does not cover yet: the partition
+    /// had quorum, but the sync group did not.
     pub is_uncounted: bool,
     /// A status section with the resources that nodes have left running. The winning CIB's own status may lack them.
     pub left: Option<Element>,

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The order that picks the winning CIB when nodes meet (rule C3).
 //!
-//! Every change raises a CIB's version, with or without quorum, so the version alone would let an isolated node revert what a
-//! majority has acknowledged. [`CibRank`] puts the term of the last quorate change first.
+//! Every change raises a CIB's version, with or without quorum, so the version alone would let an isolated node
+//! revert what a majority has acknowledged. [`CibRank`] puts the term of the last quorate change first.
 //!
-//! Pacemaker sends no term, and no constant can stand in for it: a low one would let an outdated Systole node revert changes made
-//! on Pacemaker nodes, a high one the reverse. A CIB that lacks a field therefore takes the best value among the CIBs with which it
-//! competes. That gives each of them a complete key, so the order is total and does not depend on the order of arrival.
+//! Pacemaker sends no term, and no constant can stand in for it: a low one would let an outdated Systole node
+//! revert changes made on Pacemaker nodes, a high one the reverse. A CIB that lacks a field therefore takes the
+//! best value among the CIBs with which it competes. That gives each of them a complete key, so the order is total
+//! and does not depend on the order of arrival.
 
 use super::CibMetadata;
 use model::{Flaw, flaw};

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Terms: numbers for quorate memberships that keep rising when Corosync's ring numbers do not (rule C2).
 //!
-//! Corosync keeps its ring number in `ringid_NODEID`, and starts at 0 if that file is missing (`corosync_ring_id_create_or_load`
-//! in its `exec/main.c`). A term is the ring number plus `SERIES` for each time that has happened to a quorum. Until then terms
-//! equal ring numbers, which is what earlier releases store and send.
+//! Corosync keeps its ring number in `ringid_NODEID`, and starts at 0 if that file is missing
+//! (`corosync_ring_id_create_or_load` in its `exec/main.c`). A term is the ring number plus `SERIES` for each time
+//! that has happened to a quorum. Until then terms equal ring numbers, which is what earlier releases store and
+//! send.
 
 /// The distance between two series of terms.
 const SERIES: u64 = 1_000_000_000;
@@ -13,7 +14,8 @@ pub fn in_series_of(known: u64, ring: u64) -> u64 {
     ring.saturating_add((known / SERIES).saturating_sub(ring / SERIES) * SERIES)
 }
 
-/// The term of a quorate ring on a node that has been in the term `last`. Begins a new series if the ring number has fallen.
+/// The term of a quorate ring on a node that has been in the term `last`. Begins a new series if the ring number
+/// has fallen.
 pub fn after(last: u64, ring: u64) -> u64 {
     let term = in_series_of(last, ring);
     if term < last { term.saturating_add(SERIES) } else { term }

@@ -27,8 +27,8 @@ impl SupportFlags {
     /// Configured in the CIB.
     pub const CIB_REGISTERED: SupportFlags = SupportFlags(1 << 7);
 
-    /// The bit for `on` up to Pacemaker 3.0.0 (`enum st_device_flags`), whose bit 1 stands for `status`. Later releases use
-    /// this bit for [`SupportFlags::VERIFIED`], but read that only from `st_monitor_verified`.
+    /// The bit for `on` up to Pacemaker 3.0.0 (`enum st_device_flags`), whose bit 1 stands for `status`. Later
+    /// releases use this bit for [`SupportFlags::VERIFIED`], but read that only from `st_monitor_verified`.
     const LEGACY_ON: SupportFlags = SupportFlags(1 << 5);
 
     /// Encodes the flags for peers of every release, which read only the bit for `on`.

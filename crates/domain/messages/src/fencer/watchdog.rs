@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Announcements of SBD's state: the evidence on which watchdog fencing rests.
 //!
-//! Pacemaker has no such messages. Between fencers they travel in a `poke`, which Pacemaker's fencers drop without a log
-//! entry (`fenced_corosync.c`).
+//! Pacemaker has no such messages. Between fencers they travel in a `poke`, which Pacemaker's fencers drop without
+//! a log entry (`fenced_corosync.c`).
 
 use std::fmt;
 use xml::Element;
