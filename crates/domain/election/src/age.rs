@@ -4,8 +4,8 @@
 use model::{Instant, Now};
 use std::time::Duration;
 
-/// The age is read again only after this long without a vote. If it grew while votes were in flight, two nodes could each
-/// be older than the other's last vote, and challenge each other for ever.
+/// The age is read again only after this long without a vote. If it grew while votes were in flight, two nodes
+/// could each be older than the other's last vote, and challenge each other for ever.
 const CACHE_LIFETIME: Duration = Duration::from_secs(20);
 
 /// The age, held constant during an election.

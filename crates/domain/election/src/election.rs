@@ -16,7 +16,8 @@ use std::time::Duration;
 /// The default of `election-timeout`: how long a candidate waits for no-votes.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// For this long after a loss, a node concedes to worse votes too: the winner will outvote them. Pacemaker's `LOSS_DAMPEN`.
+/// For this long after a loss, a node concedes to worse votes too: the winner will outvote them. Pacemaker's
+/// `LOSS_DAMPEN`.
 const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 
 /// The least time that a round stays open, so that responsive peers can answer even if the election is overdue.
@@ -389,8 +390,8 @@ impl Election {
         }
     }
 
-    /// Whether to leave a worse vote to the node that has just won. A vote of age zero may be from that very node, which
-    /// has become ineligible (rule E4).
+    /// Whether to leave a worse vote to the node that has just won. A vote of age zero may be from that very node,
+    /// which has become ineligible (rule E4).
     fn is_dampened(&self, now: Now, vote: &Vote) -> bool {
         self.last_loss.is_some_and(|at| now.instant.since(at) <= LOSS_DAMPENING)
             && (vote.age != Some(Duration::ZERO) || flaw::has(Flaw::MutualLoss))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Leader election among equal daemons: the DC among controllers, the writer among attribute managers.
 //!
-//! Decides which of two nodes is the better leader, when an election is won or lost, and which messages to send. The owner
-//! supplies the peers' messages, the membership and the time, drains [`Election::poll`], and decides when an election is
-//! needed.
+//! Decides which of two nodes is the better leader, when an election is won or lost, and which messages to send.
+//! The owner supplies the peers' messages, the membership and the time, drains [`Election::poll`], and decides when
+//! an election is needed.
 //!
 //! The ranking is Pacemaker's, so that all nodes of a mixed cluster agree: the lower feature set wins (no node has to
 //! understand a DC newer than itself), then the greater CPU time, then the name that sorts first.

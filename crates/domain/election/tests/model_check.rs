@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Explores every interleaving of three nodes' elections, under a limited number of faults (`SYSTOLE_MODEL_FAULTS`).
 //!
-//! As with Corosync, the nodes of a partition receive its messages and membership changes in one order, each at its own
-//! pace. Every step consumes a message, a timer or a fault, and rounds are bounded, so every run comes to rest; a property
-//! of all states at rest therefore holds eventually.
+//! As with Corosync, the nodes of a partition receive its messages and membership changes in one order, each at its
+//! own pace. Every step consumes a message, a timer or a fault, and rounds are bounded, so every run comes to rest;
+//! a property of all states at rest therefore holds eventually.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)] // a test, which reports its size
 
@@ -30,7 +30,8 @@ const ROUNDS_MAX: u8 = 16;
 /// A node after a step, and the messages that it has sent.
 type Outcome = (Arc<Hashed<Node>>, Vec<Sent>);
 
-/// Outcomes by node state, delivery and time. Nodes are deterministic, and most states of the cluster share theirs with others.
+/// Outcomes by node state, delivery and time. Nodes are deterministic, and most states of the cluster share theirs
+/// with others.
 type Cache = Mutex<BTreeMap<(u64, u64, Instant), Arc<Outcome>>>;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -149,8 +150,9 @@ impl Cluster {
         Some(Arc::clone(outcome))
     }
 
-    /// A partial-order reduction. After the last fault, a delivery that sends nothing commutes with every other step, unless the
-    /// same node can also time out or become eligible. Such deliveries are made at once, which leaves the states at rest the same.
+    /// A partial-order reduction. After the last fault, a delivery that sends nothing commutes with every other
+    /// step, unless the same node can also time out or become eligible. Such deliveries are made at once, which
+    /// leaves the states at rest the same.
     fn deliver_silent(&mut self, cache: &Cache) {
         for index in 0..3 {
             while !self.inboxes[index].is_empty()
@@ -232,8 +234,8 @@ impl Cluster {
         let mut winners = nodes().filter(|(_, node)| node.state() == ElectionState::Won);
         match (winners.next(), winners.next()) {
             (Some((winner, node)), None) => {
-                // After two nodes have won by timeout, the loser's announcement can arrive last. Whichever of the two then
-                // leaves, a node that relies on it calls an election (rule E5).
+                // After two nodes have won by timeout, the loser's announcement can arrive last. Whichever of the
+                // two then leaves, a node that relies on it calls an election (rule E5).
                 let knows_winner = |node: &Node| node.leader == Leader::Confirmed(winner);
                 let follows_informed_peer = |node: &Node| {
                     nodes().any(|(index, peer)| node.leader == Leader::Confirmed(index) && knows_winner(peer))

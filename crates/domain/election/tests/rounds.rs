@@ -168,7 +168,8 @@ fn calls_for_more_elections_do_not_prolong_the_wait_for_an_unresponsive_peer() {
     );
 }
 
-/// Leaders change in quick succession when each lacks a daemon. They do not each wait the whole timeout for the same peer.
+/// Leaders change in quick succession when each lacks a daemon. They do not each wait the whole timeout for the
+/// same peer.
 #[test]
 fn the_timeout_counts_across_elections_until_the_peer_answers() {
     let mut world = World::new(&[("a", NEW, 5), ("b", NEW, 9), ("c", NEW, 1)]);
