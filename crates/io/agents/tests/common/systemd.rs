@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Something that behaves like systemd on a D-Bus of its own, in a folder of its own. What a unit does is in its name.
+//! A mock systemd on a private D-Bus, in a temporary directory. A unit's name determines its behaviour.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use zbus::object_server::SignalEmitter;
 use zbus::{Connection, ObjectPath, OwnedObjectPath, fdo, interface};
 
-/// The units there are: their files, how they tell that they have started.
+/// The mock's unit files and their service types.
 const UNITS: [(&str, &str); 9] = [
     ("good.service", "notify"),
     ("plain.service", "simple"),
@@ -25,7 +25,7 @@ const UNITS: [(&str, &str); 9] = [
     ("many@.service", "simple"),
 ];
 
-/// Ends with its bus.
+/// The mock systemd and its bus daemon.
 pub struct Systemd {
     folder: TempDir,
     bus: Child,
@@ -41,7 +41,7 @@ impl Drop for Systemd {
     }
 }
 
-/// What systemd does to its clients when it re-executes.
+/// The faults that clients see when systemd re-executes.
 #[derive(Default)]
 struct Faults {
     /// No signal is sent.
@@ -62,7 +62,7 @@ impl Faults {
     }
 }
 
-/// What was asked of it.
+/// The requests that the mock has received.
 type Log = Arc<Mutex<Vec<String>>>;
 
 impl Systemd {
@@ -81,7 +81,7 @@ impl Systemd {
         let mut command = Command::new("dbus-daemon");
         command.arg(format!("--config-file={}", file.display())).args(["--nofork", "--nopidfile"]);
         let mut bus = command.stdin(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
-        // The socket is there before anybody listens to it.
+        // The socket file exists before the bus listens.
         while std::os::unix::net::UnixStream::connect(&socket).is_err() {
             assert!(bus.try_wait().unwrap().is_none(), "dbus-daemon has ended at once");
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -122,12 +122,12 @@ impl Systemd {
         agents::systemd::Units::at(&address(self.folder.path()), self.settings())
     }
 
-    /// Where runtime settings are.
+    /// The runtime unit directory.
     pub fn settings(&self) -> PathBuf {
         self.folder.path().join("run")
     }
 
-    /// What it was asked since the last look.
+    /// Returns and clears the request log.
     pub fn asked(&self) -> String {
         std::mem::take(&mut *self.log.lock().unwrap()).join(" ")
     }
@@ -144,7 +144,7 @@ struct Manager {
     last_job: u32,
 }
 
-/// What a unit is and how it fares; shared with who changes it later.
+/// A unit's state, shared with the tasks that change it.
 #[derive(Clone)]
 struct State(Arc<Mutex<(&'static str, &'static str)>>);
 

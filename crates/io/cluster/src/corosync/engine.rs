@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The thread that talks with Corosync: joins the group, takes in what happens there, says what is to be said when the ring
-//! takes it.
+//! The Corosync I/O thread: joins the group, receives its events, and sends queued messages with flow control.
 //!
-//! Corosync drops what is sent when its own queues are full, and only writes so into its log. So no more is on its way than
-//! it has room for, and since what is said comes back in its order, a gap is noticed: what was dropped is said again.
+//! Corosync drops messages when its queues are full, and reports that only in its log. The engine therefore limits
+//! the bytes in flight. Its own messages are delivered back in order, so it detects gaps and retransmits.
 
-use super::envelope::{Envelope, Party, seal};
+use super::envelope::{Envelope, Party, encode};
 use super::map::Map;
 use super::packet::{self, GroupEvent, Packet, Part};
 use super::pieces::Assembly;
@@ -21,51 +20,51 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The group of those who act for the whole cluster, and have to know whether they may.
-const DECIDING_GROUP: &str = "crmd";
-/// The pause before what the ring could not take is tried again.
+/// The controllers' group, which requires a quorum provider.
+const CONTROLLER_GROUP: &str = "crmd";
+/// The delay before a blocked send is retried.
 const SEND_PAUSE: Duration = Duration::from_millis(2);
-/// Bytes that may be on their way at the same time; one message may be larger.
-const ON_THE_WAY_MAX: usize = 512 << 10;
+/// The maximum bytes in flight. A single message may exceed it.
+const IN_FLIGHT_BYTES_MAX: usize = 512 << 10;
 
-/// What the daemon wants.
+/// A request from the daemon to the engine thread.
 #[derive(Debug)]
-pub enum Order {
-    /// Say this to a node, or to all.
-    Say { to: Option<String>, text: String },
-    /// Tell when all that was said has been heard here.
+pub enum Command {
+    /// Send a message to one node, or to all.
+    Send { to: Option<String>, text: String },
+    /// Signal when all queued messages have been delivered back to this node.
     Flush(oneshot::Sender<()>),
 }
 
-/// Something in its envelope.
+/// An encoded message, with its envelope.
 #[derive(Debug)]
-struct Letter {
+struct OutgoingMessage {
     number: u32,
     bytes: Vec<u8>,
-    /// How much of it was sent, in pieces.
+    /// The bytes sent so far, if the message is fragmented.
     sent: usize,
 }
 
-/// A group, joined.
+/// The connections and state of one group membership.
 pub struct Engine {
     group: Link,
     quorum: Link,
     map: Map,
     local: ClusterNode,
     tracker: Tracker,
-    /// When the wait for the current ring's quorum is logged; `None` once it has been.
+    /// The time at which to log the wait for the current ring's quorum; `None` once it is logged.
     quorum_late_at: Option<Instant>,
     assembly: Assembly,
     events: mpsc::Sender<ClusterEvent>,
-    orders: mpsc::UnboundedReceiver<Order>,
-    /// Bytes of text that the daemon has said and that are not in `to_send` yet.
+    commands: mpsc::UnboundedReceiver<Command>,
+    /// Bytes of text that the daemon has queued, and that are not in `to_send` yet.
     unsent: Arc<AtomicUsize>,
     next_number: u32,
-    to_send: VecDeque<Letter>,
-    /// A piece of the first letter is sent, and its answer is due.
+    to_send: VecDeque<OutgoingMessage>,
+    /// Whether a fragment of the first queued message awaits its response.
     piece_is_out: bool,
-    /// Sent and not come back yet.
-    on_the_way: VecDeque<Letter>,
+    /// Messages sent, but not yet delivered back.
+    in_flight: VecDeque<OutgoingMessage>,
     flushes: Vec<oneshot::Sender<()>>,
 }
 
@@ -74,7 +73,7 @@ impl Engine {
     pub async fn join(
         node: &str,
         group_name: &str,
-        orders: mpsc::UnboundedReceiver<Order>,
+        commands: mpsc::UnboundedReceiver<Command>,
         events: mpsc::Sender<ClusterEvent>,
         unsent: Arc<AtomicUsize>,
     ) -> Result<Engine, JoinError> {
@@ -85,7 +84,7 @@ impl Engine {
         let has_list = !list.is_empty();
         let mut group = connect("cpg", CONNECT_TIMEOUT).await?;
         let answer = call(&mut group, &packet::local_node()).await?;
-        let id = Packet::new(&answer).node_id().ok_or_else(|| misunderstood("cpg"))?;
+        let id = Packet::new(&answer).node_id().ok_or_else(|| invalid_response("cpg"))?;
         let (mut tracker, doubles) = Tracker::new(id, list);
         let refused = |reason: String| Err(JoinError::Misconfigured { reason });
         if has_list && !tracker.names().is_listed(id) {
@@ -102,14 +101,14 @@ impl Engine {
         let name = match tracker.name_of(id).cloned().map_or_else(|| tracker.learn(id, node), Ok) {
             Ok(name) => name,
             Err(other) => {
-                let reason = "has no name in /etc/corosync/corosync.conf, and its own";
-                return refused(format!("this node (id {id}) {reason}, '{node}', is that of node {other}"));
+                let reason = "has no name in /etc/corosync/corosync.conf, and its default name";
+                return refused(format!("this node (id {id}) {reason}, '{node}', is in use by node {other}"));
             }
         };
         let mut quorum = connect("quorum", CONNECT_TIMEOUT).await?;
         let answer = call(&mut quorum, &packet::quorum_type()).await?;
         let has_quorum = Packet::new(&answer).has_quorum_provider();
-        if !has_quorum && group_name == DECIDING_GROUP {
+        if !has_quorum && group_name == CONTROLLER_GROUP {
             let reason = "Corosync has no quorum provider: set 'provider: corosync_votequorum' in section 'quorum' of \
                           /etc/corosync/corosync.conf";
             return refused(reason.to_owned());
@@ -117,7 +116,7 @@ impl Engine {
         if has_quorum {
             let answer = call(&mut quorum, &packet::track_quorum()).await?;
             if Packet::new(&answer).error() != Some(packet::OK) {
-                return Err(misunderstood("quorum"));
+                return Err(invalid_response("quorum"));
             }
         } else {
             tracker.quorum(u64::MAX, false);
@@ -126,7 +125,7 @@ impl Engine {
         let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
         let error = Packet::new(&answer).error().unwrap_or_default();
         if error != packet::OK {
-            let reason = format!("it does not let us join group '{group_name}' (error {error})");
+            let reason = format!("cannot join group '{group_name}' (error {error})");
             return Err(JoinError::Corosync { reason });
         }
         let local = ClusterNode { id, name };
@@ -143,12 +142,12 @@ impl Engine {
             quorum_late_at: None,
             assembly: Assembly::default(),
             events,
-            orders,
+            commands,
             unsent,
             next_number: 1,
             to_send: VecDeque::new(),
             piece_is_out: false,
-            on_the_way: VecDeque::new(),
+            in_flight: VecDeque::new(),
             flushes: Vec::new(),
         })
     }
@@ -156,7 +155,7 @@ impl Engine {
     /// Runs until Corosync or the daemon is gone.
     pub async fn run(mut self) {
         let reason = loop {
-            if let Err(reason) = self.send_what_can_be() {
+            if let Err(reason) = self.send_queued() {
                 break reason;
             }
             let waits = self.tracker.waits_for_quorum();
@@ -167,18 +166,18 @@ impl Engine {
                     self.tracker.quorum_is_late().inspect(|text| tracing::info!("{text}"));
                     Ok(())
                 },
-                heard = self.group.receive(), if !waits => match heard {
+                incoming = self.group.receive(), if !waits => match incoming {
                     Ok(Heard::Event(bytes)) => self.event(&bytes).await,
                     Ok(Heard::Response(bytes)) => self.piece_answered(&bytes),
                     Err(error) => Err(error.to_string()),
                 },
-                heard = self.quorum.receive() => match heard {
+                incoming = self.quorum.receive() => match incoming {
                     Ok(Heard::Event(bytes)) => self.quorum_event(&bytes).await,
                     Ok(Heard::Response(_)) => Ok(()),
                     Err(error) => Err(error.to_string()),
                 },
-                order = self.orders.recv() => match order {
-                    Some(order) => self.order(order),
+                command = self.commands.recv() => match command {
+                    Some(command) => self.command(command),
                     // The daemon has left.
                     None => return,
                 },
@@ -193,34 +192,34 @@ impl Engine {
                 break reason;
             }
         };
-        // Who reads Pacemaker's logs looks for these words.
+        // Pacemaker's wording, which administrators search logs for.
         let reason = format!("Connection to the CPG API failed: Library error ({reason})");
         let _ = self.events.send(ClusterEvent::Lost { reason }).await;
     }
 
-    // --- what is to be said -------------------------------------------------------------------------------------
+    // --- sending ---
 
-    fn order(&mut self, order: Order) -> Result<(), String> {
-        match order {
-            Order::Say { to, text } => {
+    fn command(&mut self, command: Command) -> Result<(), String> {
+        match command {
+            Command::Send { to, text } => {
                 self.unsent.fetch_sub(text.len(), Ordering::Relaxed);
                 let number = self.next_number;
                 self.next_number = number.wrapping_add(1);
                 let name = to.as_deref().unwrap_or_default();
                 let to = Party { id: self.tracker.names().id_of(name).unwrap_or(0), name };
-                match seal(number, to, &self.local.name, &text) {
-                    Some(bytes) => self.to_send.push_back(Letter { number, bytes, sent: 0 }),
+                match encode(number, to, &self.local.name, &text) {
+                    Some(bytes) => self.to_send.push_back(OutgoingMessage { number, bytes, sent: 0 }),
                     None => tracing::error!("A message of {} bytes is too large for the cluster", text.len()),
                 }
             }
-            Order::Flush(done) => self.flushes.push(done),
+            Command::Flush(done) => self.flushes.push(done),
         }
         self.settle_flushes();
         Ok(())
     }
 
     fn settle_flushes(&mut self) {
-        if self.to_send.is_empty() && self.on_the_way.is_empty() {
+        if self.to_send.is_empty() && self.in_flight.is_empty() {
             for done in self.flushes.drain(..) {
                 let _ = done.send(());
             }
@@ -232,35 +231,35 @@ impl Engine {
     }
 
     fn has_room(&self) -> bool {
-        let on_the_way: usize = self.on_the_way.iter().map(|letter| letter.bytes.len()).sum();
-        let next = self.to_send.front().map_or(0, |letter| letter.bytes.len());
-        on_the_way == 0 || on_the_way + next <= ON_THE_WAY_MAX
+        let in_flight: usize = self.in_flight.iter().map(|outgoing| outgoing.bytes.len()).sum();
+        let next = self.to_send.front().map_or(0, |outgoing| outgoing.bytes.len());
+        in_flight == 0 || in_flight + next <= IN_FLIGHT_BYTES_MAX
     }
 
-    /// The largest message that can be sent in one piece, and the largest piece of one that cannot.
+    /// The maximum sizes of an unfragmented message and of a fragment, in bytes.
     fn size_limits(&self) -> (usize, usize) {
-        // What Corosync's own library leaves free for headers.
+        // The space that Corosync's client library reserves for headers.
         const FREE: usize = 1024;
         let size_max = self.group.message_size() - FREE;
         (size_max, size_max - packet::PIECE_HEADER)
     }
 
-    fn send_what_can_be(&mut self) -> Result<(), String> {
+    fn send_queued(&mut self) -> Result<(), String> {
         let (size_max, piece_max) = self.size_limits();
         while self.has_something_to_send() {
-            let Some(letter) = self.to_send.front_mut() else { break };
-            let whole = letter.bytes.len();
+            let Some(outgoing) = self.to_send.front_mut() else { break };
+            let whole = outgoing.bytes.len();
             let is_piece = whole > size_max;
-            let end = whole.min(letter.sent + piece_max);
+            let end = whole.min(outgoing.sent + piece_max);
             let request = if is_piece {
-                let part = match (letter.sent, end) {
+                let part = match (outgoing.sent, end) {
                     (0, _) => Part::First,
                     (_, end) if end == whole => Part::Last,
                     _ => Part::Middle,
                 };
-                packet::piece(letter.bytes.get(letter.sent..end).unwrap_or_default(), whole, part)
+                packet::piece(outgoing.bytes.get(outgoing.sent..end).unwrap_or_default(), whole, part)
             } else {
-                packet::message(&letter.bytes)
+                packet::message(&outgoing.bytes)
             };
             if !self.group.try_send(&request).map_err(|error| error.to_string())? {
                 break;
@@ -269,7 +268,7 @@ impl Engine {
                 self.group.expect_response();
                 self.piece_is_out = true;
             } else {
-                self.on_the_way.extend(self.to_send.pop_front());
+                self.in_flight.extend(self.to_send.pop_front());
             }
         }
         Ok(())
@@ -279,49 +278,50 @@ impl Engine {
         self.group.response_is_there();
         self.piece_is_out = false;
         let (_, piece_max) = self.size_limits();
-        let Some(letter) = self.to_send.front_mut() else { return Ok(()) };
+        let Some(outgoing) = self.to_send.front_mut() else { return Ok(()) };
         match Packet::new(bytes).error() {
             Some(packet::OK) => {
-                letter.sent += piece_max;
-                if letter.sent >= letter.bytes.len() {
-                    letter.sent = 0;
-                    self.on_the_way.extend(self.to_send.pop_front());
+                outgoing.sent += piece_max;
+                if outgoing.sent >= outgoing.bytes.len() {
+                    outgoing.sent = 0;
+                    self.in_flight.extend(self.to_send.pop_front());
                 }
             }
             Some(packet::TRY_AGAIN) => {}
-            Some(packet::INTERRUPTED) => letter.sent = 0,
+            Some(packet::INTERRUPTED) => outgoing.sent = 0,
             error => {
-                return Err(format!(
-                    "Corosync does not take a message (error {})",
-                    error.unwrap_or_default()
-                ));
+                return Err(format!("Corosync rejected a message (error {})", error.unwrap_or_default()));
             }
         }
         Ok(())
     }
 
-    /// Something of ours has come back: what was sent before it and has not, was dropped.
-    fn came_back(&mut self, number: u32) {
-        if !self.on_the_way.iter().any(|letter| letter.number == number) {
+    /// Handles the delivery of a local message. Earlier messages that are still in flight were dropped, and are
+    /// queued again.
+    fn on_own_message(&mut self, number: u32) {
+        if !self.in_flight.iter().any(|outgoing| outgoing.number == number) {
             return;
         }
         let mut dropped = Vec::new();
-        while let Some(letter) = self.on_the_way.pop_front() {
-            if letter.number == number {
+        while let Some(outgoing) = self.in_flight.pop_front() {
+            if outgoing.number == number {
                 break;
             }
-            dropped.push(letter);
+            dropped.push(outgoing);
         }
         if !dropped.is_empty() {
-            tracing::warn!("Corosync had no room for {} messages: sent again", dropped.len());
+            tracing::warn!(
+                "Corosync dropped {} messages because its queues were full; resending",
+                dropped.len()
+            );
         }
-        for letter in dropped.into_iter().rev() {
-            self.to_send.push_front(letter);
+        for outgoing in dropped.into_iter().rev() {
+            self.to_send.push_front(outgoing);
         }
         self.settle_flushes();
     }
 
-    // --- what happens -------------------------------------------------------------------------------------------
+    // --- receiving ---
 
     async fn event(&mut self, bytes: &[u8]) -> Result<(), String> {
         match Packet::new(bytes).group_event() {
@@ -330,7 +330,7 @@ impl Engine {
                     self.assembly.forget((process.node, process.pid));
                 }
                 self.tracker.processes(&members, &left, &joined);
-                self.tell().await
+                self.report().await
             }
             Some(GroupEvent::Ring { ring, nodes }) => {
                 self.tracker.ring(ring, &nodes);
@@ -338,7 +338,7 @@ impl Engine {
                     self.quorum_late_at = Some(Instant::now() + QUORUM_LATE);
                     self.deliver(ClusterEvent::QuorumUnknown).await?;
                 }
-                self.tell().await
+                self.report().await
             }
             Some(GroupEvent::Message { node, pid, data }) => self.message((node, pid), data).await,
             Some(GroupEvent::Piece { node, pid, whole, part, data }) => {
@@ -346,7 +346,7 @@ impl Engine {
                     Ok(Some(whole)) => self.message((node, pid), &whole).await,
                     Ok(None) => Ok(()),
                     Err(what) => {
-                        tracing::warn!("Ignored a cluster message of node {node}: {what}");
+                        tracing::warn!("Ignoring cluster message from node {node}: {what}");
                         Ok(())
                     }
                 }
@@ -358,7 +358,7 @@ impl Engine {
     /// Follows a change of the node list.
     async fn read_names(&mut self) -> Result<(), String> {
         self.read_list().await?;
-        self.tell().await
+        self.report().await
     }
 
     async fn read_list(&mut self) -> Result<(), String> {
@@ -377,7 +377,7 @@ impl Engine {
 
     async fn message(&mut self, (node, pid): (u32, u32), data: &[u8]) -> Result<(), String> {
         let ignored = |what: &str| {
-            tracing::warn!("Ignored a cluster message of node {node}: {what}");
+            tracing::warn!("Ignoring cluster message from node {node}: {what}");
             Ok(())
         };
         let envelope = match Envelope::read(data) {
@@ -385,22 +385,22 @@ impl Engine {
             Err(what) => return ignored(what),
         };
         if node == self.local.id && pid == std::process::id() {
-            self.came_back(envelope.number);
+            self.on_own_message(envelope.number);
         }
         if envelope.from.id != 0 && envelope.from.id != node {
-            return ignored("it says that another node has sent it");
+            return ignored("sender ID does not match");
         }
         let known = self.tracker.name_of(node).cloned();
         let name = match self.tracker.learn(node, envelope.from.name) {
-            Ok(name) if name.is_empty() => return ignored("its node has no name"),
+            Ok(name) if name.is_empty() => return ignored("sender has no name"),
             Ok(name) => name,
             Err(other) => {
-                let what = format!("its node calls itself '{}', as node {other} does", envelope.from.name);
+                let what = format!("sender name '{}' is in use by node {other}", envelope.from.name);
                 return ignored(&what);
             }
         };
         if known.as_ref() != Some(&name) {
-            self.tell().await?;
+            self.report().await?;
         }
         if !envelope.is_for(self.local.id, &self.local.name) {
             return Ok(());
@@ -414,7 +414,7 @@ impl Engine {
                 let from = ClusterNode { id: node, name };
                 self.deliver(ClusterEvent::Message { from, message }).await
             }
-            Err(error) => ignored(&format!("it is not XML: {error}")),
+            Err(error) => ignored(&format!("invalid XML: {error}")),
         }
     }
 
@@ -426,16 +426,17 @@ impl Engine {
                 self.group.response_is_there();
                 self.group.expect_response();
             }
-            self.tell().await?;
+            self.report().await?;
         }
         Ok(())
     }
 
-    async fn tell(&mut self) -> Result<(), String> {
+    async fn report(&mut self) -> Result<(), String> {
         if self.tracker.is_forming() {
             return Ok(());
         }
-        // The list comes by another connection: a node must not appear under a name from before the reload that let it in.
+        // The node list arrives on another connection. A node that a reload has admitted must not appear under a
+        // stale name.
         if self.map.take_changes().await.map_err(|error| error.to_string())? {
             self.read_list().await?;
         }
@@ -446,12 +447,10 @@ impl Engine {
     }
 
     async fn deliver(&mut self, event: ClusterEvent) -> Result<(), String> {
-        self.events.send(event).await.map_err(|_| "the daemon has left".to_owned())
+        self.events.send(event).await.map_err(|_| "the daemon has left the group".to_owned())
     }
 }
 
-fn misunderstood(service: &str) -> JoinError {
-    JoinError::Corosync {
-        reason: format!("its service '{service}' gave an answer that cannot be understood"),
-    }
+fn invalid_response(service: &str) -> JoinError {
+    JoinError::Corosync { reason: format!("invalid response from service '{service}'") }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemon's side of the engine: what is said goes to its thread, what happens comes from there.
+//! The daemon's handle to the Corosync engine, which exchanges messages and events with the I/O thread.
 
-use super::engine::{self, Order};
+use super::engine::{self, Command};
 use super::envelope::TEXT_BYTES_MAX;
 use crate::{Cluster, ClusterEvent, JoinError, Pending, SendError};
 use std::sync::Arc;
@@ -9,35 +9,35 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// Events that may wait for a busy daemon before the group is no longer read.
+/// The events queued for a busy daemon before the engine stops reading from the group.
 const EVENTS_MAX: usize = 65_536;
-/// Bytes of text that may wait for the ring. A ring that takes so long to form that this is reached has bigger problems.
+/// Limits the bytes queued for sending. Only a ring that fails to form should reach this.
 const WAITING_BYTES_MAX: usize = 512 << 20;
 
-/// Membership in a group by way of Corosync.
+/// Membership in a Corosync process group.
 #[derive(Debug)]
 pub struct Group {
     events: mpsc::Receiver<ClusterEvent>,
-    orders: mpsc::UnboundedSender<Order>,
-    /// Bytes of text that are said and not on their way yet.
+    commands: mpsc::UnboundedSender<Command>,
+    /// Bytes of text that the engine thread has not picked up yet.
     waiting: Arc<AtomicUsize>,
 }
 
 impl Group {
     /// Joins a group. `node` is this node's name if corosync.conf gives it none.
     pub async fn join(node: &str, group: &str) -> Result<Group, JoinError> {
-        let (orders, orders_in) = mpsc::unbounded_channel();
+        let (commands, commands_in) = mpsc::unbounded_channel();
         let (events_out, events) = mpsc::channel(EVENTS_MAX);
         let (joined, is_joined) = oneshot::channel();
         let waiting = Arc::new(AtomicUsize::new(0));
         let (node, group, counter) = (node.to_owned(), group.to_owned(), Arc::clone(&waiting));
         let failed = |error: std::io::Error| JoinError::Corosync {
-            reason: format!("cannot start its thread: {error}"),
+            reason: format!("cannot start the I/O thread: {error}"),
         };
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let run = move || {
             runtime.block_on(async {
-                match engine::Engine::join(&node, &group, orders_in, events_out, counter).await {
+                match engine::Engine::join(&node, &group, commands_in, events_out, counter).await {
                     Ok(engine) => {
                         if joined.send(Ok(())).is_ok() {
                             engine.run().await;
@@ -51,14 +51,14 @@ impl Group {
         };
         std::thread::Builder::new().name("corosync".into()).spawn(run).map_err(failed)?;
         is_joined.await.unwrap_or(Err(JoinError::CorosyncNotThere))?;
-        Ok(Group { events, orders, waiting })
+        Ok(Group { events, commands, waiting })
     }
 }
 
 impl Cluster for Group {
     fn next(&mut self) -> Pending<'_, ClusterEvent> {
         Box::pin(async {
-            let lost = || ClusterEvent::Lost { reason: "Corosync is gone".to_owned() };
+            let lost = || ClusterEvent::Lost { reason: "connection to Corosync lost".to_owned() };
             self.events.recv().await.unwrap_or_else(lost)
         })
     }
@@ -73,12 +73,12 @@ impl Cluster for Group {
             self.waiting.fetch_sub(text.len(), Ordering::Relaxed);
             return Err(SendError::Congested { bytes: waiting });
         }
-        self.orders.send(Order::Say { to: to.map(str::to_owned), text }).map_err(|_| SendError::Lost)
+        self.commands.send(Command::Send { to: to.map(str::to_owned), text }).map_err(|_| SendError::Lost)
     }
 
     fn flush(&mut self) -> Pending<'_, ()> {
         let (done, is_done) = oneshot::channel();
-        let asked = self.orders.send(Order::Flush(done));
+        let asked = self.commands.send(Command::Flush(done));
         Box::pin(async move {
             if asked.is_ok() {
                 let _ = is_done.await;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is there, made of what Corosync tells by two connections that know nothing of each other.
+//! Merges Corosync's CPG and quorum notifications, which arrive on independent connections, into memberships.
 //!
-//! Groups tell which processes and which nodes there are, in the order of messages. Quorum comes by itself. Both name the
-//! ring (the agreement on who is there) that they speak of: what a new ring brings is told when quorum is known in it, so
-//! that no daemon ever takes a minority for the majority it was before. While that is awaited, the group is not read.
+//! CPG reports processes and nodes in message order. Both sources name their ring. A new ring's membership is
+//! withheld until its quorum is known, so that a minority never acts on the previous ring's quorum. The group is
+//! not read in the meantime.
 //!
-//! The wait has no timeout. Corosync reports a ring to groups (`cpg_sync_activate`) before `votequorum` has synchronized, which a
-//! quorum device delays by up to its `sync_timeout`; `votequorum_sync_activate` then always reports quorum. No messages are
-//! delivered in between.
+//! The wait has no timeout. Corosync reports a ring to groups (`cpg_sync_activate`) before `votequorum` has
+//! synchronized, which a quorum device delays by up to its `sync_timeout`; `votequorum_sync_activate` then always
+//! reports quorum. No messages are delivered in between.
 
 use super::names::Names;
 use super::packet::Process;
@@ -21,12 +21,12 @@ pub const NODE_DOWN: u32 = 3;
 /// The reason of a process that has joined together with its node.
 pub const NODE_UP: u32 = 4;
 
-/// What is there at one place in the order of messages.
+/// The membership at one position in the message order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Scene {
+struct Snapshot {
     /// Nodes of the ring.
     nodes: BTreeSet<u32>,
-    /// Processes of the group, by their node.
+    /// The PIDs in the group, by node ID.
     processes: BTreeMap<u32, u32>,
 }
 
@@ -34,16 +34,16 @@ struct Scene {
 #[derive(Clone, Debug)]
 pub struct View {
     local: u32,
-    now: Scene,
-    /// What was and is not told yet.
-    untold: Vec<Scene>,
-    told: Option<(Scene, bool)>,
+    now: Snapshot,
+    /// Snapshots that have not been reported yet.
+    unreported: Vec<Snapshot>,
+    reported: Option<(Snapshot, bool)>,
     /// The ring of the last membership that was reported.
-    told_ring: Option<u64>,
-    /// A ring is new, and what it consists of comes next.
+    reported_ring: Option<u64>,
+    /// Whether the ring has changed, and its node list is still to come.
     ring_is_due: bool,
-    /// Its number grows with each, over restarts and in all parts of a cluster: whoever makes a ring takes the greatest number of
-    /// its members and adds to it, and each member keeps it on disk (Corosync's `totemsrp.c`, `memb_state_commit_token_create`
+    /// The ring number, which increases across restarts and partitions: a new ring's number exceeds those of all
+    /// its members, and each member stores it on disk (Corosync's `totemsrp.c`, `memb_state_commit_token_create`
     /// and `memb_ring_id_store`).
     ring: Option<u64>,
     quorum: Option<(u64, bool)>,
@@ -56,10 +56,10 @@ impl View {
     pub fn new(local: u32) -> View {
         View {
             local,
-            now: Scene::default(),
-            untold: Vec::new(),
-            told: None,
-            told_ring: None,
+            now: Snapshot::default(),
+            unreported: Vec::new(),
+            reported: None,
+            reported_ring: None,
             ring_is_due: true,
             ring: None,
             quorum: None,
@@ -69,7 +69,7 @@ impl View {
         }
     }
 
-    /// Processes came or went.
+    /// Records a change of the group's processes.
     pub fn processes(&mut self, members: &[Process], left: &[Process], joined: &[Process]) {
         for process in left {
             if process.reason == NODE_DOWN {
@@ -83,22 +83,22 @@ impl View {
                 self.ring_is_due = true;
             }
         }
-        // Of two processes of a node, the one that has just come is the one to talk with.
+        // If a node has two processes, the one that has just joined wins.
         self.now.processes =
             members.iter().chain(joined).map(|process| (process.node, process.pid)).collect();
-        self.untold.push(self.now.clone());
+        self.unreported.push(self.now.clone());
     }
 
-    /// A ring is complete.
+    /// Records a new ring.
     pub fn ring(&mut self, ring: u64, nodes: &[u32]) {
         self.now.nodes = nodes.iter().copied().collect();
         self.now.processes.retain(|node, _| nodes.contains(node));
         self.ring = Some(ring);
         self.ring_is_due = false;
-        self.untold.push(self.now.clone());
+        self.unreported.push(self.now.clone());
     }
 
-    /// Quorum is so in this ring.
+    /// Records the quorum of a ring.
     pub fn quorum(&mut self, ring: u64, quorate: bool) {
         self.quorum = Some((ring, quorate));
     }
@@ -114,7 +114,7 @@ impl View {
         self.ring
     }
 
-    /// Nothing more of the group is to be taken in until quorum is known.
+    /// Whether the current ring's quorum is unknown. The group must not be read until it is known.
     pub fn waits_for_quorum(&self) -> bool {
         !self.ring_is_due && self.ring.is_some_and(|ring| self.quorum.is_none_or(|(known, _)| known < ring))
     }
@@ -124,45 +124,51 @@ impl View {
         self.ring_is_due || self.waits_for_quorum()
     }
 
-    /// A name was learnt, or the list of nodes has changed.
-    pub fn retell(&mut self) {
-        self.told = None;
-        self.untold.push(self.now.clone());
+    /// Forces a new report, after a node name or the node list has changed.
+    pub fn force_report(&mut self) {
+        self.reported = None;
+        self.unreported.push(self.now.clone());
     }
 
-    /// What is to be told now, in order.
-    pub fn tell(&mut self, names: &Names) -> Vec<Membership> {
+    /// Returns the memberships that are ready to report, in order.
+    pub fn report(&mut self, names: &Names) -> Vec<Membership> {
         let is_in = self.now.processes.contains_key(&self.local) && self.now.nodes.contains(&self.local);
-        if self.is_forming() || (self.told.is_none() && self.generation == 0 && !is_in) {
+        if self.is_forming() || (self.reported.is_none() && self.generation == 0 && !is_in) {
             return Vec::new();
         }
         let Some((known, quorate)) = self.quorum else { return Vec::new() };
-        // Quorum of a ring that is still to come counts only if it is bad news: with the nodes of the ring before, good news
-        // would be a lie.
+        // A later ring's loss of quorum applies at once. A gain does not, because it is not true of the current
+        // ring's nodes.
         let quorate = quorate && (Some(known) <= self.ring || self.was_quorate);
         self.was_quorate = quorate;
-        let mut scenes = std::mem::take(&mut self.untold);
+        let mut snapshots = std::mem::take(&mut self.unreported);
         if self.generation == 0 {
-            // How it came to be was before our time.
-            scenes.clear();
+            // Changes before the first report are irrelevant.
+            snapshots.clear();
         }
-        scenes.push(self.now.clone());
-        let is_told =
-            |scene: &Scene| self.told.as_ref().is_some_and(|(told, was)| told == scene && *was == quorate);
+        snapshots.push(self.now.clone());
+        let is_reported = |snapshot: &Snapshot| {
+            self.reported.as_ref().is_some_and(|(reported, was)| reported == snapshot && *was == quorate)
+        };
         // Every ring is reported, even with the same nodes: that ends the time in which quorum is unknown.
-        if std::mem::replace(&mut self.told_ring, self.ring) != self.ring && scenes.iter().all(is_told) {
-            self.told = None;
+        if std::mem::replace(&mut self.reported_ring, self.ring) != self.ring
+            && snapshots.iter().all(is_reported)
+        {
+            self.reported = None;
         }
         let mut memberships = Vec::new();
-        for scene in scenes {
-            if self.told.as_ref() == Some(&(scene.clone(), quorate)) {
+        for snapshot in snapshots {
+            if self.reported.as_ref() == Some(&(snapshot.clone(), quorate)) {
                 continue;
             }
             self.generation += 1;
             let member = |(id, name): (u32, &Arc<str>)| {
                 let node = messages::core::ClusterNode { id, name: Arc::clone(name) };
-                let member =
-                    self.sightings.note(node, scene.nodes.contains(&id), scene.processes.get(&id).copied());
+                let member = self.sightings.note(
+                    node,
+                    snapshot.nodes.contains(&id),
+                    snapshot.processes.get(&id).copied(),
+                );
                 Member { votes: names.votes(id), ..member }
             };
             let nodes = names.iter().map(member).collect();
@@ -172,7 +178,7 @@ impl View {
                 quorate,
                 nodes,
             });
-            self.told = Some((scene, quorate));
+            self.reported = Some((snapshot, quorate));
         }
         memberships
     }
@@ -200,7 +206,7 @@ mod tests {
     }
 
     /// `+a ~b -c ?d q`: a peer, a member, a lost one, one never seen; quorate.
-    fn told(view: &mut View) -> Vec<String> {
+    fn reported(view: &mut View) -> Vec<String> {
         let words = |membership: Membership| {
             let mut words: Vec<String> = membership
                 .nodes
@@ -223,17 +229,17 @@ mod tests {
             words.extend(membership.quorate.then(|| "q".to_owned()));
             words.join(" ")
         };
-        view.tell(&names()).into_iter().map(words).collect()
+        view.report(&names()).into_iter().map(words).collect()
     }
 
     fn joined() -> View {
         let mut view = View::new(1);
         view.processes(&[process(1, 0), process(2, 0)], &[], &[process(1, JOIN)]);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(8, &[1, 2]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(8, true);
-        assert_eq!(told(&mut view), ["+a +b ?c q"]);
+        assert_eq!(reported(&mut view), ["+a +b ?c q"]);
         view
     }
 
@@ -241,12 +247,12 @@ mod tests {
     fn a_minority_is_never_told_that_it_has_quorum() {
         let mut view = joined();
         view.processes(&[process(1, 0)], &[process(2, NODE_DOWN)], &[]);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(12, &[1]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(12, false);
-        assert_eq!(told(&mut view), ["+a -b ?c"]);
-        assert!(told(&mut view).is_empty());
+        assert_eq!(reported(&mut view), ["+a -b ?c"]);
+        assert!(reported(&mut view).is_empty());
     }
 
     #[test]
@@ -256,16 +262,16 @@ mod tests {
         assert!(!view.waits_for_quorum());
         view.processes(&[process(1, 0)], &[process(2, NODE_DOWN)], &[]);
         view.ring(12, &[1]);
-        assert_eq!(told(&mut view), ["+a -b ?c"]);
+        assert_eq!(reported(&mut view), ["+a -b ?c"]);
         view.quorum(16, true);
-        assert!(told(&mut view).is_empty());
+        assert!(reported(&mut view).is_empty());
         view.ring(16, &[1, 3]);
-        assert_eq!(told(&mut view), ["+a -b ~c q"]);
+        assert_eq!(reported(&mut view), ["+a -b ~c q"]);
         view.ring(20, &[1, 3]);
-        assert!(view.waits_for_quorum() && told(&mut view).is_empty());
+        assert!(view.waits_for_quorum() && reported(&mut view).is_empty());
         view.quorum(20, true);
-        assert_eq!(told(&mut view), ["+a -b ~c q"], "a ring with the same nodes is reported too");
-        assert!(told(&mut view).is_empty());
+        assert_eq!(reported(&mut view), ["+a -b ~c q"], "a ring with the same nodes is reported too");
+        assert!(reported(&mut view).is_empty());
     }
 
     #[test]
@@ -275,16 +281,16 @@ mod tests {
         view.processes(&[process(1, 0), process(2, 0)], &[], &[process(2, NODE_UP)]);
         view.ring(12, &[1, 2]);
         view.quorum(12, true);
-        assert_eq!(told(&mut view), ["+a -b ?c q", "+a +b2 ?c q"]);
+        assert_eq!(reported(&mut view), ["+a -b ?c q", "+a +b2 ?c q"]);
     }
 
     #[test]
     fn a_process_comes_and_goes_without_a_new_ring() {
         let mut view = joined();
         view.processes(&[process(1, 0)], &[process(2, LEAVE)], &[]);
-        assert_eq!(told(&mut view), ["+a ~b ?c q"]);
+        assert_eq!(reported(&mut view), ["+a ~b ?c q"]);
         let successor = Process { pid: 99, ..process(2, JOIN) };
         view.processes(&[process(1, 0), successor], &[], &[successor]);
-        assert_eq!(told(&mut view), ["+a +b2 ?c q"]);
+        assert_eq!(reported(&mut view), ["+a +b2 ?c q"]);
     }
 }

@@ -14,10 +14,10 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// How long the hub may take to let us in.
+/// The timeout for connecting to the hub and joining.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Membership in a group by way of a hub.
+/// Membership in a group through a hub.
 #[derive(Debug)]
 pub struct Link {
     reader: FrameReader,
@@ -37,13 +37,13 @@ enum Outgoing {
 impl Link {
     /// Joins a group as a node of this name, which the hub must know.
     pub async fn join(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
-        match tokio::time::timeout(JOIN_TIMEOUT, Link::join_patiently(path, node, group)).await {
+        match tokio::time::timeout(JOIN_TIMEOUT, Link::join_without_timeout(path, node, group)).await {
             Ok(result) => result,
             Err(_elapsed) => Err(JoinError::Timeout { path: path.to_owned() }),
         }
     }
 
-    async fn join_patiently(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
+    async fn join_without_timeout(path: &Path, node: &str, group: &str) -> Result<Link, JoinError> {
         let unreachable = |source| JoinError::Unreachable { path: path.to_owned(), source };
         let mut stream = UnixStream::connect(path).await.map_err(unreachable)?;
         let uid = stream.peer_cred().map_err(unreachable)?.uid();
@@ -87,12 +87,12 @@ impl Link {
                 Ok(Some(Frame::Message { from, text })) => match xml::parse(&text) {
                     Ok(message) => return ClusterEvent::Message { from, message },
                     Err(error) => {
-                        tracing::warn!("Ignored a cluster message of {} that is not XML: {error}", from.name);
+                        tracing::warn!("Ignoring cluster message from {}: invalid XML: {error}", from.name);
                         continue;
                     }
                 },
-                Ok(Some(_)) => "the hub said something unexpected".to_owned(),
-                Ok(None) => "the hub hung up".to_owned(),
+                Ok(Some(_)) => "the hub sent an unexpected message".to_owned(),
+                Ok(None) => "the hub closed the connection".to_owned(),
                 Err(error) => error.to_string(),
             };
             self.lost = Some(reason.clone());
@@ -111,7 +111,7 @@ impl Cluster for Link {
         if text.len() > TEXT_BYTES_MAX {
             return Err(SendError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
         }
-        let frame = Frame::Say { to: to.map(str::to_owned), text };
+        let frame = Frame::Send { to: to.map(str::to_owned), text };
         self.outgoing.send(Outgoing::Bytes(frame.to_bytes())).map_err(|_| SendError::Lost)
     }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One client, as long as it is connected: its requests in, responses and events out, each with a queue and a limit.
+//! The task that serves one client, with bounded queues for its requests, responses and events.
 
 use super::{ServerEvent, Shared};
 use crate::Dialect;
@@ -22,36 +22,28 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use xml::Element;
 
-/// The largest request we take, in bytes of text.
+/// The maximum size of a request's payload.
 const REQUEST_BYTES_MAX: usize = 64 << 20;
-/// Bytes that requests which are not complete yet may hold, of all clients together.
+/// Limits the memory held by incomplete requests, across all clients.
 const ASSEMBLING_BYTES_MAX: usize = 256 << 20;
-/// Responses a client may leave unread before no more is read from it.
+/// The number of queued responses at which the server stops reading from a client.
 const RESPONSES_MAX: usize = 1000;
-/// A client with too many events waiting is hung up on if it has taken none for this long.
-const EVICTION_PATIENCE: Duration = Duration::from_secs(1);
-/// And at this many times the limit in any case.
+/// A client over the event backlog limit is evicted if it has read no event for this long.
+const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
+/// A client is always evicted at this multiple of the backlog limit.
 const EVICTION_FACTOR: usize = 20;
 
-/// How long a client that is hung up on may take to listen to the last words.
-const FINISH_PATIENCE: Duration = Duration::from_secs(5);
+/// The time that a client has to read its queued messages when the server closes the connection.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a connection is told to do.
+/// A request from the daemon to a connection's task.
 #[derive(Debug)]
 pub enum Command {
-    /// Answer a request.
-    Respond {
-        /// Its number.
-        request: i32,
-        /// With what.
-        message: Element,
-    },
-    /// Say something on our own.
-    Event {
-        /// What.
-        message: Element,
-    },
-    /// Hang up after what was said before.
+    /// Send the response to a request.
+    Respond { request: i32, message: Element },
+    /// Send an event.
+    Event { message: Element },
+    /// Close the connection after flushing its queues.
     Finish,
 }
 
@@ -66,11 +58,11 @@ pub struct Channels {
     pub client_responses: String,
     /// The name of the socket that events go to.
     pub client_events: String,
-    /// Whose datagrams are taken.
+    /// The only user whose datagrams are accepted.
     pub client_uid: u32,
 }
 
-/// Messages on their way out by one socket. Only the first is in bytes, the others are shared trees.
+/// The send queue of one socket. Only the first message is serialized; the others stay shared trees.
 #[derive(Debug, Default)]
 struct Queue {
     messages: VecDeque<(i32, Element)>,
@@ -86,7 +78,7 @@ impl Queue {
         self.messages.len()
     }
 
-    /// Sends as much as the client takes now; says whether it took any.
+    /// Sends until the socket would block. Returns whether anything was sent.
     fn flush(&mut self, socket: &UnixDatagram, dialect: Dialect, flags: u32) -> io::Result<bool> {
         let mut any = false;
         loop {
@@ -103,7 +95,7 @@ impl Queue {
                 Ok(datagrams) => self.datagrams = datagrams.into(),
                 Err(error) => {
                     tracing::error!("Could not send a message to a client: {error}");
-                    // Somebody waits: better an answer that says so than none.
+                    // The client is waiting, so send an error instead of nothing.
                     let ack = ack("ipc", ExitCode::PROTOCOL);
                     let refusal = frame::encode(dialect, number, flags, &ack, MESSAGE_SIZE as usize);
                     self.datagrams = refusal.unwrap_or_default().into();
@@ -113,21 +105,20 @@ impl Queue {
     }
 }
 
-/// Why a connection ends.
+/// The reason for closing a connection.
 enum End {
-    /// The client hung up.
+    /// The client disconnected.
     HungUp,
-    /// We were told to.
+    /// The daemon requested the close.
     Finished,
-    /// It does not take its events.
+    /// The client's event backlog grew too large.
     Evicted,
-    /// It does not keep to the protocol.
+    /// The client violated the protocol.
     Protocol(FrameError),
-    /// The system says so.
     Io(io::Error),
 }
 
-/// One client.
+/// The server side of a client connection.
 #[derive(Debug)]
 pub struct Connection {
     shared: Arc<Shared>,
@@ -137,7 +128,8 @@ pub struct Connection {
     commands: mpsc::UnboundedReceiver<Command>,
     assembler: Assembler,
     held_bytes: usize,
-    /// How the client frames; known with its first request. Nothing can be sent before: its sockets may not be there.
+    /// The client's framing, known from its first request. Nothing can be sent earlier, because its sockets may not
+    /// exist yet.
     dialect: Option<Dialect>,
     responses: Queue,
     events: Queue,
@@ -145,12 +137,12 @@ pub struct Connection {
     events_moved: Instant,
     finishing: bool,
     finish_at: Instant,
-    /// The client is gone; what it said before is still to be heard.
+    /// Whether the client has disconnected. Its pending requests must still be delivered.
     hung_up: bool,
 }
 
 impl Connection {
-    /// A connection that has shaken hands.
+    /// Wraps a connection whose handshake is complete.
     pub fn new(
         shared: Arc<Shared>,
         client: ClientId,
@@ -177,33 +169,33 @@ impl Connection {
         }
     }
 
-    /// Serves it to its end, and tells of that.
+    /// Serves the client until the connection closes, then reports [`ServerEvent::Gone`].
     pub async fn run(mut self) {
         let client = self.client;
         match self.serve().await {
             End::HungUp | End::Finished => {}
             End::Evicted => {
-                tracing::warn!("Hung up on client {}: it left {} events waiting", client.0, self.events.len())
+                tracing::warn!("Evicting client {}: backlog of {} unread events", client.0, self.events.len())
             }
-            End::Protocol(error) => tracing::warn!("Hung up on client {}: {error}", client.0),
-            End::Io(error) => tracing::debug!("Client {} is gone: {error}", client.0),
+            End::Protocol(error) => tracing::warn!("Disconnecting client {}: {error}", client.0),
+            End::Io(error) => tracing::debug!("Lost connection to client {}: {error}", client.0),
         }
         let shared = Arc::clone(&self.shared);
         drop(self);
         shared.lock().remove(&client);
         // The daemon may be gone already.
-        let _ = shared.happenings.send(ServerEvent::Gone { client }).await;
+        let _ = shared.server_events.send(ServerEvent::Gone { client }).await;
     }
 
     async fn serve(&mut self) -> End {
-        let happenings = self.shared.happenings.clone();
-        let mut spoken: Option<ServerEvent> = None;
+        let server_events = self.shared.server_events.clone();
+        let mut pending: Option<ServerEvent> = None;
         loop {
             if self.hung_up {
-                return self.hear_last_words(&happenings, spoken).await;
+                return self.drain_requests(&server_events, pending).await;
             }
             if let Err(error) = self.flush() {
-                tracing::debug!("Client {} takes nothing any more: {error}", self.client.0);
+                tracing::debug!("Cannot send to client {}: {error}", self.client.0);
                 self.hung_up = true;
                 continue;
             }
@@ -213,13 +205,13 @@ impl Connection {
             {
                 return End::Finished;
             }
-            let may_read = spoken.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing;
+            let may_read = pending.is_none() && self.responses.len() < RESPONSES_MAX && !self.finishing;
             let may_send = self.dialect.is_some();
             tokio::select! {
                 biased;
                 () = hang_up(&self.stream) => self.hung_up = true,
                 command = self.commands.recv() => match command {
-                    Some(command) => if let Some(end) = self.obey(command) { return end },
+                    Some(command) => if let Some(end) = self.execute(command) { return end },
                         None => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
@@ -229,18 +221,18 @@ impl Connection {
                 ready = self.channels.events.writable(), if may_send && !self.events.is_empty() => {
                     if let Err(error) = ready { return End::Io(error) }
                 }
-                permit = happenings.reserve(), if spoken.is_some() => match (permit, spoken.take()) {
+                permit = server_events.reserve(), if pending.is_some() => match (permit, pending.take()) {
                     (Ok(permit), Some(event)) => permit.send(event),
-                    // The daemon ends: it still has the last word.
+                    // The daemon is exiting, but its queued messages are still sent.
                     _ => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
                 datagram = receive(&self.channels.requests), if may_read => match datagram {
                     Ok(datagram) if datagram.uid != Some(self.channels.client_uid) => {
-                        tracing::warn!("Ignored a message to client {}'s socket by another user", self.client.0);
+                        tracing::warn!("Ignoring a message from another user on client {}'s socket", self.client.0);
                     }
                     Ok(datagram) => match self.take(&datagram.bytes) {
-                        Ok(event) => spoken = event,
+                        Ok(event) => pending = event,
                         Err(end) => return end,
                     },
                     Err(error) => return End::Io(error),
@@ -249,22 +241,22 @@ impl Connection {
         }
     }
 
-    /// Tells what the client has said before it hung up.
-    async fn hear_last_words(
+    /// Delivers the requests that the client sent before it disconnected.
+    async fn drain_requests(
         &mut self,
-        happenings: &mpsc::Sender<ServerEvent>,
-        mut spoken: Option<ServerEvent>,
+        server_events: &mpsc::Sender<ServerEvent>,
+        mut pending: Option<ServerEvent>,
     ) -> End {
         loop {
-            if let Some(event) = spoken.take()
-                && happenings.send(event).await.is_err()
+            if let Some(event) = pending.take()
+                && server_events.send(event).await.is_err()
             {
                 return End::HungUp;
             }
             match receive_now(self.channels.requests.as_raw_fd()) {
                 Ok(datagram) if datagram.uid == Some(self.channels.client_uid) => {
                     match self.take(&datagram.bytes) {
-                        Ok(event) => spoken = event,
+                        Ok(event) => pending = event,
                         Err(end) => return end,
                     }
                 }
@@ -274,15 +266,15 @@ impl Connection {
         }
     }
 
-    /// Ends when all is said; or, for one who does not listen, soon.
+    /// Closes the connection once the queues are flushed, or after [`FLUSH_TIMEOUT`].
     fn finish(&mut self) {
         if !self.finishing {
             self.finishing = true;
-            self.finish_at = Instant::now() + FINISH_PATIENCE;
+            self.finish_at = Instant::now() + FLUSH_TIMEOUT;
         }
     }
 
-    fn obey(&mut self, command: Command) -> Option<End> {
+    fn execute(&mut self, command: Command) -> Option<End> {
         match command {
             Command::Respond { request, message } => self.responses.messages.push_back((request, message)),
             Command::Event { message } => {
@@ -292,7 +284,7 @@ impl Connection {
                 self.events.messages.push_back((self.next_event, message));
                 self.next_event = self.next_event.checked_add(1).unwrap_or(1);
                 let limit = self.shared.options.backlog_max;
-                let stuck = self.events_moved.elapsed() > EVICTION_PATIENCE;
+                let stuck = self.events_moved.elapsed() > EVICTION_TIMEOUT;
                 if self.events.len() > limit && (stuck || self.events.len() > limit * EVICTION_FACTOR) {
                     return Some(End::Evicted);
                 }
@@ -322,8 +314,8 @@ impl Connection {
         }
         let Some(Received { dialect, id, flags, message }) = received else { return Ok(None) };
         if self.dialect.is_none() && !self.hung_up {
-            // Its sockets may be gone already; its hang-up follows then.
-            self.hung_up |= self.meet().is_err();
+            // The client's sockets may be gone already, in which case it is disconnecting.
+            self.hung_up |= self.connect_to_client().is_err();
         }
         self.dialect = Some(dialect);
         let wants_response = flags & WANTS_RESPONSE != 0;
@@ -332,7 +324,7 @@ impl Connection {
                 Ok(Some(ServerEvent::Message { client: self.client, request: id, wants_response, message }))
             }
             Err(error) => {
-                tracing::warn!("Refused a message of client {}: {error}", self.client.0);
+                tracing::warn!("Rejecting a message from client {}: {error}", self.client.0);
                 if wants_response {
                     self.responses.messages.push_back((id, ack("ipc", ExitCode::PROTOCOL)));
                 }
@@ -341,8 +333,9 @@ impl Connection {
         }
     }
 
-    /// Connects our sockets to the client's. It has said something, so it has bound them; a stranger cannot have.
-    fn meet(&self) -> io::Result<()> {
+    /// Connects the server's sockets to the client's. The client bound them before its first request, so no other
+    /// user can hold the names.
+    fn connect_to_client(&self) -> io::Result<()> {
         use std::os::fd::AsFd;
         let connect = |socket: &UnixDatagram, name: &str| {
             let socket = std::os::unix::net::UnixDatagram::from(socket.as_fd().try_clone_to_owned()?);
@@ -352,7 +345,7 @@ impl Connection {
         connect(&self.channels.events, &self.channels.client_events)
     }
 
-    /// Accounts for what is held of an incomplete message.
+    /// Updates the shared count of bytes held by incomplete requests.
     fn hold(&mut self, bytes: usize) {
         self.shared.assembling.fetch_add(bytes, Ordering::Relaxed);
         self.shared.assembling.fetch_sub(self.held_bytes, Ordering::Relaxed);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The socket at which a server is called upon. If it is a file, one that nobody listens on any more makes room for it, and it
-//! is gone when its server is.
+//! A server's listening sockets. A socket file replaces a stale one, and is removed when the server stops.
 
 use crate::address::address;
 use crate::sockets::file;
@@ -12,16 +11,16 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
 
-/// The file of a socket. Removed when dropped, unless another server has taken its place.
+/// A socket file. Removed on drop, unless another server has replaced it.
 #[derive(Debug)]
-pub struct Entrance {
+pub struct SocketFile {
     path: PathBuf,
-    /// Its device and number.
+    /// The device and inode numbers.
     identity: (u64, u64),
 }
 
-/// Listens on a name: on an abstract one, or by a file in each folder where that is allowed.
-pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Option<Entrance>)>> {
+/// Listens on a socket file in each writable directory, or on an abstract socket if `folders` is empty.
+pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Option<SocketFile>)>> {
     if folders.is_empty() {
         return Ok(vec![(UnixListener::bind_addr(&address(name)?)?, None)]);
     }
@@ -29,8 +28,8 @@ pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Op
     let mut refusal = None;
     for folder in folders {
         match open_file(name, folder) {
-            Ok((listener, entrance)) => opened.push((listener, Some(entrance))),
-            // Daemons that are not root's may not write everywhere; clients look in all folders.
+            Ok((listener, socket_file)) => opened.push((listener, Some(socket_file))),
+            // Non-root daemons cannot write to every directory; clients search all of them.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => refusal = Some(error),
             Err(error) => return Err(error),
         }
@@ -41,20 +40,20 @@ pub fn open(name: &str, folders: &[PathBuf]) -> io::Result<Vec<(UnixListener, Op
     }
 }
 
-fn open_file(name: &str, folder: &Path) -> io::Result<(UnixListener, Entrance)> {
+fn open_file(name: &str, folder: &Path) -> io::Result<(UnixListener, SocketFile)> {
     let path = file(name, folder).ok_or(io::ErrorKind::InvalidInput)?;
-    make_room(&path)?;
+    remove_stale(&path)?;
     let listener = UnixListener::bind(&path)?;
     let identity = identity(&path)?;
-    let entrance = Entrance { path, identity };
-    // Everybody may call; who is let in is decided by who it is.
-    fs::set_permissions(&entrance.path, Permissions::from_mode(0o777))?;
-    Ok((listener, entrance))
+    let socket_file = SocketFile { path, identity };
+    // Any user may connect; the handshake checks credentials.
+    fs::set_permissions(&socket_file.path, Permissions::from_mode(0o777))?;
+    Ok((listener, socket_file))
 }
 
-/// Removes a socket that nobody listens on. (Libqb removes any, so that a daemon that is started twice takes the clients of the
-/// first one; with abstract names it cannot do so, and here neither can we.)
-fn make_room(path: &Path) -> io::Result<()> {
+/// Removes a stale socket file. libqb also removes a live one, which lets a second daemon take over the name; this
+/// fails instead, as with abstract sockets.
+fn remove_stale(path: &Path) -> io::Result<()> {
     match fs::symlink_metadata(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(error),
@@ -70,7 +69,7 @@ fn make_room(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether somebody listens. Does not wait for one who is too busy to answer.
+/// Whether a server is listening. Does not block on a full backlog.
 fn is_served(path: &Path) -> io::Result<bool> {
     let flags = SockFlag::SOCK_NONBLOCK | SockFlag::SOCK_CLOEXEC;
     let caller = socket(AddressFamily::Unix, SockType::Stream, flags, None)?;
@@ -86,7 +85,7 @@ fn identity(path: &Path) -> io::Result<(u64, u64)> {
     Ok((about.dev(), about.ino()))
 }
 
-impl Drop for Entrance {
+impl Drop for SocketFile {
     fn drop(&mut self) {
         if identity(&self.path).is_ok_and(|found| found == self.identity) {
             let _ = fs::remove_file(&self.path);
@@ -102,16 +101,16 @@ mod tests {
     fn a_file_is_there_as_long_as_its_server_and_a_left_one_is_replaced() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("cib_rw");
-        let (listener, entrance) = open_file("cib_rw", place.path()).unwrap();
+        let (listener, socket_file) = open_file("cib_rw", place.path()).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o777);
         let again = open("cib_rw", &[place.path().to_owned()]).unwrap_err();
         assert_eq!(again.kind(), io::ErrorKind::AddrInUse);
-        // Killed, it leaves its file.
+        // A killed server leaves its file.
         drop(listener);
-        std::mem::forget(entrance);
+        std::mem::forget(socket_file);
         assert!(path.exists());
-        let (_listener, entrance) = open_file("cib_rw", place.path()).unwrap();
-        drop(entrance);
+        let (_listener, socket_file) = open_file("cib_rw", place.path()).unwrap();
+        drop(socket_file);
         assert!(!path.exists());
     }
 
@@ -119,11 +118,11 @@ mod tests {
     fn the_file_of_another_server_or_of_no_server_is_left_alone() {
         let place = tempfile::tempdir().unwrap();
         let path = place.path().join("cib_rw");
-        let (_first, entrance) = open_file("cib_rw", place.path()).unwrap();
+        let (_first, socket_file) = open_file("cib_rw", place.path()).unwrap();
         // As libqb does when it is started a second time.
         fs::rename(&path, place.path().join("old")).unwrap();
         let second = UnixListener::bind(&path).unwrap();
-        drop(entrance);
+        drop(socket_file);
         assert!(path.exists());
         drop(second);
         fs::remove_file(&path).unwrap();
