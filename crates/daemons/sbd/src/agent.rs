@@ -64,7 +64,7 @@ impl Agent {
         };
         if agent.disks.is_empty() && !matches!(agent.action.as_str(), "metadata" | "meta-data") {
             return Err(
-                "which disks? Expected parameter 'devices', or SBD_DEVICE in /etc/default/sbd".to_owned()
+                "no device given: set parameter 'devices', or SBD_DEVICE in /etc/default/sbd".to_owned()
             );
         }
         Ok(agent)
@@ -81,7 +81,7 @@ impl Agent {
                 let own: Vec<&Slot> =
                     slots.iter().filter(|(name, _)| name.eq_ignore_ascii_case(node)).collect();
                 if own.is_empty() {
-                    return Err(format!("{node} has no slot: SBD has not watched there yet"));
+                    return Err(format!("{node} has no slot: SBD has not run on that node yet"));
                 }
                 // Who comes back clears it.
                 let ends =
@@ -101,13 +101,13 @@ impl Agent {
                 Ok(ExitCode::OK)
             }
             other => Err(format!(
-                "'{other}' is no action (expected off, reboot, on, status, monitor, list or metadata)"
+                "unknown action '{other}' (expected off, reboot, on, status, monitor, list or metadata)"
             )),
         }
     }
 
     fn node(&self) -> Result<&str, String> {
-        self.node.as_deref().ok_or_else(|| "which node? Expected parameter 'plug'".to_owned())
+        self.node.as_deref().ok_or_else(|| "no target node given: set parameter 'plug'".to_owned())
     }
 
     fn tell(&self, word: Word) -> Result<ExitCode, String> {
@@ -158,26 +158,27 @@ fn print(text: &str) {
 }
 
 const METADATA: &str = r#"<?xml version="1.0"?>
-<resource-agent name="fence_disks" shortdesc="Fences nodes by disks that all share (SBD)">
+<resource-agent name="fence_disks" shortdesc="Fence agent for shared disks (SBD)">
 <longdesc>
-Writes into a node's slot on each disk that it is to restart or to power off, and waits until it has, or its watchdog has seen to it.
-More than half of the disks have to take that. SBD has to run on every node. fencing-timeout has to be longer than the disks' msgwait.
+Writes a reset or power-off message to the target's slot on each disk, and waits for msgwait, by which time
+the target has acted on it or its watchdog has fired. The write must succeed on a majority of the disks.
+SBD must run on every node, and fencing-timeout must be longer than the disks' msgwait.
 </longdesc>
 <parameters>
 <parameter name="action" required="1">
 <getopt mixed="--action=[action]"/>
 <content type="string" default="reboot"/>
-<shortdesc lang="en">What to do</shortdesc>
+<shortdesc lang="en">Fencing action</shortdesc>
 </parameter>
 <parameter name="devices" required="0">
 <getopt mixed="--devices=[devices]"/>
 <content type="string"/>
-<shortdesc lang="en">The disks, separated by commas; else SBD_DEVICE of /etc/default/sbd</shortdesc>
+<shortdesc lang="en">Comma-separated disks (default: SBD_DEVICE in /etc/default/sbd)</shortdesc>
 </parameter>
 <parameter name="plug" required="1">
 <getopt mixed="--plug=[node]"/>
 <content type="string"/>
-<shortdesc lang="en">The node</shortdesc>
+<shortdesc lang="en">Name of the target node</shortdesc>
 </parameter>
 </parameters>
 <actions>

@@ -18,7 +18,7 @@ pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
         line.arguments.get(place).cloned().ok_or_else(missing)
     };
     let node = || {
-        let name = argument(0, "the name of a node")?;
+        let name = argument(0, "a node name")?;
         Ok::<String, Problem>(if name == "LOCAL" { context.node.clone() } else { name })
     };
     Ok(Some(match line.command.as_deref().unwrap_or_default() {
@@ -28,7 +28,7 @@ pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
         "allocate" => Task::Allocate(node()?),
         "ping" => Task::Ping(node()?),
         "message" => {
-            const WORDS: &str = "a word: reset, off, crashdump, exit, test or clear";
+            const WORDS: &str = "a message type: reset, off, crashdump, exit, test or clear";
             let word = argument(1, WORDS)?;
             let known = Word::parse(&word).ok_or_else(|| format!("message: '{word}' is not {WORDS}"))?;
             Task::Message(node()?, known)
@@ -41,11 +41,11 @@ pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
 pub fn run(context: &Context, task: &Task) -> Result<(), Problem> {
     let disks = &context.settings.disks;
     if disks.is_empty() {
-        return Err("which disk? Expected option -d, or SBD_DEVICE in /etc/default/sbd".to_owned());
+        return Err("no device given: use option -d, or set SBD_DEVICE in /etc/default/sbd".to_owned());
     }
     match task {
         Task::Create if !context.settings.disks_are_asked_for => {
-            Err("create: expected option -d: what is on a disk is lost, so it has to be named".to_owned())
+            Err("create: option -d is required, because the device will be overwritten".to_owned())
         }
         Task::Create | Task::Allocate(_) => one_after_the_other(context, task),
         Task::Dump | Task::List => show(context, task),
@@ -77,7 +77,7 @@ fn one_after_the_other(context: &Context, task: &Task) -> Result<(), Problem> {
         }
         if !on_one(context, disk) {
             return Err(match task {
-                Task::Allocate(name) => format!("{name} has no slot on {path}"),
+                Task::Allocate(name) => format!("cannot allocate a slot for {name} on {path}"),
                 _ => format!("Failed to init device {path}"),
             });
         }
@@ -111,7 +111,7 @@ fn show(context: &Context, task: &Task) -> Result<(), Problem> {
             failed.push(path.as_str());
         }
     }
-    if failed.is_empty() { Ok(()) } else { Err(format!("could not be read: {}", failed.join(", "))) }
+    if failed.is_empty() { Ok(()) } else { Err(format!("cannot read {}", failed.join(", "))) }
 }
 
 /// All at once; more than half of them are enough. A node that watches the others would not die of the smaller half.
@@ -125,5 +125,5 @@ fn most(context: &Context) -> Result<(), Problem> {
     if good > disks.len() / 2 {
         return Ok(());
     }
-    Err(format!("done on {good} of {} disks: expected more than half", disks.len()))
+    Err(format!("succeeded on {good} of {} disks: expected more than half", disks.len()))
 }

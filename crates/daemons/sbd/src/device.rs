@@ -30,7 +30,7 @@ pub enum DiskError {
         source: io::Error,
     },
     /// It is no disk.
-    #[error("{} is no disk: expected a block device, such as /dev/disk/by-id/...", .0.display())]
+    #[error("{} is not a usable disk: expected a block device, such as /dev/disk/by-id/...", .0.display())]
     Kind(PathBuf),
     /// There is no room on it.
     #[error("{path} has {found} bytes, expected {needed} at least", path = .path.display())]
@@ -53,7 +53,7 @@ pub enum DiskError {
         source: io::Error,
     },
     /// What was written is not what is read.
-    #[error("{path}, sector {sector}: what was written is not there", path = .path.display())]
+    #[error("{path}, sector {sector}: write verification failed", path = .path.display())]
     Verify {
         /// Which disk.
         path: PathBuf,

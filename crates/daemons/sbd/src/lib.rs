@@ -189,9 +189,9 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
         Some("test-watchdog") => test_watchdog::test(&context),
         Some(other) => match command::task(&context)? {
             Some(task) => command::run(&context, &task),
-            None => Err(format!("'{other}' is no command ('sbd -h' lists all)")),
+            None => Err(format!("unknown command '{other}' (see 'sbd -h')")),
         },
-        None => Err("what to do? Expected a command ('sbd -h' lists all)".to_owned()),
+        None => Err("no command given (see 'sbd -h')".to_owned()),
     }
 }
 

@@ -61,16 +61,12 @@ impl Machine {
             0 => {}
             1 => fate = Fate::Crashdump,
             2 => {
-                self.log.write(
-                    "sbd",
-                    Level::Warning,
-                    "Debug mode: stopping to watch instead of ending the machine",
-                );
+                self.log.write("sbd", Level::Warning, "Debug mode: exiting instead of self-fencing");
                 watchdog.into_iter().for_each(Watchdog::disarm);
                 std::process::exit(0);
             }
             _ => {
-                self.log.write("sbd", Level::Warning, "Debug mode: the machine ends in 10s");
+                self.log.write("sbd", Level::Warning, "Debug mode: self-fencing in 10s");
                 std::thread::sleep(Duration::from_secs(10));
             }
         }
@@ -79,7 +75,7 @@ impl Machine {
             Fate::Crashdump => ("c", "crashdump"),
             Fate::Reset | Fate::Timeout => ("b", "reboot"),
         };
-        self.log.write("sbd", Level::Critical, &format!("Ending this machine: {word}"));
+        self.log.write("sbd", Level::Critical, &format!("Self-fencing this node: {word}"));
         if flushes {
             self.flush();
         }
@@ -143,7 +139,7 @@ pub fn be_first(settings: &Settings, log: &Log) {
         log.write("sbd", Level::Warning, &format!("Cannot set {step}: {error}"));
     }
     if let Err(error) = mlockall(MlockAllFlags::MCL_CURRENT | MlockAllFlags::MCL_FUTURE) {
-        log.write("sbd", Level::Warning, &format!("Cannot stay in memory: {}", error.desc()));
+        log.write("sbd", Level::Warning, &format!("Cannot lock process memory: {}", error.desc()));
     }
 }
 

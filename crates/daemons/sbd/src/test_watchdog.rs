@@ -39,11 +39,11 @@ pub fn test(context: &Context) -> Result<(), String> {
     let found = if settings.watchdog_is_chosen { Vec::new() } else { watchdog::find() };
     if found.len() > 1 {
         query();
-        return Err("there are several watchdogs: option -w says which to test".to_owned());
+        return Err("found several watchdog devices: select one with option -w".to_owned());
     }
     if io::stdin().is_terminal() {
         print!(
-            "WARNING: a good watchdog resets this machine now, without stopping anything first.\n\nProceed? [NO/Proceed] "
+            "WARNING: a working watchdog resets this machine now, without a clean shutdown.\n\nProceed? [NO/Proceed] "
         );
         let _ = io::stdout().flush();
         let mut answer = String::new();
@@ -54,7 +54,7 @@ pub fn test(context: &Context) -> Result<(), String> {
     }
     let seconds = settings.timeouts.watchdog;
     let watchdog = Watchdog::arm(Path::new(path), Some(seconds))?;
-    println!("{path} is armed: this machine is to be reset in {seconds}s.");
+    println!("{path} is armed: this machine should reset in {seconds}s.");
     for left in (1..=seconds).rev() {
         println!("Reset countdown ... {left} seconds");
         std::thread::sleep(Duration::from_secs(1));

@@ -22,14 +22,14 @@ impl Watchdog {
             let problem = match told {
                 // Some count in steps of their own. Others wait twice as long before they take this node for dead.
                 Ok(taken) if taken <= seconds + seconds / 2 => None,
-                Ok(taken) => Some(format!("takes {taken}s")),
+                Ok(taken) => Some(format!("the driver chose {taken}s")),
                 Err(error) => Some(error.to_string()),
             };
             if let Some(problem) = problem {
                 watchdog.disarm();
                 return Err(format!(
-                    "Cannot tell watchdog {} to wait {seconds}s: {problem} (choose another time or watchdog; if you know how \
-                     long it waits, option -T leaves that as it is)",
+                    "Cannot set the timeout of watchdog {} to {seconds}s: {problem} (choose another \
+                     timeout or device; if you know the device's timeout, option -T keeps it)",
                     path.display()
                 ));
             }

@@ -152,7 +152,8 @@ pub enum AllocateError {
     Disk(#[from] DiskError),
     /// All slots have nodes.
     #[error(
-        "No more free slots: all {0} are taken. With sbd stopped on all nodes, prepare the disk anew to forget old nodes"
+        "No more free slots: all {0} are taken. To remove old nodes, stop sbd on all nodes and \
+         reinitialize the device"
     )]
     Full(u8),
 }
@@ -165,7 +166,7 @@ impl From<AllocateError> for Failure {
 
 fn slot_of(disk: &mut Disk, header: &Header, name: &str, teller: &mut Teller) -> Result<u8, Failure> {
     find(disk, header, name, teller)?.ok_or_else(|| {
-        Failure(format!("no slot for '{name}': 'sbd list' shows who has one, 'sbd allocate' gives one"))
+        Failure(format!("no slot for '{name}': see 'sbd list', or create one with 'sbd allocate'"))
     })
 }
 
@@ -202,5 +203,5 @@ fn ping(path: &Path, name: &str, from: &str, teller: &mut Teller) -> Result<(), 
         teller.sleep(Duration::from_secs(1));
     }
     let waited = header.timeouts.msgwait;
-    Err(Failure(format!("{name} has not read its slot for {waited}s: sbd does not watch there")))
+    Err(Failure(format!("{name} has not read its slot for {waited}s: check that sbd is running there")))
 }

@@ -121,7 +121,7 @@ pub fn work(
                 let silent = last_word.iter().find(|(_, at)| at.elapsed() >= patience);
                 let Some(disk) = silent.map(|(disk, _)| *disk) else { continue };
                 let path = settings.disks.get(disk).map(String::as_str).unwrap_or_default();
-                eprintln!("{path}: no answer for {}s", patience.as_secs());
+                eprintln!("{path}: I/O timed out after {}s", patience.as_secs());
                 Outcome { disk, is_good: false }
             }
         };
@@ -175,8 +175,7 @@ fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io
         }
         let how = child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
         // Nobody hears this only if all is over.
-        let _ = lines
-            .send((disk, format!("{COMPLAIN}{path}: who worked on it has ended without a word ({how})")));
+        let _ = lines.send((disk, format!("{COMPLAIN}{path}: I/O worker exited unexpectedly ({how})")));
         let _ = lines.send((disk, FAILED.to_string()));
     });
     Ok(())

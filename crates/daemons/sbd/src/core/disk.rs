@@ -69,23 +69,22 @@ pub struct Header {
 pub enum FormatError {
     /// Nothing was ever written, or its preparation was not finished.
     #[error(
-        "it is not prepared for sbd, or that was interrupted: no header (prepare it: sbd -d DEVICE create)"
+        "no SBD header: the device is not initialized, or initialization was interrupted (run: sbd -d \
+         DEVICE create)"
     )]
     Blank,
     /// It belongs to somebody else.
     #[error(
-        "it holds something else: expected a header that begins with 'SBD_SBD_', found '{0}' (is it the right device?)"
+        "not an SBD device: expected a header that begins with 'SBD_SBD_', found '{0}' (is it the right device?)"
     )]
     Foreign(String),
     /// Of another time.
-    #[error(
-        "its header is of version {0}, expected 2 (prepare it anew, with sbd stopped on all nodes: sbd -d DEVICE create)"
-    )]
+    #[error("header has version {0}, expected 2 (stop sbd on all nodes, then run: sbd -d DEVICE create)")]
     Version(u8),
     /// It was copied from a device with other sectors.
     #[error(
-        "its header is for sectors of {written} bytes, but those of this device have {found} (prepare it anew, with sbd stopped \
-         on all nodes: sbd -d DEVICE create)"
+        "header is for sectors of {written} bytes, but the device's sector size is {found} (stop sbd on \
+         all nodes, then run: sbd -d DEVICE create)"
     )]
     Sector {
         /// As the header says.
@@ -95,8 +94,8 @@ pub enum FormatError {
     },
     /// Part of it was overwritten, or never written.
     #[error(
-        "sector {0} holds what sbd does not write: the disk was overwritten, or prepared only in part (with sbd stopped on \
-             all nodes: sbd -d DEVICE create)"
+        "sector {0} is corrupt: the device was overwritten or only partly initialized (stop sbd on all \
+         nodes, then run: sbd -d DEVICE create)"
     )]
     Garbage(u64),
 }

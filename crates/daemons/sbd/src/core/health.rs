@@ -21,7 +21,7 @@ pub enum Health {
 pub type Opinion = (Health, &'static str);
 
 /// The opinion of a node that the CIB does not have under SBD's name for it.
-pub const UNKNOWN_NODE: Opinion = (Health::Unwell, "the CIB does not know this node");
+pub const UNKNOWN_NODE: Opinion = (Health::Unwell, "this node is not in the CIB");
 
 /// What is remembered of this node's life with Pacemaker.
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,7 +49,7 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
         return (Health::Unwell, "this node is offline");
     }
     if state.unclean {
-        return (Health::Unwell, "this node is unclean: others are about to fence it");
+        return (Health::Unwell, "this node is unclean and about to be fenced");
     }
     if state.pending {
         return (Health::Open, "this node is pending");
@@ -96,16 +96,16 @@ pub struct Layer {
 /// What the cluster layer makes of it. `saw_both`: there were more than one once.
 pub fn of_layer(layer: Layer, members: usize, saw_both: bool, watchdog_s: u32) -> Opinion {
     if members == 0 {
-        return (Health::Unwell, "nobody is in the group, not even this node");
+        return (Health::Unwell, "the process group has no members, not even this node");
     }
     if layer.two_node && saw_both && members == 1 {
         // Both would have quorum, and each takes the other for dead.
-        return (Health::Unwell, "with two_node, both nodes have to be there");
+        return (Health::Unwell, "two_node is set, and the other node is missing");
     }
     if layer.device_s.is_some_and(|wait_s| wait_s > watchdog_s) {
         return (
             Health::Unwell,
-            "quorum.device.sync_timeout is longer than the watchdog waits: quorum is told too late",
+            "quorum.device.sync_timeout exceeds the watchdog timeout: quorum loss would be reported too late",
         );
     }
     (Health::Well, "connected")

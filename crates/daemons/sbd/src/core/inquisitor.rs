@@ -355,7 +355,7 @@ impl Inquisitor {
                 servant.runs = false;
                 match ending {
                     Ending::Told(fate) => {
-                        let text = format!("{name} requested this machine to end: {fate:?}");
+                        let text = format!("{name} requested self-fencing: {fate:?}");
                         orders.push(Order::Log(Level::Warning, text));
                         return Some(Order::Panic(fate));
                     }
@@ -363,7 +363,7 @@ impl Inquisitor {
                         // As if there never had been a cluster.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
-                        let text = "Pacemaker has stopped in an orderly way";
+                        let text = "Pacemaker has shut down cleanly";
                         orders.push(Order::Log(Level::Notice, text.to_owned()));
                     }
                     Ending::Failed => {
@@ -429,14 +429,14 @@ impl Inquisitor {
             if self.is_armed {
                 return Some(Order::Panic(Fate::Timeout));
             }
-            let text = "Not enough disks or daemons are well: giving up before the watchdog is armed";
+            let text = "Not enough disks or daemons are healthy: exiting without arming the watchdog";
             orders.push(Order::Log(Level::Error, text.to_owned()));
             return Some(Order::End { is_good: false });
         }
         if !self.terms.warn.is_zero() && hungry > self.terms.warn && !self.has_warned {
             self.has_warned = true;
             let (since, limit) = (hungry.as_secs(), self.terms.watchdog.as_secs());
-            let text = format!("Nothing was well for {since}s: after {limit}s, this machine is reset");
+            let text = format!("Unhealthy for {since}s: the watchdog resets this node after {limit}s");
             orders.push(Order::Log(Level::Warning, text));
         }
         None

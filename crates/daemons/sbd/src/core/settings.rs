@@ -14,108 +14,109 @@ pub const DISKS_MAX: usize = 3;
 /// What a settings file may hold, in bytes; more is no settings file.
 pub const FILE_BYTES_MAX: u64 = 1 << 20;
 
-/// Fences nodes by way of a shared disk and their watchdogs.
+/// Fence nodes through shared disks and watchdogs.
 ///
-/// Each node watches its slot on the disk, and restarts or powers off when it is told to there. It feeds its watchdog only
-/// while it can read the disk (or, without one, while its cluster is well), so it is reset if it cannot be told.
+/// Each node polls its slot on the disks, and resets or powers off when it finds such a message there. It feeds its
+/// watchdog only while it can read the disks (without disks: while the cluster is healthy), so a node that cannot
+/// receive the message is reset too.
 #[derive(Clone, Debug, Default, clap::Parser)]
 #[command(name = "sbd", args_override_self = true, disable_version_flag = true, after_help = COMMANDS)]
 pub struct CommandLine {
-    /// A disk; up to three times. Else SBD_DEVICE of /etc/default/sbd
+    /// Shared disk; up to three (default: SBD_DEVICE in /etc/default/sbd)
     #[arg(short = 'd', value_name = "DEVICE", action = clap::ArgAction::Append)]
     pub devices: Vec<String>,
-    /// This node's name, if it is not the machine's
+    /// Local node name (default: the host name)
     #[arg(short = 'n', value_name = "NODE")]
     pub node: Option<String>,
-    /// create: how long a watchdog waits to be fed, in seconds (5)
+    /// create: watchdog timeout in seconds (5)
     #[arg(short = '1', value_name = "S")]
     pub watchdog_s: Option<u32>,
-    /// create: after how long a slot is a node's own (2)
+    /// create: slot allocation timeout (2)
     #[arg(short = '2', value_name = "S")]
     pub allocate_s: Option<u32>,
-    /// create: how often nodes look at their slots (1)
+    /// create: interval at which nodes poll their slots (1)
     #[arg(short = '3', value_name = "S")]
     pub loop_s: Option<u32>,
-    /// create: after how long a node has done what it was told (twice -1, at least 10)
+    /// create: msgwait, after which a message counts as delivered (twice -1, at least 10)
     #[arg(short = '4', value_name = "S")]
     pub msgwait_s: Option<u32>,
-    /// watch: warn when nothing was well for so long; 0 for never (three fifths of -1)
+    /// watch: warn when unhealthy for this long; 0 disables (three fifths of -1)
     #[arg(short = '5', value_name = "S")]
     pub warn_s: Option<u32>,
-    /// watch: the watchdog's time while memory is dumped; 0 turns it off for that (0)
+    /// watch: watchdog timeout during a crash dump; 0 disarms it (0)
     #[arg(short = 'C', value_name = "S")]
     pub crashdump_s: Option<u32>,
-    /// How long a disk may take for one sector (3)
+    /// I/O timeout for one sector (3)
     #[arg(short = 'I', value_name = "S")]
     pub io_s: Option<u32>,
-    /// watch: how long to wait for a disk at the start (120)
+    /// watch: time to wait for a disk at start-up (120)
     #[arg(short = 's', value_name = "S")]
     pub startup_s: Option<u32>,
-    /// watch: how long a servant that has ended is left alone (5)
+    /// watch: restart interval for failed servants (5)
     #[arg(short = 't', value_name = "S")]
     pub restart_s: Option<u32>,
-    /// watch: after how many ends it is left alone; 0 for never (1)
+    /// watch: servant starts per interval; 0 for no limit (1)
     #[arg(short = 'F', value_name = "N")]
     pub restarts: Option<u32>,
     /// watch: 1 to refuse to start on a node that was fenced, until its slot is cleared (0)
     #[arg(short = 'S', value_name = "0|1")]
     pub start_mode: Option<u32>,
-    /// watch: what to do when nothing is well any more: flush or noflush, with reboot, crashdump or off (flush,reboot)
+    /// watch: timeout action: flush or noflush, with reboot, crashdump or off (flush,reboot)
     #[arg(short = 'r', value_name = "ACTION")]
     pub timeout_action: Option<String>,
-    /// watch: write the process' number to this file. Else SBD_PIDFILE
+    /// watch: PID file (default: SBD_PIDFILE)
     #[arg(short = 'p', value_name = "FILE")]
     pub pid_file: Option<String>,
-    /// The watchdog (/dev/watchdog)
+    /// Watchdog device (/dev/watchdog)
     #[arg(short = 'w', value_name = "DEVICE")]
     pub watchdog: Option<String>,
     /// watch: use the watchdog; twice: do not
     #[arg(short = 'W', action = clap::ArgAction::Count)]
     pub uses_watchdog: u8,
-    /// watch: leave the watchdog's time as it is
+    /// watch: do not set the watchdog's timeout
     #[arg(short = 'T')]
     pub keeps_watchdog_time: bool,
-    /// watch: Pacemaker counts; twice: it does not
+    /// watch: check Pacemaker's health; twice: do not
     #[arg(short = 'P', action = clap::ArgAction::Count)]
     pub checks_pacemaker: u8,
-    /// watch: the cluster layer counts; twice: it does not
+    /// watch: check cluster membership; twice: do not
     #[arg(short = 'c', action = clap::ArgAction::Count)]
     pub checks_cluster: u8,
-    /// watch: disks and Pacemaker both have to be well
+    /// watch: require both disks and Pacemaker to be healthy
     #[arg(short = 'z')]
     pub both_count: bool,
-    /// watch: be like any other process, for tests only
+    /// watch: no real-time priority (for tests only)
     #[arg(short = 'R')]
     pub not_realtime: bool,
-    /// watch: for tests only. Once: dump memory instead of ending; twice: only stop watching; three times: wait first
+    /// watch: change self-fencing, for tests only. Once: crash dump; twice: only exit; three times: wait 10s first
     #[arg(short = 'Z', action = clap::ArgAction::Count)]
     pub debug: u8,
-    /// Say more
+    /// Increase verbosity
     #[arg(short = 'v', action = clap::ArgAction::Count)]
     pub verbose: u8,
-    /// Has no meaning any more
+    /// Ignored; accepted for compatibility
     #[arg(short = 'D', hide = true)]
     pub old: bool,
-    /// What to do
+    /// Command to run
     #[arg(value_name = "COMMAND")]
     pub command: Option<String>,
-    /// What with
+    /// Arguments of the command
     #[arg(value_name = "ARGUMENT")]
     pub arguments: Vec<String>,
 }
 
 const COMMANDS: &str = "\
 Commands:
-  create                 prepare disks: what is on them is lost
-  list                   all nodes that have a slot, and what they were told last
-  dump                   what holds for all nodes
-  allocate NODE          give a node a slot
-  message NODE WORD      tell a node something, and wait until it has done it or its watchdog has: reset, off, crashdump,
-                         exit, test, clear
-  ping NODE              whether a node reads its slot
-  watch                  do what this node is told, and feed its watchdog
-  query-watchdog         which watchdogs there are
-  test-watchdog          whether the watchdog resets this machine: it does, if it is good";
+  create                 initialize disks, overwriting their content
+  list                   list the slots, with each node's last message
+  dump                   print the header, with the timeouts
+  allocate NODE          allocate a slot for a node
+  message NODE TYPE      send a message and wait for msgwait; TYPE is reset,
+                         off, crashdump, exit, test or clear
+  ping NODE              check that a node reads its slot
+  watch                  start the daemon: poll the slot, feed the watchdog
+  query-watchdog         list the watchdog devices
+  test-watchdog          test the watchdog: a working one resets this machine";
 
 /// Everything put together.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -202,7 +203,7 @@ impl Settings {
             None => (line.devices.clone(), true),
         };
         if let Some(wrong) = disks.iter().find(|disk| !disk.starts_with('/')) {
-            return Err(format!("'{wrong}' is no device: expected a path that begins with '/'"));
+            return Err(format!("invalid device '{wrong}': expected an absolute path"));
         }
         if disks.len() > DISKS_MAX {
             return Err(format!("{} disks: expected {DISKS_MAX} at most", disks.len()));
@@ -280,7 +281,7 @@ fn timeouts(line: &CommandLine, watchdog: Option<&str>) -> Result<Timeouts, Stri
         msgwait,
     };
     if all.watchdog == 0 || all.every == 0 {
-        return Err("the times of -1 and -3 have to be above 0".to_owned());
+        return Err("the timeouts of options -1 and -3 must be above 0".to_owned());
     }
     Ok(all)
 }
@@ -308,8 +309,8 @@ fn timeout_action(text: Option<&str>) -> Result<(bool, Fate), String> {
             "noflush" => flushes = false,
             _ => {
                 return Err(format!(
-                    "'{word}' is no action: expected flush or noflush, with reboot, crashdump or off, such as 'flush,reboot' \
-                     (option -r, or SBD_TIMEOUT_ACTION)"
+                    "invalid timeout action '{word}': expected flush or noflush, with reboot, crashdump \
+                     or off, such as 'flush,reboot' (option -r, or SBD_TIMEOUT_ACTION)"
                 ));
             }
         }

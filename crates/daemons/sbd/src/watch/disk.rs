@@ -49,7 +49,7 @@ impl Slot {
         let ours = context.settings.timeouts;
         if header.timeouts != ours {
             return Err(format!(
-                "{path}: its times are {:?}, those of the first disk {ours:?}",
+                "{path}: timeouts {:?} differ from those of the first disk, {ours:?}",
                 header.timeouts
             ));
         }
@@ -65,7 +65,7 @@ impl Slot {
         let word = self.disk.mailbox(self.number).map(|(word, _)| word);
         if context.settings.starts_clean_only && !matches!(word, Ok(Word::Clear | Word::Exit)) {
             let text = format!(
-                "{}: this node was fenced, and is not to start before somebody has looked at it ('sbd message {} clear' lets it)",
+                "{}: this node was fenced: refusing to start (check the node, then run 'sbd message {} clear')",
                 self.path, context.node
             );
             context.complain(&text);
@@ -83,10 +83,10 @@ impl Slot {
             let begin = Instant::now();
             std::thread::sleep(Duration::from_secs(self.header.timeouts.every.into()));
             if self.disk.header().map_err(words)? != self.header {
-                return Err(format!("{}: its header has changed: it was prepared anew", self.path));
+                return Err(format!("{}: header has changed: the device was reinitialized", self.path));
             }
             if self.disk.slot(self.number).map_err(words)? != self.name {
-                return Err(format!("{}: slot {} has become another node's", self.path, self.number));
+                return Err(format!("{}: slot {} no longer belongs to this node", self.path, self.number));
             }
             let (word, from) = self.disk.mailbox(self.number).map_err(words)?;
             if word != Word::Clear {

@@ -106,7 +106,11 @@ fn find_times(context: &mut Context) -> Result<(), String> {
         let times = context.settings.timeouts;
         let others_wait = if disks.is_empty() { times.watchdog.saturating_mul(2) } else { times.msgwait };
         let delay = if delay.is_zero() { Duration::from_secs(others_wait.into()) } else { delay };
-        context.log.write("sbd", Level::Notice, &format!("Waiting {}s before watching", delay.as_secs()));
+        context.log.write(
+            "sbd",
+            Level::Notice,
+            &format!("Delaying start by {}s (SBD_DELAY_START)", delay.as_secs()),
+        );
         std::thread::sleep(delay);
     }
     Ok(())
@@ -242,7 +246,7 @@ impl Process {
         }
         self.watchdog.take().into_iter().for_each(Watchdog::disarm);
         self.pid_file.take().into_iter().for_each(PidFile::remove);
-        self.log(Level::Notice, "Not watching any more");
+        self.log(Level::Notice, "Stopped monitoring");
         let _ = writeln!(std::io::stdout(), "{DOWN}");
         is_good
     }

@@ -23,12 +23,12 @@ const DOWN: &str = "down";
 pub fn start(context: &Context) -> Result<(), String> {
     let settings = &context.settings;
     if settings.checks_pacemaker != settings.syncs_startup && settings.syncs_startup {
-        return Err("SBD_SYNC_RESOURCE_STARTUP=yes needs SBD_PACEMAKER=yes: Pacemaker would wait for us for ever. Set both to \
-                    'yes', or both to 'no'"
+        return Err("SBD_SYNC_RESOURCE_STARTUP=yes needs SBD_PACEMAKER=yes: Pacemaker would wait for SBD \
+         indefinitely. Set both to 'yes', or both to 'no'"
             .to_owned());
     }
     if settings.disks.is_empty() && !settings.checks_pacemaker && !settings.checks_cluster {
-        return Err("there is nothing to watch: expected disks (SBD_DEVICE), or SBD_PACEMAKER=yes".to_owned());
+        return Err("nothing to monitor: set SBD_DEVICE, or SBD_PACEMAKER=yes".to_owned());
     }
     let mut command = Role::Inquisitor.command();
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
@@ -41,5 +41,5 @@ pub fn start(context: &Context) -> Result<(), String> {
             Err(_) => break,
         }
     }
-    Err("it does not watch".to_owned())
+    Err("the daemon failed to start".to_owned())
 }

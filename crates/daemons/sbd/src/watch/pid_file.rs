@@ -14,7 +14,7 @@ impl PidFile {
         let failed = |error: io::Error| format!("{}: {error}", path.display());
         let written = std::fs::read_to_string(path).unwrap_or_default();
         if let Some(other) = written.trim().parse::<u32>().ok().filter(|pid| is_like_us(*pid)) {
-            return Err(format!("{}: process {other} watches already", path.display()));
+            return Err(format!("{}: sbd is already running as process {other}", path.display()));
         }
         replace(path, &format!("{:>10}", std::process::id())).map_err(failed)?;
         Ok(PidFile(path.to_owned()))
