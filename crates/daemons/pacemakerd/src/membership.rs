@@ -52,7 +52,7 @@ async fn follow(
         // See "uidgid" in corosync.conf(5); the key is that of cmap_keys(8).
         let allowed = Map::open().await?.set_byte(&format!("uidgid.gid.{group}"), 1).await?;
         if let Err(error) = allowed {
-            let reason = format!("it does not let group {group} in (error {error})");
+            let reason = format!("cannot grant IPC access to group {group} (error {error})");
             return Err(JoinError::Corosync { reason });
         }
     }

@@ -20,16 +20,16 @@ use std::time::Duration;
 
 const USAGE: &str = "\
 Usage: pacemakerd [OPTION]...
-Starts all other Pacemaker daemons of this node, and watches over them
+Start and supervise the other Pacemaker daemons of this node
 
-  -S, --shutdown       tell the one that runs on this machine to end, and wait until it has
+  -S, --shutdown       shut down the running instance and wait for its exit
   -s, --standby        start the node in standby
-  -F, --features       show the version and what is built in, and exit
+  -F, --features       show the version and build features, and exit
   -$, --version        show the version and exit
   -V, --verbose        log more
   -f, --foreground     ignored: it always runs in the foreground
   -p, --pid-file FILE  ignored
-  -h, --help           show this and exit
+  -h, --help           show this help and exit
 ";
 
 /// How long the one that runs may take to end.
@@ -112,13 +112,13 @@ fn features(compat: CompatLevel) -> String {
 
 fn run(environment: &Environment, address: cluster::Address, standby: bool) -> ExitCode {
     let Some(libexec) = libexec() else {
-        eprintln!("pacemakerd: cannot find out where the daemons are: set SYSTOLE_LIBEXEC to their folder");
+        eprintln!("pacemakerd: cannot find the subdaemons: set SYSTOLE_LIBEXEC to their directory");
         return ExitCode::OSFILE;
     };
     if is_machine(environment) && cluster_user(environment).is_none() {
         eprintln!(
-            "pacemakerd: user {CLUSTER_USER} does not exist: most daemons run as that (adduser --system --ingroup haclient \
-             {CLUSTER_USER})"
+            "pacemakerd: user {CLUSTER_USER} does not exist, and most subdaemons run as that user \
+             (adduser --system --ingroup haclient {CLUSTER_USER})"
         );
         return ExitCode::NOUSER;
     }
@@ -213,7 +213,7 @@ fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
             return ExitCode::OK;
         }
     }
-    eprintln!("pacemakerd: it has not ended within {} minutes", SHUTDOWN_PATIENCE.as_secs() / 60);
+    eprintln!("pacemakerd: shutdown did not complete within {} minutes", SHUTDOWN_PATIENCE.as_secs() / 60);
     ExitCode::TIMEOUT
 }
 
@@ -226,11 +226,11 @@ fn ask_to_quit(client: &mut Client, compat: CompatLevel) -> Result<ExitCode, Box
     while let Some(event) = client.next_event(None)? {
         let reply = Envelope::from_xml(&event)?;
         if reply.reference == reference {
-            let payload = reply.payload.ok_or("the answer says nothing")?;
+            let payload = reply.payload.ok_or("empty reply to the shutdown request")?;
             return Ok(QuitResponse::from_xml(&payload)?.status);
         }
     }
-    Err("there was no answer".into())
+    Err("no reply to the shutdown request".into())
 }
 
 #[cfg(test)]

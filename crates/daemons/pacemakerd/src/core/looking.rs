@@ -72,8 +72,8 @@ impl Pacemakerd {
     fn refuse_stranger(&mut self, index: usize, pid: u32, uid: u32) {
         let name = self.name(index);
         let text = format!(
-            "Process {pid} of user {uid}, which is not authorized to, serves the IPC of {name}: ending (stop it, or \
-             find out who runs it)"
+            "Exiting because process {pid} of unauthorized user {uid} serves the IPC endpoint of {name} \
+             (find out who started it, and stop it)"
         );
         self.log(Level::Critical, text);
         self.phase = Phase::Stopped;

@@ -391,7 +391,8 @@ impl Pacemakerd {
                 self.log(Level::Warning, text);
             }
             Event::ClusterWantsToStop => {
-                let text = "Corosync wants to shut down: not while Pacemaker runs (stop that first)";
+                let text =
+                    "Refusing Corosync's shutdown request while Pacemaker is running (stop Pacemaker first)";
                 self.log(Level::Notice, text.to_owned());
             }
             _ => {}

@@ -14,7 +14,10 @@ impl Pacemakerd {
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,
             Err(error) => {
-                self.log(Level::Warning, format!("Refused a message of client {}: {error}", client.0));
+                self.log(
+                    Level::Warning,
+                    format!("Rejecting invalid message from client {}: {error}", client.0),
+                );
                 return self.acknowledge(client, number, ExitCode::PROTOCOL);
             }
         };
@@ -32,7 +35,7 @@ impl Pacemakerd {
             Some(Request::Quit) => self.quit(now, client, number, &envelope),
             Some(Request::RemoveNodeCache) => self.acknowledge(client, number, ExitCode::OK),
             None => {
-                let text = format!("Refused unknown request '{}' of client {}", envelope.task, client.0);
+                let text = format!("Rejecting unknown request '{}' from client {}", envelope.task, client.0);
                 self.log(Level::Warning, text);
                 self.acknowledge(client, number, ExitCode::PROTOCOL);
             }

@@ -91,8 +91,8 @@ impl Pacemakerd {
             return;
         }
         *remind_at = now.instant + STOP_REMINDER;
-        let text = "Still waiting for SBD, which has not pinged (does it run, with SBD_PACEMAKER=yes in /etc/default/sbd? \
-                    SBD_SYNC_RESOURCE_STARTUP=no there does without)";
+        let text = "Still waiting for SBD to ping (check that it is running with SBD_PACEMAKER=yes in \
+         /etc/default/sbd, or set SBD_SYNC_RESOURCE_STARTUP=no there)";
         self.log(Level::Warning, text.to_owned());
     }
 }
