@@ -30,7 +30,7 @@ impl Effects<Schedulerd> for Saver {
             sender
         });
         if let Err(mpsc::error::SendError((id, _, outcomes))) = jobs.send((id, effect, outcomes.clone())) {
-            outcomes.send(id, Event::Saved(Err("the saving of inputs has ended".to_owned())));
+            outcomes.send(id, Event::Saved(Err("the writer thread has exited".to_owned())));
         }
     }
 }
