@@ -50,7 +50,7 @@ impl Agents {
                 surroundings = surroundings.kept_in(ledger);
             }
             Err(error) => tracing::warn!(
-                "Agents that run when this daemon dies will not be known to the next one: {}: {error}",
+                "Cannot record running agents, so a respawned executor will not find them: {}: {error}",
                 folder.display()
             ),
         }

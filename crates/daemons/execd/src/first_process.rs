@@ -41,13 +41,13 @@ pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
     if only_variables && !is_first {
         // The same process, with more variables.
         let error = worker.exec();
-        eprintln!("pacemaker-remoted: cannot start itself again: {error}");
+        eprintln!("pacemaker-remoted: cannot re-execute itself: {error}");
         return Some(ExitCode::OSERR);
     }
     let worker = match worker.process_group(0).spawn() {
         Ok(worker) => Pid::from_raw(i32::try_from(worker.id()).ok()?),
         Err(error) => {
-            eprintln!("pacemaker-remoted: cannot start the process that does the work: {error}");
+            eprintln!("pacemaker-remoted: cannot start the worker process: {error}");
             return Some(ExitCode::OSERR);
         }
     };

@@ -75,7 +75,7 @@ impl Host for Door {
         self.outcomes.send(self.id, event);
         // Said now rather than when somebody connects; a key may still be put there later.
         if let Err(error) = self.settings.credentials(TlsSide::Server) {
-            tracing::warn!("No cluster can connect until this is mended: {error}");
+            tracing::warn!("Refusing cluster connections until the TLS credentials are usable: {error}");
         }
     }
 

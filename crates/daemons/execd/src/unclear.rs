@@ -17,7 +17,7 @@ impl Unclear {
             return None;
         };
         let text = format!(
-            "{agent} does not say what its parameters are, so its resources are restarted when any is changed: {error}"
+            "Cannot get metadata of {agent}, so any parameter change restarts its resources: {error}"
         );
         (known.insert(agent, error.clone()) != Some(error)).then_some(text)
     }

@@ -75,8 +75,7 @@ impl Executor {
         if std::mem::take(&mut self.fencer.ready) {
             self.log(
                 Level::Warning,
-                "Connection to fencer lost (monitors of fence devices have failed until it is back)"
-                    .to_owned(),
+                "Connection to fencer lost (fence device monitors fail until it is restored)".to_owned(),
             );
         }
         self.fencer.calls.clear();

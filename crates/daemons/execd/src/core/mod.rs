@@ -271,7 +271,7 @@ impl Executor {
             Ok(command) => command,
             Err(error) => {
                 let who = known.name.clone().unwrap_or_else(|| "an unregistered client".to_owned());
-                self.log(Level::Warning, format!("Ignoring a message of {who}: {error}"));
+                self.log(Level::Warning, format!("Ignoring invalid message from {who}: {error}"));
                 return match error {
                     ExecdMessageError::WrongType(_) => Answer::unknown(),
                     ExecdMessageError::Missing { .. } | ExecdMessageError::NotANumber { .. } => {
@@ -306,8 +306,8 @@ impl Executor {
                     self.log(
                         Level::Error,
                         format!(
-                            "{client_name} speaks version {protocol_version}, but at least version 1 is needed \
-                             (this executor speaks {PROTOCOL_VERSION})"
+                            "{client_name} uses protocol version {protocol_version}, but at least version \
+                             1 is needed (this executor uses {PROTOCOL_VERSION})"
                         ),
                     );
                     return Answer::code(LegacyRc::EPROTO, call_id);

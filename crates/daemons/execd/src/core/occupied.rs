@@ -22,10 +22,10 @@ pub(super) struct Occupant {
 impl Executor {
     /// Somebody has begun this before us. Nobody waits for its answer any more, but it may yet do its work.
     pub(super) fn outlive(&mut self, Orphan { pid, action, resource }: Orphan) {
-        let text = format!("Process {pid} of a {action} that an earlier executor has begun is still there");
+        let text = format!("Process {pid} of a {action} begun by an earlier executor is still running");
         self.log(
             Level::Warning,
-            format!("{text}: killing it, before anything else is done with resource '{resource}'"),
+            format!("{text}: killing it before any other operation of resource '{resource}'"),
         );
         let id = self.next_effect();
         self.outputs.push_back(Output::Effect { id, effect: Effect::Outlive { pid } });
@@ -44,7 +44,7 @@ impl Executor {
         match event {
             Event::Exited { .. } if was_stuck => {
                 self.occupied.remove(&resource);
-                let text = format!("Nothing is left of the agent that held up resource '{resource}'");
+                let text = format!("The agent that blocked resource '{resource}' has exited");
                 self.log(Level::Notice, text);
                 self.release(&resource);
             }
@@ -61,11 +61,11 @@ impl Executor {
                 let action = self.ops.get(&number).map_or("action", |op| &op.exec.action);
                 let pid_text = pid.map(|pid| format!(" {pid}")).unwrap_or_default();
                 let text =
-                    format!("Process{pid_text} of an earlier {action} is still there although it was killed");
+                    format!("Process{pid_text} of an earlier {action} has not exited although it was killed");
                 occupant.stuck = Some(text.clone());
                 self.log(
                     Level::Error,
-                    format!("{text}: nothing else is done with resource '{resource}' until it has gone"),
+                    format!("{text}: operations of resource '{resource}' are blocked until it exits"),
                 );
                 if flaw::has(Flaw::StopBesideStart) {
                     self.occupied.remove(&resource);

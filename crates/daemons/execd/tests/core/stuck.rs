@@ -68,7 +68,7 @@ fn a_stop_that_cannot_begin_in_its_time_has_failed() {
     assert_eq!((results[0].action.as_str(), results[0].status), ("stop", ExecStatus::Timeout));
     assert_eq!(
         results[0].exit_reason.as_deref(),
-        Some("Process 7 of an earlier start is still there although it was killed")
+        Some("Process 7 of an earlier start has not exited although it was killed")
     );
     // One that was forgotten and is known again is no other to what holds it up.
     world.ask(Request::UnregisterResource { resource: "disk".into() });
@@ -93,7 +93,7 @@ fn what_another_executor_has_left_holds_up_its_resource() {
     world.end(OK.0, OK.1);
     world.results();
     world.pass(20_000);
-    let reason = "Process 9 of a start that an earlier executor has begun is still there";
+    let reason = "Process 9 of a start begun by an earlier executor is still running";
     assert_eq!(world.results()[0].exit_reason.as_deref(), Some(reason));
     world.exec("disk", "monitor", 0, 0);
     world.gone(orphan);
