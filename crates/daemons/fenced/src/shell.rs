@@ -21,7 +21,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     if let Some(code) = runtime::answer(&args, "metadata", metadata) {
         return code;
     }
-    let own = [flag('s', "stand-alone", "Without a CIB: devices and levels are registered by clients alone")];
+    let own = [flag('s', "stand-alone", "Run without a CIB: only clients register devices and levels")];
     let about = "Daemon for executing fence devices";
     let matches = match command_line(Service::Fenced, about, own, args, &mut environment) {
         Ok(matches) => matches,

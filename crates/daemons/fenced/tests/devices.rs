@@ -338,7 +338,10 @@ fn nonsense_is_answered_and_harms_nobody() {
     assert_eq!(world.response(8).unwrap().attr("rc-code"), Some("2"), "an invalid parameter");
     let dance = messages::fencer::Fence { target: "n1".into(), action: "dance".into(), ..Default::default() };
     let refused = world.ask("n1", client, Request::Fence(dance)).result;
-    assert_eq!(refused.reason.as_deref(), Some("'dance' is no fencing action (expected off, reboot or on)"));
+    assert_eq!(
+        refused.reason.as_deref(),
+        Some("Invalid fencing action 'dance' (expected off, reboot or on)")
+    );
 }
 
 #[test]

@@ -136,7 +136,7 @@ impl Fencer {
             return;
         }
         if operation.awaits_target(&self.peers) {
-            self.timed_out(id, "The target did not say in time which devices have to unfence it", now);
+            self.timed_out(id, "Target did not report its unfencing devices within timeout", now);
         } else if self.ends_by_itself(id) {
             self.await_self_fencing(id, now);
         } else if operation.peers.is_empty() {

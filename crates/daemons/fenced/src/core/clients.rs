@@ -105,7 +105,7 @@ impl Fencer {
                 // C clients also subscribe to what is their own library's affair.
                 let is_usual = matches!(error, FencerMessageError::UnknownTopic(_));
                 let level = if is_usual { Level::Debug } else { Level::Warning };
-                self.log(level, format!("Ignoring a message of client {name}: {error}"));
+                self.log(level, format!("Ignoring invalid message from client {name}: {error}"));
                 return;
             }
         };

@@ -30,7 +30,7 @@ impl Fencer {
             return;
         }
         if !is_fencing_action(&fence.action) && fence.action != "on" {
-            let reason = format!("'{}' is no fencing action (expected off, reboot or on)", fence.action);
+            let reason = format!("Invalid fencing action '{}' (expected off, reboot or on)", fence.action);
             self.reply(&asker, &command, ActionResult::bad_request(reason));
             return;
         }

@@ -179,7 +179,7 @@ impl Fencer {
                         let reason = format!("{asked} left before it returned a fence result");
                         operation.result = ActionResult::not_done(ExecStatus::Error, reason.clone());
                         self.timers.clear(&Timer::OnePeer(id.clone()));
-                        self.log(Level::Notice, format!("{reason}, asking another"));
+                        self.log(Level::Notice, format!("{reason}, trying another peer"));
                         self.ask_a_peer(&id, now);
                     }
                     _ => self.act_on_answers(&id, None, now),

@@ -139,23 +139,31 @@ pub(super) fn complaints(parameters: &Parameters) -> Vec<String> {
         let is_number = || value.trim().parse::<i64>().is_ok();
         match name.as_str() {
             "pcmk_host_check" if matches!(HostCheck::read(value), HostCheck::Invalid(_)) => {
-                complain(name, value, "static-list, dynamic-list, status or none: it can fence nobody");
+                complain(
+                    name,
+                    value,
+                    "static-list, dynamic-list, status or none: the device cannot fence any node",
+                );
             }
             "pcmk_host_map" => {
                 for pair in host_pairs(value).iter().filter(|pair| host_and_plug(pair).is_none()) {
-                    complain(name, pair, "NODE:PLUG, with a semicolon between two of them: left out");
+                    complain(name, pair, "NODE:PLUG pairs separated by semicolons: ignoring this entry");
                 }
             }
             "pcmk_delay_base" if !is_span() && !value.contains(':') => {
-                complain(name, value, "a time such as 5s, or NODE:TIME for each node: no delay");
+                complain(
+                    name,
+                    value,
+                    "a duration such as 5s, or NODE:DURATION for each node: using no delay",
+                );
             }
-            "pcmk_delay_max" if !is_span() => complain(name, value, "a time such as 5s: no delay"),
-            "pcmk_action_limit" if !is_number() => complain(name, value, "a number: one at a time"),
+            "pcmk_delay_max" if !is_span() => complain(name, value, "a duration such as 5s: using no delay"),
+            "pcmk_action_limit" if !is_number() => complain(name, value, "a number: using 1"),
             _ if name.ends_with("_timeout") && !is_span() => {
-                complain(name, value, "a time such as 60s: not obeyed");
+                complain(name, value, "a duration such as 60s: ignoring it");
             }
             _ if name.ends_with("_retries") && !is_number() => {
-                complain(name, value, "a number: two tries");
+                complain(name, value, "a number: using 2");
             }
             _ => {}
         }
@@ -167,7 +175,7 @@ pub(super) fn complaints(parameters: &Parameters) -> Vec<String> {
     {
         let (base, max) = (base.as_secs(), max.as_secs());
         complaints.push(format!(
-            "pcmk_delay_base ({base}s) is larger than pcmk_delay_max ({max}s): limited to that"
+            "pcmk_delay_base ({base}s) is larger than pcmk_delay_max ({max}s): using the maximum"
         ));
     }
     complaints
@@ -252,7 +260,7 @@ mod tests {
         let delays = delays.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         assert_eq!(
             complaints(&delays),
-            ["pcmk_delay_base (2s) is larger than pcmk_delay_max (1s): limited to that"]
+            ["pcmk_delay_base (2s) is larger than pcmk_delay_max (1s): using the maximum"]
         );
     }
 }

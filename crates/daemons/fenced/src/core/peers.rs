@@ -20,14 +20,14 @@ impl Fencer {
             } else if let Some(reply) = FenceReply::from_xml(message) {
                 self.fence_answered(&from.name, &reply, message, now);
             } else {
-                self.log(Level::Warning, format!("Ignoring an answer of {} that makes no sense", from.name));
+                self.log(Level::Warning, format!("Ignoring malformed reply from {}", from.name));
             }
             return;
         }
         let mut command = match Command::from_xml(message) {
             Ok(command) => command,
             Err(error) => {
-                self.log(Level::Warning, format!("Ignoring a message of {}: {error}", from.name));
+                self.log(Level::Warning, format!("Ignoring invalid message from {}: {error}", from.name));
                 return;
             }
         };

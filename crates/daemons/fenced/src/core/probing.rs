@@ -152,7 +152,7 @@ impl Fencer {
             let text = format!("Switching to pcmk_host_check='status' for {id} because list failed ({why})");
             self.log(Level::Notice, text);
         } else {
-            let text = format!("Assuming {id} cannot fence anybody because list failed ({why})");
+            let text = format!("Assuming {id} cannot fence any node because list failed ({why})");
             self.log(Level::Warning, text);
         }
         // Who does not answer in time would not answer that either.

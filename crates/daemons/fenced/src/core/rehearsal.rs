@@ -62,8 +62,8 @@ impl Fencer {
     }
 
     pub(super) fn rehearsal_timed_out(&mut self, id: &str) {
-        self.log(Level::Notice, format!("Nobody has answered to rehearsal {id}"));
-        let reason = "The fencer that was asked has not answered in time";
+        self.log(Level::Notice, format!("Rehearsal {id} timed out"));
+        let reason = "Peer fencer did not reply within timeout";
         self.rehearsed(id, &ActionResult::not_done(ExecStatus::Timeout, reason));
     }
 }

@@ -35,7 +35,7 @@ impl Fencer {
     pub(super) fn pass_on(&mut self, id: &str, now: Now) {
         let Some(mut relay) = self.relays.remove(id) else { return };
         if let Some(last) = relay.asked.last() {
-            let text = format!("{last} has not taken on the fencing of this node");
+            let text = format!("{last} did not act on the forwarded self-fencing request in time");
             self.log(Level::Warning, text);
         }
         let can_be_asked = |peer: &&String| !self.is_local(peer) && !relay.asked.contains(peer);

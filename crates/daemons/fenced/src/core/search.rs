@@ -103,8 +103,7 @@ impl Fencer {
             if let Some(device) = self.devices.get_mut(&id) {
                 device.hung = Some(now.instant);
             }
-            let text =
-                format!("Assuming {id} cannot fence {target} because it did not say in time whether it can");
+            let text = format!("Assuming {id} cannot fence {target} because the host check timed out");
             self.log(Level::Warning, text);
         }
         self.conclude_if_complete(number, now);
