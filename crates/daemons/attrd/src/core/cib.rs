@@ -147,10 +147,7 @@ impl Attrd {
         }
         self.begin_cib_outage(now);
         if !self.is_shutting_down {
-            self.log(
-                Level::Warning,
-                "Lost connection to the CIB manager, waiting for it to come back".into(),
-            );
+            self.log(Level::Warning, "Lost connection to the CIB manager, waiting to reconnect".into());
         }
         for (_, call) in std::mem::take(&mut self.cib.calls) {
             match call.purpose {

@@ -38,7 +38,7 @@ impl Attrd {
         if self.is_writer() {
             self.log(
                 Level::Warning,
-                "Letting another node write attributes, as there is no CIB manager here".into(),
+                "Yielding the attribute writer role because the local CIB manager is down".into(),
             );
         }
         self.set_ineligible(now, true);

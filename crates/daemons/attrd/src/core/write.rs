@@ -210,7 +210,7 @@ impl Attrd {
             return;
         }
         let Some(name) = xpath_string(node) else {
-            let text = format!("Cannot erase the attributes of {node}: no XPath can hold the name");
+            let text = format!("Cannot erase the attributes of {node}: the name cannot be quoted in XPath");
             return self.log(Level::Error, text);
         };
         let xpath = format!("//node_state[@uname={name}]/transient_attributes");
