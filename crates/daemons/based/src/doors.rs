@@ -48,7 +48,7 @@ fn ports(cib: &Element) -> [Option<u16>; 2] {
         let text = cib.attr(name).map(str::trim).filter(|text| !matches!(*text, "" | "0"))?;
         let port = text.parse().ok();
         if port.is_none() {
-            tracing::warn!("{name} is '{text}', expected 1 to 65535: nobody is let in there");
+            tracing::warn!("{name} is '{text}', expected 1 to 65535: not starting this listener");
         }
         port
     })
@@ -161,16 +161,16 @@ impl Host for Door {
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
         match outcome {
-            Err(reason) => tracing::error!("Nobody can reach this CIB from other machines: {reason}"),
+            Err(reason) => tracing::error!("Cannot listen for remote CIB connections: {reason}"),
             Ok(address) if !self.encrypted => tracing::warn!(
-                "Listening on {address} for clients who send their passwords in clear text (remote-clear-port): \
-                 use remote-tls-port instead"
+                "Listening on {address} for unencrypted connections, which expose passwords \
+                 (remote-clear-port): use remote-tls-port instead"
             ),
             Ok(address) => match self.settings.cib_server(&self.keys) {
-                Err(error) => tracing::error!("Nobody is let in on {address} until this is mended: {error}"),
+                Err(error) => tracing::error!("Refusing remote CIB connections on {address}: {error}"),
                 Ok(known) if known.trust() == TlsTrust::None => tracing::warn!(
-                    "Listening on {address} for encrypted connections. Clients cannot know that this is their cluster: give \
-                     them certificates or keys ({})",
+                    "Listening on {address} for encrypted connections. Clients cannot authenticate this \
+                     server: configure certificates or pre-shared keys ({})",
                     self.keys.display()
                 ),
                 Ok(_) => tracing::info!("Listening on {address} for encrypted connections"),
@@ -223,7 +223,7 @@ impl Host for Door {
     }
 
     async fn gone(&self, link: u64, reason: String) {
-        tracing::debug!("Remote client {link} is gone: {reason}");
+        tracing::debug!("Remote client {link} disconnected: {reason}");
         let _ = self.events.send(ServerEvent::Gone { client: ClientId(link) }).await;
     }
 }
@@ -234,7 +234,7 @@ fn judge(name: &str, password: &str) -> Result<login::User, String> {
     let user = match login::user(name) {
         Some((user, true)) => user,
         Some(_) => return refused(&format!("is not in group {}", login::ADMINISTRATORS)),
-        None => return refused("is no user of this machine"),
+        None => return refused("is not a user on this host"),
     };
     let service = std::env::var("CIB_pam_service").ok().and_then(|name| CString::new(name).ok());
     let service = service.unwrap_or_else(|| c"login".to_owned());

@@ -48,7 +48,7 @@ impl Effects<Based> for Writer {
             sender
         });
         if let Err(mpsc::error::SendError((id, _, outcomes))) = jobs.send((id, effect, outcomes.clone())) {
-            outcomes.send(id, Event::Persisted(Err("the writing of CIBs has ended".to_owned())));
+            outcomes.send(id, Event::Persisted(Err("the writer thread has exited".to_owned())));
         }
     }
 
@@ -106,7 +106,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let own = [
         flag('s', "stand-alone", "Run without other nodes"),
         flag('w', "disk-writes", "Write changes to disk even when stand-alone"),
-        folder.value_parser(clap::value_parser!(PathBuf)).help("Keep the CIB in this folder"),
+        folder.value_parser(clap::value_parser!(PathBuf)).help("Store the CIB in this directory"),
     ];
     let about = "Daemon for managing the configuration of a Pacemaker cluster";
     let options = match command_line(Service::Based, about, own, args, &mut environment) {

@@ -158,8 +158,9 @@ impl Based {
         }
         if let Some(problem) = based.config.unreadable.take() {
             let text = format!(
-                "Cannot start without the cluster configuration: {problem} (give the file back to user hacluster and group \
-                 haclient, or move it away to have the others' or an empty one, then start again)"
+                "Cannot start without the cluster configuration: {problem} (make user hacluster and group \
+                 haclient own the file, or move it away to get the peers' CIB or an empty one, then start \
+                 again)"
             );
             based.out.log(Level::Critical, text);
             based.out.push(Output::Exit { code: ExitCode::FATAL });
