@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `fence_disks`: the fence agent for nodes that SBD watches over.
+//! `fence_disks`: the fence agent for nodes that run SBD with shared disks.
 //!
-//! `fence_sbd` of ClusterLabs' fence-agents does as much, but refuses to fence as soon as one of its disks is dead. Here more than
-//! half of them are enough, as they are for the nodes.
+//! `fence_sbd` of ClusterLabs' fence-agents refuses to fence as soon as one of its disks has failed. This agent needs
+//! only a majority of the disks, as the nodes do.
 
 use crate::configured_disks;
 use crate::core::disk::Word;
@@ -14,9 +14,9 @@ use std::io::{Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Output, Stdio};
 
-/// What `status` exits with for a node that is off.
+/// Exit code of `status` for a node that is off.
 const STATUS_OFF: ExitCode = ExitCode::new(2);
-/// Options that are longer are none.
+/// Limit on the options read from standard input.
 const OPTIONS_BYTES_MAX: u64 = 1 << 16;
 
 /// Runs the agent: options are lines `NAME=VALUE` on the standard input, or arguments `--NAME=VALUE`.
@@ -27,7 +27,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         given.map(|argument| argument.trim_start_matches('-').to_owned() + "\n").collect()
     } else {
         let mut text = String::new();
-        // What cannot be read is not there.
+        // Unreadable options count as missing.
         let _ = std::io::stdin().take(OPTIONS_BYTES_MAX).read_to_string(&mut text);
         text
     };
@@ -48,7 +48,7 @@ struct Agent {
     disks: Vec<String>,
 }
 
-/// A node, as one disk has it.
+/// A slot's node name and message; `None` for an undefined message.
 type Slot = (String, Option<Word>);
 
 impl Agent {
@@ -83,7 +83,7 @@ impl Agent {
                 if own.is_empty() {
                     return Err(format!("{node} has no slot: SBD has not run on that node yet"));
                 }
-                // Who comes back clears it.
+                // A node clears its slot when it restarts.
                 let ends =
                     |word: &Option<Word>| matches!(word, Some(Word::Off | Word::Reset | Word::Crashdump));
                 Ok(if own.iter().any(|(_, word)| ends(word)) { STATUS_OFF } else { ExitCode::OK })
@@ -118,7 +118,7 @@ impl Agent {
         Err(String::from_utf8_lossy(&output.stderr).trim().replace('\n', "; "))
     }
 
-    /// The slots of all disks that can be read, if those are more than half.
+    /// Returns the slots of all readable disks. Fails unless those are a majority.
     fn slots(&self) -> Result<Vec<Slot>, String> {
         let (mut slots, mut good, mut problems) = (Vec::new(), 0, String::new());
         for disk in &self.disks {
@@ -152,7 +152,7 @@ fn sbd(disks: &[String], command: &[&str]) -> Result<Output, String> {
     sbd.stdin(Stdio::null()).output().map_err(|error| format!("cannot run sbd: {error}"))
 }
 
-/// Whoever reads it may have gone, which changes nothing of what was done.
+/// Prints to standard output. A closed pipe does not change the action's result.
 fn print(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The commands: what is said about all disks together, and how many of them are enough.
+//! The disk commands: runs each on all disks, prints the progress, and combines the results.
 
 use crate::Context;
 use crate::core::disk::Word;
@@ -7,10 +7,10 @@ use crate::work::Task;
 use crate::workers::{self, Outcome};
 use std::io::{self, Write as _};
 
-/// Why it did not work: for the standard error.
+/// An error message for standard error.
 pub type Problem = String;
 
-/// What a command line wants done with disks; `None` if it is about something else.
+/// Parses the command into a disk task; `None` if it is not a disk command.
 pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
     let line = &context.line;
     let argument = |place: usize, what: &str| {
@@ -37,7 +37,7 @@ pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
     }))
 }
 
-/// Does it with all disks.
+/// Runs a task on all configured disks.
 pub fn run(context: &Context, task: &Task) -> Result<(), Problem> {
     let disks = &context.settings.disks;
     if disks.is_empty() {
@@ -55,7 +55,7 @@ pub fn run(context: &Context, task: &Task) -> Result<(), Problem> {
 }
 
 fn say(line: &str) {
-    // Whoever does not read it does not want it.
+    // The reader may have closed the pipe.
     let _ = writeln!(io::stdout(), "{line}");
 }
 
@@ -68,7 +68,7 @@ fn on_one(context: &Context, disk: usize) -> bool {
     is_good
 }
 
-/// The first that fails is the last.
+/// Runs a task on each disk in turn, and stops at the first failure.
 fn one_after_the_other(context: &Context, task: &Task) -> Result<(), Problem> {
     for (disk, path) in context.settings.disks.iter().enumerate() {
         match task {
@@ -92,7 +92,7 @@ fn one_after_the_other(context: &Context, task: &Task) -> Result<(), Problem> {
     Ok(())
 }
 
-/// As many as can be read.
+/// Prints every readable disk. Fails if any is unreadable.
 fn show(context: &Context, task: &Task) -> Result<(), Problem> {
     let mut failed = Vec::new();
     for (disk, path) in context.settings.disks.iter().enumerate() {
@@ -100,7 +100,7 @@ fn show(context: &Context, task: &Task) -> Result<(), Problem> {
             say(&format!("==Dumping header on disk {path}"));
         }
         let is_good = on_one(context, disk);
-        // Fence agents look for these very words.
+        // Fence agents match these exact messages.
         match (task, is_good) {
             (Task::Dump, true) => say(&format!("==Header on disk {path} is dumped")),
             (Task::Dump, false) => eprintln!("==Header on disk {path} NOT dumped"),
@@ -114,7 +114,8 @@ fn show(context: &Context, task: &Task) -> Result<(), Problem> {
     if failed.is_empty() { Ok(()) } else { Err(format!("cannot read {}", failed.join(", "))) }
 }
 
-/// All at once; more than half of them are enough. A node that watches the others would not die of the smaller half.
+/// Runs the task on all disks in parallel, until a majority has succeeded. A minority is not enough, because the target
+/// can survive without reading those.
 fn most(context: &Context) -> Result<(), Problem> {
     let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
     let mut good = 0;

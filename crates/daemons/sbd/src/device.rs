@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A shared disk, sector by sector, past every cache: what another node has written is seen, and what is written is there.
+//! Sector access to a shared disk. I/O is direct and synchronous, so that nodes see each other's writes.
 
 use crate::core::disk::{
     self, FormatError, Header, SECTOR_BYTES_MAX, Word, mailbox_sector, read_mailbox, read_slot, slot_sector,
@@ -12,76 +12,53 @@ use std::path::{Path, PathBuf};
 
 /// The alignment of buffers for direct I/O. With 64 KiB pages a sector can be that large, see open(2).
 const ALIGNMENT: usize = SECTOR_BYTES_MAX;
-/// A file that stands for a disk has sectors of this size.
+/// The sector size of a regular file that is used as a disk.
 const FILE_SECTOR: usize = 512;
 
-/// How often something is written until it is there to be read.
+/// Attempts to write a message and read it back.
 const WRITES: u32 = 3;
 
 /// The disk cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum DiskError {
-    /// It is not there, or not ours to use.
+    /// The device is missing or inaccessible.
     #[error("{path}: {source}", path = .path.display())]
-    Open {
-        /// Which.
-        path: PathBuf,
-        /// The system's reason.
-        source: io::Error,
-    },
-    /// It is no disk.
+    Open { path: PathBuf, source: io::Error },
+    /// The path is neither a block device nor a regular file, or the sector size is unsupported.
     #[error("{} is not a usable disk: expected a block device, such as /dev/disk/by-id/...", .0.display())]
     Kind(PathBuf),
-    /// There is no room on it.
+    /// The device is too small for all slots.
     #[error("{path} has {found} bytes, expected {needed} at least", path = .path.display())]
     Small {
-        /// Which.
         path: PathBuf,
-        /// How much there is.
+        /// The size in bytes.
         found: u64,
-        /// How much there has to be.
+        /// The required size in bytes.
         needed: u64,
     },
     /// A sector could not be read or written.
     #[error("{path}, sector {sector}: {source}", path = .path.display())]
-    Sector {
-        /// Which disk.
-        path: PathBuf,
-        /// Which of it.
-        sector: u64,
-        /// The system's reason.
-        source: io::Error,
-    },
-    /// What was written is not what is read.
+    Sector { path: PathBuf, sector: u64, source: io::Error },
+    /// A sector read back differs from the data written.
     #[error("{path}, sector {sector}: write verification failed", path = .path.display())]
-    Verify {
-        /// Which disk.
-        path: PathBuf,
-        /// Which of it.
-        sector: u64,
-    },
-    /// What is on it is not for sbd.
+    Verify { path: PathBuf, sector: u64 },
+    /// The content is not in SBD's format.
     #[error("{path}: {source}", path = .path.display())]
-    Format {
-        /// Which.
-        path: PathBuf,
-        /// What is wrong.
-        source: FormatError,
-    },
+    Format { path: PathBuf, source: FormatError },
 }
 
-/// A disk, open.
+/// An open shared disk.
 #[derive(Debug)]
 pub struct Disk {
     path: PathBuf,
     file: File,
     sector: usize,
-    /// Holds a sector at an aligned place.
+    /// Holds a sector at an aligned offset.
     buffer: Vec<u8>,
 }
 
 impl Disk {
-    /// Opens it. `exclusively`: not if something on this machine is mounted from it or built upon it.
+    /// Opens a disk. With `exclusively`, fails if the device is mounted or otherwise in use on this machine.
     pub fn open(path: &Path, exclusively: bool) -> Result<Disk, DiskError> {
         let failed = |source| DiskError::Open { path: path.to_owned(), source };
         let kind = std::fs::metadata(path).map_err(failed)?.file_type();
@@ -93,7 +70,7 @@ impl Disk {
         let open =
             |flags| OpenOptions::new().read(true).write(true).custom_flags(flags | exclusive).open(path);
         let file = match open(O_DIRECT | O_SYNC) {
-            // A file of a file system that has no direct access.
+            // The file system does not support direct I/O.
             Err(error) if error.kind() == io::ErrorKind::InvalidInput && kind.is_file() => open(O_SYNC),
             opened => opened,
         }
@@ -111,13 +88,13 @@ impl Disk {
         self.sector
     }
 
-    /// The descriptor's number, which C's sbd tells.
+    /// Returns the file descriptor, which ClusterLabs' sbd prints in `create`.
     pub fn descriptor(&self) -> i32 {
         std::os::fd::AsRawFd::as_raw_fd(&self.file)
     }
 
     fn place(&mut self) -> &mut [u8] {
-        // Vectors that do not grow do not move; if there is no aligned place, the system will refuse.
+        // The buffer never grows, so it never moves. If it cannot be aligned, the kernel rejects the I/O.
         let start = self.buffer.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
         self.buffer.get_mut(start..start + self.sector).unwrap_or_default()
     }
@@ -150,28 +127,29 @@ impl Disk {
         written.map_err(|error| self.failed(sector, error))
     }
 
-    /// What holds for all nodes.
+    /// Reads and validates the header.
     pub fn header(&mut self) -> Result<Header, DiskError> {
         let bytes = self.read(0)?;
         Header::read(&bytes).map_err(|error| self.format(error))
     }
 
-    /// Whose slot that is.
+    /// Reads the name of a slot's node; `None` if the slot is free.
     pub fn slot(&mut self, slot: u8) -> Result<Option<String>, DiskError> {
         let bytes = self.read(slot_sector(slot))?;
         read_slot(slot, &bytes).map_err(|error| self.format(error))
     }
 
-    /// What a slot's node is told, and by whom.
+    /// Reads a slot's message and its sender.
     pub fn mailbox(&mut self, slot: u8) -> Result<(Word, String), DiskError> {
         self.read(mailbox_sector(slot)).map(|bytes| read_mailbox(&bytes))
     }
 
-    /// Tells a slot's node something, and makes sure that it is there to be read.
+    /// Writes a message to a slot's mailbox, and verifies it by reading it back.
     pub fn tell(&mut self, slot: u8, word: Word, from: &str) -> Result<(), DiskError> {
         let sector = mailbox_sector(slot);
         let bytes = disk::write_mailbox(word, from, self.sector);
-        // The node may clear its slot in between, as it answers somebody else. A disk that loses what is written does so each time.
+        // The node may clear its mailbox in between, to answer another sender. A disk that loses writes fails every
+        // attempt.
         for _ in 0..WRITES {
             self.write(sector, &bytes)?;
             if self.read(sector)? == bytes {
@@ -181,12 +159,12 @@ impl Disk {
         Err(DiskError::Verify { path: self.path.clone(), sector })
     }
 
-    /// Answers what was read in a slot. Whatever has been written there since is read next.
+    /// Clears a mailbox to acknowledge its message. Not verified, because a new message may follow at once.
     pub fn clear(&mut self, slot: u8) -> Result<(), DiskError> {
         self.write(mailbox_sector(slot), &[])
     }
 
-    /// Makes sure that there is room for everything.
+    /// Checks that the device is large enough for all slots.
     pub fn check_size(&mut self) -> Result<(), DiskError> {
         let needed = (mailbox_sector(disk::SLOTS - 1) + 1) * self.sector as u64;
         let found = self.file.seek(SeekFrom::End(0)).map_err(|error| self.failed(0, error))?;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `sbd`: nodes are fenced by what others write into their slot on a shared disk, and by their watchdogs.
+//! `sbd`: fencing through messages on shared disks and through watchdogs.
 //!
-//! Decides (in `core`): what is on the disk, when the watchdog is fed, when this machine ends itself. Given: disks, a
-//! watchdog, Pacemaker and Corosync to ask. Leaves to others: when a node is to be fenced (the fencer, by way of `fence_sbd`).
+//! [`core`] has the disk format and decides when to feed the watchdog or self-fence. The other modules access the
+//! devices, Pacemaker and Corosync. The fencer sends fencing messages through `fence_sbd` or [`agent`].
 
 pub mod agent;
 mod command;
@@ -29,10 +29,10 @@ use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 use work::Task;
 
-/// Where settings are, on one distribution or another.
+/// Locations of the settings file, which differ between distributions.
 const FILES: [&str; 2] = ["etc/default/sbd", "etc/sysconfig/sbd"];
 
-/// What all processes of ours know.
+/// The configuration and environment of every SBD process.
 #[derive(Clone, Debug)]
 struct Context {
     line: CommandLine,
@@ -43,7 +43,7 @@ struct Context {
     machine: machine::Machine,
     client_options: ClientOptions,
     cluster: cluster::Address,
-    /// Where the inquisitor's process is written unless somebody says otherwise.
+    /// The default PID file.
     pid_file: Option<PathBuf>,
     /// Where the inquisitor publishes its state.
     state_file: PathBuf,
@@ -55,32 +55,32 @@ impl Context {
         self.clock.now()
     }
 
-    /// Something that keeps it from watching: for the log, and for whoever has started it and still waits.
+    /// Reports an error to the log, and to `sbd watch` if that still waits for start-up.
     fn complain(&self, problem: &str) {
         self.log.write("sbd", Level::Error, problem);
         let _ = writeln!(std::io::stderr(), "{problem}");
     }
 
-    /// What holds for all nodes: a disk has said it.
+    /// Adopts the timeouts from a disk's header.
     fn know(&mut self, times: Timeouts) {
         self.settings.timeouts = times;
         self.machine.know(times);
     }
 }
 
-/// Its command line, for man page and completion.
+/// Returns the command-line definition, for the man page and shell completion.
 pub fn command() -> clap::Command {
     <CommandLine as clap::CommandFactory>::command()
 }
 
-/// The program; the first argument is the name it was called by.
+/// Runs `sbd`. The first argument is the program name.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     // Pacemaker's daemons look for a process of this name.
     let _ = std::fs::write("/proc/self/comm", "sbd");
     let line = match CommandLine::try_parse_from(arguments) {
         Ok(line) => line,
         Err(error) => {
-            // If nobody can be told, the exit code has to do.
+            // If printing fails, the exit code still reports the error.
             let _ = error.print();
             return if error.use_stderr() { ExitCode::ERROR } else { ExitCode::OK };
         }
@@ -106,12 +106,12 @@ fn context(line: CommandLine) -> Result<Context, String> {
         Err(_) => file.get(name).map(|value| (value.clone(), true)),
     })?;
     if root.as_os_str().is_empty() {
-        // As C's: what it says is for the system's log.
+        // Log to syslog only, as ClusterLabs' sbd does.
         environment.log.file = None;
     }
     environment.log.debug |= line.verbose > 1;
     environment.log.blackbox = None;
-    // The disk knows nodes by names in small letters, unless somebody wants it otherwise.
+    // Slot names are lowercase unless option -n gives one.
     let node = line.node.clone().unwrap_or_else(|| environment.local_node_name().to_lowercase());
     if node.len() > core::disk::NAME_BYTES_MAX {
         let longest = core::disk::NAME_BYTES_MAX;
@@ -135,7 +135,7 @@ fn context(line: CommandLine) -> Result<Context, String> {
     })
 }
 
-/// The disks that this node's settings name: other programs look after them, too.
+/// Returns the disks in this node's settings file (`SBD_DEVICE`).
 pub fn configured_disks() -> Vec<String> {
     settings_file(Path::new("")).get("SBD_DEVICE").map(|line| disks(line)).unwrap_or_default()
 }
@@ -162,7 +162,7 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
             return well(is_good);
         }
         Role::Inquisitor => {
-            // If it leads a group already, it is as free of terminals as it needs to be.
+            // This fails for a process group leader, which is sufficiently detached from the terminal already.
             let _ = nix::unistd::setsid();
             return well(watch::inquisitor::run(context));
         }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How this machine ends itself, and what a process has to be so that it can.
+//! Self-fencing, and the process priority and memory locking that it depends on.
 //!
-//! A node that is only a folder of this machine (`SYSTOLE_ROOT`) ends by writing so into that folder.
+//! A test node under `SYSTOLE_ROOT` only writes the action to a file in that directory.
 
 use crate::core::disk::Timeouts;
 use crate::core::inquisitor::Fate;
@@ -15,10 +15,10 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-/// What there is to end, and how.
+/// The local machine and its self-fencing settings.
 #[derive(Clone, Debug)]
 pub struct Machine {
-    /// Empty for the machine itself.
+    /// `SYSTOLE_ROOT`; empty on a real node.
     root: PathBuf,
     log: Log,
     timeout_fate: Fate,
@@ -29,7 +29,6 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// This one.
     pub fn new(root: &Path, log: &Log, settings: &Settings, debug: u8) -> Machine {
         Machine {
             root: root.to_owned(),
@@ -42,7 +41,7 @@ impl Machine {
         }
     }
 
-    /// The disk says how long a watchdog waits.
+    /// Adopts the watchdog timeout from a disk's header.
     pub const fn know(&mut self, times: Timeouts) {
         self.watchdog_s = times.watchdog;
     }
@@ -51,7 +50,7 @@ impl Machine {
         self.root.as_os_str().is_empty()
     }
 
-    /// Ends it, at once.
+    /// Resets, powers off or crashes the machine at once.
     pub fn end(&self, fate: Fate, watchdog: Option<Watchdog>) -> ! {
         let (mut fate, flushes) = match fate {
             Fate::Timeout => (self.timeout_fate, self.flushes),
@@ -80,13 +79,13 @@ impl Machine {
             self.flush();
         }
         match watchdog {
-            // Dumping memory takes longer than a watchdog usually waits.
+            // A crash dump takes longer than the usual watchdog timeout.
             Some(watchdog) if fate == Fate::Crashdump && self.crashdump_s == 0 => watchdog.disarm(),
             Some(watchdog) => {
                 if fate == Fate::Crashdump {
                     watchdog.set_timeout(self.crashdump_s);
                 }
-                // Left armed: if all else fails, it ends the machine.
+                // Left armed, to reset the machine if all else fails.
                 watchdog.abandon();
             }
             None => {}
@@ -106,18 +105,18 @@ impl Machine {
         if self.is_real() { PathBuf::from("/proc/sysrq-trigger") } else { self.root.join("sysrq-trigger") }
     }
 
-    /// Lets what was written reach the disks, but a disk that is gone must not keep this machine alive.
+    /// Syncs file systems for at most half the watchdog timeout: a failed disk must not keep this machine alive.
     fn flush(&self) {
         let (done, is_done) = channel();
         std::thread::spawn(move || {
             nix::unistd::sync();
-            // Too late is fine, too.
+            // The receiver may have timed out.
             let _ = done.send(());
         });
         let _ = is_done.recv_timeout(Duration::from_secs(self.watchdog_s.into()) / 2);
     }
 
-    /// Makes sure that the kernel lets us end the machine: 128 is for restarts, 8 for dumps, see its "magic SysRq".
+    /// Enables the kernel's magic SysRq functions for reboots (128) and dumps (8).
     pub fn prepare(&self) {
         const PATH: &str = "/proc/sys/kernel/sysrq";
         if !self.is_real() {
@@ -132,7 +131,7 @@ impl Machine {
     }
 }
 
-/// Puts this process before all others, and keeps it in memory: what waits for a disk to page it in cannot feed a watchdog.
+/// Gives this process real-time priority and locks its memory: it cannot feed the watchdog while it waits for paging.
 pub fn be_first(settings: &Settings, log: &Log) {
     leave_control_group(settings.leaves_control_group, log);
     for (step, error) in sys::process::maximize_priority() {
@@ -143,7 +142,7 @@ pub fn be_first(settings: &Settings, log: &Log) {
     }
 }
 
-/// Where control groups of version 1 share out time for such processes, a service's group has none.
+/// Moves to the root cgroup if needed. With real-time group scheduling in cgroup v1, a service's group has no budget.
 fn leave_control_group(leaves: Option<bool>, log: &Log) {
     const GROUPS: &str = "/sys/fs/cgroup/cpu";
     let has_time = || {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a process of ours is there for. All are the same program with the same command line; the environment says which is
-//! which.
+//! The roles of SBD's processes. All run the same program and command line; an environment variable selects the role.
 
 use crate::core::disk::Timeouts;
 use std::ffi::OsString;
@@ -8,24 +7,23 @@ use std::process::Command;
 
 const VARIABLE: &str = "SYSTOLE_SBD_ROLE";
 
-/// What this process is there for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Somebody has typed a command.
+    /// Runs the user's command.
     Command,
     /// Does a command's work on one disk.
     Worker(String),
     /// Feeds the watchdog.
     Inquisitor,
-    /// Watches something for the inquisitor.
+    /// Monitors one component for the inquisitor.
     Servant {
-        /// The inquisitor's process.
+        /// The inquisitor's PID.
         parent: i32,
         /// A disk, `pcmk` or `cluster`.
         subject: String,
-        /// What holds for all nodes, as the first disk has it.
+        /// The timeouts from the first readable disk.
         times: Timeouts,
-        /// None of its like has said yet that all is well.
+        /// No predecessor has sent a healthy report.
         is_first: bool,
         /// One of its predecessors has seen the cluster formed.
         was_formed: bool,
@@ -33,7 +31,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// As the environment says.
+    /// Returns the role of this process.
     pub fn from_environment() -> Role {
         Role::read(&std::env::var(VARIABLE).unwrap_or_default())
     }
@@ -69,7 +67,8 @@ impl Role {
         }
     }
 
-    /// What `ps` shows; C's sbd is known by these names. None may be that of a program: then it would be taken for that.
+    /// Returns the title in `ps`, as in ClusterLabs' sbd. No title may be a program's name, because the binary
+    /// dispatches on `argv[0]`.
     fn title(&self) -> String {
         match self {
             Role::Command | Role::Worker(_) => "sbd: worker".to_owned(),
@@ -82,13 +81,13 @@ impl Role {
         }
     }
 
-    /// A process with this role, and our own command line.
+    /// Builds a command that runs this role with the current arguments.
     pub fn command(&self) -> Command {
         use std::os::unix::process::CommandExt as _;
-        // Also there when the file has been replaced since.
+        // This path works even after the binary has been replaced.
         let mut command = Command::new("/proc/self/exe");
         let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
-        // As `systole sbd ...`, the name is among them.
+        // In `systole sbd ...`, the arguments include the program name.
         let has_name = arguments.first().is_some_and(|first| first == "sbd");
         let name = (!has_name).then_some("sbd");
         command.arg0(self.title()).args(name).args(arguments).env(VARIABLE, self.write());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `query-watchdog` and `test-watchdog`: which watchdogs there are, and whether one resets this machine.
+//! The commands `query-watchdog` and `test-watchdog`.
 
 use crate::Context;
 use crate::watchdog::{self, Found, Watchdog};
@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
-/// Lists them.
+/// Prints the watchdog devices.
 pub fn query() {
     let _ = io::stdout().write_all(describe(&watchdog::find()).as_bytes());
 }
@@ -30,7 +30,7 @@ fn describe(all: &[Found]) -> String {
     text
 }
 
-/// Arms one and lets it starve. If this returns, the watchdog is no good, or somebody has thought better of it.
+/// Arms the watchdog and lets it expire. Returns only if the test fails or the user cancels it.
 pub fn test(context: &Context) -> Result<(), String> {
     let settings = &context.settings;
     let Some(path) = settings.watchdog.as_deref().filter(|_| settings.sets_watchdog_time) else {

@@ -5,14 +5,14 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 
-/// An armed one. What is only dropped stays armed.
+/// An armed watchdog. Dropping it leaves it armed.
 #[derive(Debug)]
 pub struct Watchdog {
     file: File,
 }
 
 impl Watchdog {
-    /// Arms it. `timeout_s`: how long it is to wait for food, if it is to be told.
+    /// Arms the watchdog. A `timeout_s` of `None` keeps the device's timeout.
     pub fn arm(path: &Path, timeout_s: Option<u32>) -> Result<Watchdog, String> {
         let file = OpenOptions::new().write(true).open(path);
         let file = file.map_err(|error| format!("Cannot open watchdog {}: {error}", path.display()))?;
@@ -20,7 +20,7 @@ impl Watchdog {
         if let Some(seconds) = timeout_s {
             let told = sys::device::set_watchdog_timeout(&watchdog.file, seconds);
             let problem = match told {
-                // Some count in steps of their own. Others wait twice as long before they take this node for dead.
+                // Some drivers round the timeout. Peers wait twice the timeout before they treat this node as fenced.
                 Ok(taken) if taken <= seconds + seconds / 2 => None,
                 Ok(taken) => Some(format!("the driver chose {taken}s")),
                 Err(error) => Some(error.to_string()),
@@ -38,35 +38,31 @@ impl Watchdog {
         Ok(watchdog)
     }
 
-    /// Feeds it.
     pub fn feed(&mut self) -> io::Result<()> {
         self.file.write_all(&[0])
     }
 
-    /// Tells it how long to wait from now on. If it cannot, it is as it was.
+    /// Changes the timeout. On failure the old one stays.
     pub fn set_timeout(&self, seconds: u32) {
         let _ = sys::device::set_watchdog_timeout(&self.file, seconds);
     }
 
-    /// Turns it off.
     pub fn disarm(mut self) {
-        // Not all have this; all have the 'V', unless they are built never to stop.
+        // Not all drivers support this ioctl. All support the magic close, unless built with `nowayout`.
         let _ = sys::device::disable_watchdog(&self.file);
         let _ = self.file.write_all(b"V");
     }
 
-    /// Leaves it armed.
+    /// Closes the device without disarming it.
     pub fn abandon(self) {}
 }
 
 /// A watchdog of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
-    /// Its device.
     pub path: PathBuf,
-    /// What it calls itself; who has it open instead.
+    /// The device's identity, or the PID and name of the process that has it open.
     pub identity: Result<String, (u32, String)>,
-    /// Its driver.
     pub driver: Option<String>,
 }
 
@@ -107,13 +103,13 @@ pub fn find() -> Vec<Found> {
     found
 }
 
-/// What the system knows of one's name.
+/// Reads a watchdog's identity from sysfs.
 fn known(major: u64, minor: u64) -> Option<String> {
     let identity = std::fs::read_to_string(format!("/sys/dev/char/{major}:{minor}/identity")).ok()?;
     Some(identity.trim().to_owned()).filter(|identity| !identity.is_empty())
 }
 
-/// Asks one who it is. That arms it for a moment.
+/// Queries a watchdog's identity by ioctl, which arms it briefly.
 fn ask(path: &Path) -> String {
     let Ok(watchdog) = Watchdog::arm(path, None) else { return String::new() };
     let identity = sys::device::watchdog_identity(&watchdog.file).unwrap_or_default();
@@ -145,7 +141,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("watchdog");
         std::fs::write(&path, "").unwrap();
-        // This one cannot be told how long to wait.
+        // A regular file does not support setting a timeout.
         assert!(Watchdog::arm(&path, Some(5)).unwrap_err().contains("option -T"));
         std::fs::write(&path, "").unwrap();
         let mut watchdog = Watchdog::arm(&path, None).unwrap();

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What commands do with one disk. Each disk has a process of its own (see `workers`): one that hangs in the kernel takes
-//! nobody with it.
+//! The work of each command on one disk. Every disk has its own process (`workers`), so hung I/O blocks no other disk.
 
 use crate::core::disk::{self, Header, SLOTS, Word, slot_sector};
 use crate::core::settings::Settings;
@@ -9,30 +8,30 @@ use crate::workers::Teller;
 use std::path::Path;
 use std::time::Duration;
 
-/// After so long, a node that was clearing its slot has done so.
+/// Time for a node to finish clearing its mailbox, which may overwrite a new message.
 const OVERWRITTEN: Duration = Duration::from_millis(300);
 const TRIES: u32 = 3;
 
-/// What to do.
+/// An operation on one disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Task {
-    /// Prepare it.
+    /// Initialize the disk.
     Create,
-    /// Show what holds for all nodes.
+    /// Print the header.
     Dump,
     /// Show the slots.
     List,
     /// Give a node a slot.
     Allocate(String),
-    /// Tell a node something, and wait until it has been done.
+    /// Send a node a message, and wait for msgwait.
     Message(String, Word),
     /// See whether a node reads its slot.
     Ping(String),
-    /// Tell the inquisitor what holds for all nodes.
+    /// Report the header's timeouts to the inquisitor.
     Times,
 }
 
-/// Does it; whether it went well. `node` is who says so.
+/// Performs a task, and returns whether it succeeded. `node` is the sender of messages.
 pub fn perform(task: &Task, path: &Path, node: &str, settings: &Settings, teller: &mut Teller) -> bool {
     let result = match task {
         Task::Create => create(path, settings, teller),
@@ -54,7 +53,7 @@ pub fn perform(task: &Task, path: &Path, node: &str, settings: &Settings, teller
     }
 }
 
-/// Why not, for people.
+/// An error message for the user.
 #[derive(Debug)]
 pub struct Failure(String);
 
@@ -78,7 +77,7 @@ fn create(path: &Path, settings: &Settings, teller: &mut Teller) -> Result<(), F
     let (number, uuid) = (disk.descriptor(), disk::dashed(&header.uuid));
     teller.say(&format!("Creating version 2.{} header on device {number} (uuid: {uuid})", header.minor));
     teller.say(&format!("Initializing {SLOTS} slots on device {number}"));
-    // The header is there when all else is: a disk that is prepared in part is none.
+    // The header is written last, so that a partly initialized disk is invalid.
     disk.write(0, &[])?;
     for sector in 1..=slot_sector(SLOTS - 1) + 1 {
         disk.write(sector, &[])?;
@@ -116,8 +115,8 @@ fn find(disk: &mut Disk, header: &Header, name: &str, teller: &mut Teller) -> Re
     Ok(None)
 }
 
-/// Finds a node's slot, or takes one for it. Others may take the same at the same time: who finds after a while that it has
-/// become theirs looks for another.
+/// Finds a node's slot, or allocates one. Two nodes may claim a slot at once, so each checks it after the allocation
+/// timeout, and the loser tries another.
 pub fn allocate(
     disk: &mut Disk,
     header: &Header,
@@ -175,8 +174,8 @@ fn message(path: &Path, name: &str, word: Word, from: &str, teller: &mut Teller)
     let slot = slot_of(&mut disk, &header, name, teller)?;
     disk.tell(slot, word, from)?;
     if matches!(word, Word::Reset | Word::Off | Word::Crashdump) {
-        // A node that answers a test at this very moment clears its slot, and has not read this. It cannot have ended and come back
-        // so soon.
+        // A node that is answering a test may clear this message unread. It cannot have been reset and restarted so
+        // soon.
         for _ in 0..TRIES {
             teller.sleep(OVERWRITTEN);
             if disk.mailbox(slot)?.0 == word {
@@ -185,7 +184,7 @@ fn message(path: &Path, name: &str, word: Word, from: &str, teller: &mut Teller)
             disk.tell(slot, word, from)?;
         }
     }
-    // It reads this and ends, or cannot and is ended by its watchdog.
+    // Within msgwait, the target either reads the message or is reset by its watchdog.
     if word != Word::Exit {
         teller.sleep(Duration::from_secs(header.timeouts.msgwait.into()));
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A process for each disk, and how it tells what it does.
+//! I/O workers: one process for each disk, and the protocol by which it reports.
 //!
-//! A disk that does not answer holds whoever asks it, in the kernel, where no signal reaches. So a worker tells with every step
-//! that it goes on; who is silent for too long is left behind. It shares nothing with us but a pipe, not even where we write
-//! to: whoever reads that waits for its end.
+//! An unresponsive disk blocks a process uninterruptibly. So a worker sends a heartbeat at every step, and is abandoned
+//! after a timeout. It shares only a pipe with its parent: if it inherited standard output, the reader of that would
+//! wait for its exit.
 
 use crate::core::settings::Settings;
 use crate::role::Role;
@@ -12,23 +12,23 @@ use std::process::Stdio;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
-/// What a worker tells, line by line: the first letter says what it is.
+/// The first character of each line from a worker gives the line's type.
 const SAY: char = 'o';
 const COMPLAIN: char = 'e';
 const BEAT: char = '.';
 const DONE: char = 'd';
 const FAILED: char = 'f';
 
-/// A worker's voice.
+/// A worker's channel to its parent.
 #[derive(Debug, Default)]
 pub struct Teller {
     last_beat: Option<Instant>,
-    /// There is nobody to tell.
+    /// Whether reports are discarded.
     is_silent: bool,
 }
 
 impl Teller {
-    /// One for those who do such work for themselves.
+    /// Creates a channel that discards reports, for callers that are not workers.
     pub const fn silent() -> Teller {
         Teller { last_beat: None, is_silent: true }
     }
@@ -39,28 +39,28 @@ impl Teller {
         }
         self.last_beat = Some(Instant::now());
         let mut out = io::stdout().lock();
-        // Whoever does not listen any more has what it wants, or has given us up.
+        // The parent closes the pipe when it has enough results or has timed out.
         let _ = writeln!(out, "{kind}{text}").and_then(|()| out.flush());
     }
 
-    /// Something for the standard output.
+    /// Sends a line for standard output.
     pub fn say(&mut self, line: &str) {
         self.tell(SAY, line);
     }
 
-    /// Something for the standard error.
+    /// Sends a line for standard error.
     pub fn complain(&mut self, line: &str) {
         self.tell(COMPLAIN, line);
     }
 
-    /// It goes on.
+    /// Sends a heartbeat, at most every 200 ms.
     pub fn beat(&mut self) {
         if self.last_beat.is_none_or(|at| at.elapsed() > Duration::from_millis(200)) {
             self.tell(BEAT, "");
         }
     }
 
-    /// Waits, and does not seem dead meanwhile.
+    /// Sleeps while sending heartbeats.
     pub fn sleep(&mut self, duration: Duration) {
         let until = Instant::now() + duration;
         while let Some(left) = until.checked_duration_since(Instant::now()).filter(|left| !left.is_zero()) {
@@ -69,23 +69,23 @@ impl Teller {
         }
     }
 
-    /// The last word.
+    /// Sends the result.
     pub fn end(&mut self, is_good: bool) {
         self.tell(if is_good { DONE } else { FAILED }, "");
     }
 }
 
-/// How a disk's work ended.
+/// A worker's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Which of the disks.
+    /// The index of the disk in the settings.
     pub disk: usize,
-    /// It was done.
+    /// Whether the task succeeded.
     pub is_good: bool,
 }
 
-/// Starts a worker for each of these disks, and hands on what they say and how they end; until `ended` says that this is
-/// enough.
+/// Starts a worker for each of these disks, and passes their output and results to the callbacks until `ended` returns
+/// false.
 pub fn work(
     settings: &Settings,
     disks: &[usize],
@@ -140,18 +140,18 @@ fn next(
     let oldest = last_word.iter().map(|(_, at)| at.elapsed()).max().unwrap_or_default();
     match lines.recv_timeout(patience.saturating_sub(oldest).max(Duration::from_millis(1))) {
         Ok((disk, line)) if last_word.iter().any(|(known, _)| *known == disk) => Some((disk, line)),
-        // Of one that was given up.
+        // A timeout, or a line from an abandoned worker.
         Ok(_) | Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => None,
     }
 }
 
-/// Whether it was the last word, and a good one.
+/// Forwards a worker's line. For the final line, returns whether the task succeeded.
 fn hand_on(line: &str, said: &mut dyn FnMut(&str)) -> Option<bool> {
     let mut letters = line.chars();
     let kind = letters.next().unwrap_or(FAILED);
     match kind {
         SAY => said(letters.as_str()),
-        // Whoever does not read it does not want it.
+        // The reader may have closed the pipe.
         COMPLAIN => drop(writeln!(io::stderr(), "{}", letters.as_str())),
         BEAT => {}
         DONE => return Some(true),
@@ -174,7 +174,7 @@ fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io
             }
         }
         let how = child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
-        // Nobody hears this only if all is over.
+        // The receiver is dropped only when no more results are needed.
         let _ = lines.send((disk, format!("{COMPLAIN}{path}: I/O worker exited unexpectedly ({how})")));
         let _ = lines.send((disk, FAILED.to_string()));
     });

@@ -1,31 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is on the disk: one header, then for each node a sector with its name and one with what it is told.
+//! The on-disk format: a header, then for each node a slot sector with its name and a mailbox sector with its message.
 //!
-//! Decides: what the bytes mean, and what is wrong with those that mean nothing. The layout is that of `sbd-md.c` and
-//! `sbd.h` of ClusterLabs' sbd, version 2.1: numbers are in network byte order.
+//! The layout is that of `sbd-md.c` and `sbd.h` of ClusterLabs' sbd, version 2.1. Numbers are in network byte order.
 
 use std::fmt;
 
 const MAGIC: &[u8; 8] = b"SBD_SBD_";
 const VERSION: u8 = 2;
 const MINOR: u8 = 1;
-/// As many nodes can have a slot.
+/// Number of slots on a new disk, one for each node.
 pub const SLOTS: u8 = 255;
 /// The longest name of a node, in bytes.
 pub const NAME_BYTES_MAX: usize = 63;
-/// No more than this is a sector.
+/// The largest supported sector size.
 pub const SECTOR_BYTES_MAX: usize = 65_536;
 
-/// How long things may take, in seconds. All nodes have them from the disk.
+/// Timeouts in seconds. All nodes read them from the header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// A node that does not feed its watchdog for so long is reset.
+    /// A node that does not feed its watchdog for this long is reset.
     pub watchdog: u32,
-    /// After so long, a slot that was written to is one's own.
+    /// The wait between claiming a slot and checking that no other node has claimed it.
     pub allocate: u32,
-    /// How often a node looks at its slot.
+    /// The loop timeout: the interval at which a node polls its slot.
     pub every: u32,
-    /// After so long, a node has done what it was told, or its watchdog has.
+    /// The time after which the target has acted on a message, or its watchdog has fired.
     pub msgwait: u32,
 }
 
@@ -36,12 +35,12 @@ impl Default for Timeouts {
 }
 
 impl Timeouts {
-    /// On one line, for processes of ours.
+    /// Serializes the timeouts as one line, for another SBD process.
     pub fn write(self) -> String {
         format!("{},{},{},{}", self.watchdog, self.allocate, self.every, self.msgwait)
     }
 
-    /// From such a line.
+    /// Parses the output of [`Timeouts::write`]; `None` if it is malformed.
     pub fn read(line: &str) -> Option<Timeouts> {
         let mut numbers = line.split(',').map(|number| number.parse().ok());
         let mut next = || numbers.next().flatten();
@@ -52,47 +51,45 @@ impl Timeouts {
 /// The first sector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The smaller number of the version: 2.0 has no id.
+    /// The minor format version. Version 2.0 has no UUID.
     pub minor: u8,
-    /// How many slots there are.
+    /// The number of slots.
     pub slots: u8,
-    /// The size of a sector when the disk was prepared.
+    /// The sector size in bytes when the disk was initialized.
     pub sector: u32,
-    /// What goes for all nodes.
     pub timeouts: Timeouts,
-    /// The disk's id, as bytes.
     pub uuid: [u8; 16],
 }
 
-/// What is there is not a disk of this kind.
+/// The disk's content is not in SBD's format.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
-    /// Nothing was ever written, or its preparation was not finished.
+    /// The disk was never initialized, or initialization was interrupted.
     #[error(
         "no SBD header: the device is not initialized, or initialization was interrupted (run: sbd -d \
          DEVICE create)"
     )]
     Blank,
-    /// It belongs to somebody else.
+    /// The header has another magic number, given as text.
     #[error(
         "not an SBD device: expected a header that begins with 'SBD_SBD_', found '{0}' (is it the right device?)"
     )]
     Foreign(String),
-    /// Of another time.
+    /// The major format version is unsupported.
     #[error("header has version {0}, expected 2 (stop sbd on all nodes, then run: sbd -d DEVICE create)")]
     Version(u8),
-    /// It was copied from a device with other sectors.
+    /// The content was copied from a device with another sector size.
     #[error(
         "header is for sectors of {written} bytes, but the device's sector size is {found} (stop sbd on \
          all nodes, then run: sbd -d DEVICE create)"
     )]
     Sector {
-        /// As the header says.
+        /// The sector size in the header.
         written: u32,
-        /// As the device says.
+        /// The sector size of the device.
         found: usize,
     },
-    /// Part of it was overwritten, or never written.
+    /// This sector was overwritten, or never initialized.
     #[error(
         "sector {0} is corrupt: the device was overwritten or only partly initialized (stop sbd on all \
          nodes, then run: sbd -d DEVICE create)"
@@ -101,12 +98,12 @@ pub enum FormatError {
 }
 
 impl Header {
-    /// The one of a new disk.
+    /// Creates the header of a new disk.
     pub fn new(sector: u32, timeouts: Timeouts, uuid: [u8; 16]) -> Header {
         Header { minor: MINOR, slots: SLOTS, sector, timeouts, uuid }
     }
 
-    /// Its sector.
+    /// Encodes the header as a sector.
     pub fn write(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(self.sector as usize);
         bytes.extend_from_slice(MAGIC);
@@ -121,7 +118,7 @@ impl Header {
         bytes
     }
 
-    /// From the first sector of a device.
+    /// Decodes and validates the first sector of a device.
     pub fn read(sector: &[u8]) -> Result<Header, FormatError> {
         if sector.iter().all(|byte| *byte == 0) {
             return Err(FormatError::Blank);
@@ -159,7 +156,7 @@ impl fmt::Display for Header {
     }
 }
 
-/// An id as people write it.
+/// Formats a UUID in hyphenated form.
 pub fn dashed(uuid: &[u8; 16]) -> String {
     let mut text = String::with_capacity(36);
     for (place, byte) in uuid.iter().enumerate() {
@@ -176,34 +173,34 @@ pub const fn slot_sector(slot: u8) -> u64 {
     1 + slot as u64 * 2
 }
 
-/// The sector with what the slot's node is told.
+/// The sector with the message for a slot's node.
 pub const fn mailbox_sector(slot: u8) -> u64 {
     2 + slot as u64 * 2
 }
 
-/// What a node is told.
+/// A message in a node's mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Word {
-    /// Nothing (any more).
+    /// No message.
     Clear,
-    /// Show that you read this.
+    /// A ping, which the node answers by clearing its mailbox.
     Test,
     /// Restart at once.
     Reset,
-    /// Switch yourself off at once.
+    /// Power off at once.
     Off,
-    /// Stop watching.
+    /// Stop the SBD daemon.
     Exit,
-    /// Restart at once, and keep the kernel's memory to be looked at.
+    /// Crash the kernel, so that it dumps its memory and restarts.
     Crashdump,
-    /// What nobody says: perhaps only half of it was written.
+    /// An unknown value, possibly from a partial write.
     Undefined(u8),
 }
 
 impl Word {
     const ALL: [Word; 6] = [Word::Clear, Word::Test, Word::Reset, Word::Off, Word::Exit, Word::Crashdump];
 
-    /// As commands have it.
+    /// Returns the name used on the command line.
     pub const fn as_str(self) -> &'static str {
         match self {
             Word::Clear => "clear",
@@ -216,7 +213,7 @@ impl Word {
         }
     }
 
-    /// From a command.
+    /// Parses a command-line name; `None` if it is unknown.
     pub fn parse(text: &str) -> Option<Word> {
         Word::ALL.into_iter().find(|word| word.as_str() == text)
     }
@@ -237,7 +234,7 @@ impl Word {
     }
 }
 
-/// A sector with a byte and a name: a slot, or what is in its mailbox.
+/// Encodes a slot or a mailbox: one byte, then a name.
 fn record(byte: u8, name: &str, sector: usize) -> Vec<u8> {
     let mut bytes = vec![byte];
     bytes.extend(name.bytes().take(NAME_BYTES_MAX));
@@ -250,12 +247,12 @@ fn name_in(sector: &[u8]) -> String {
     printable(name.split(|byte| *byte == 0).next().unwrap_or_default())
 }
 
-/// A stranger's bytes, so that they can be shown on a terminal.
+/// Makes untrusted bytes safe to print on a terminal.
 fn printable(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).chars().map(|c| if c.is_control() { '?' } else { c }).collect()
 }
 
-/// Whose slot that is, if it is anybody's.
+/// Decodes a slot into its node's name; `None` if the slot is free.
 pub fn read_slot(slot: u8, sector: &[u8]) -> Result<Option<String>, FormatError> {
     let is_rest_clean = || sector.iter().skip(NAME_BYTES_MAX + 2).all(|byte| *byte == 0);
     match sector.first() {
@@ -265,17 +262,17 @@ pub fn read_slot(slot: u8, sector: &[u8]) -> Result<Option<String>, FormatError>
     }
 }
 
-/// A slot of this node.
+/// Encodes a slot that the named node owns.
 pub fn write_slot(name: &str, sector: usize) -> Vec<u8> {
     record(1, name, sector)
 }
 
-/// What a node is told, and by whom.
+/// Decodes a mailbox into the message and its sender.
 pub fn read_mailbox(sector: &[u8]) -> (Word, String) {
     (Word::of(sector.first().copied().unwrap_or(0)), name_in(sector))
 }
 
-/// The other way round.
+/// Encodes a message and its sender as a mailbox.
 pub fn write_mailbox(word: Word, from: &str, sector: usize) -> Vec<u8> {
     record(word.byte(), from, sector)
 }

@@ -1,39 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether this node is well, as Pacemaker and the cluster layer see it.
+//! Derives this node's health from the CIB or from the process group's membership.
 //!
-//! Given: the CIB as the scheduler reads it, or who is in the group. Leaves to others: asking, and what follows
-//! (`inquisitor`). The rules are those of `sbd-pacemaker.c` and `sbd-cluster.c` of ClusterLabs' sbd.
+//! The rules are those of `sbd-pacemaker.c` and `sbd-cluster.c` of ClusterLabs' sbd. `inquisitor` acts on the result.
 
 use scheduler::{Cluster, QuorumPolicy};
 
-/// What a servant has to say.
+/// The result of a servant's health check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
-    /// All is well.
+    /// The check passed.
     Well,
-    /// Neither well nor unwell: nothing is said, and after a while that counts as unwell.
+    /// Undecided. Nothing is reported, so the last healthy report eventually expires.
     Open,
-    /// Something is wrong.
+    /// The check failed.
     Unwell,
 }
 
-/// Why, for people; with how it is.
+/// A health result, with its reason for the log.
 pub type Opinion = (Health, &'static str);
 
-/// The opinion of a node that the CIB does not have under SBD's name for it.
+/// The result for a node that the CIB does not have under SBD's name for it.
 pub const UNKNOWN_NODE: Opinion = (Health::Unwell, "this node is not in the CIB");
 
-/// What is remembered of this node's life with Pacemaker.
+/// Facts about this node from earlier versions of the CIB.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Past {
-    /// It had quorum once.
+    /// The node has had quorum.
     pub had_quorum: bool,
-    /// It was seen to be shutting down.
+    /// The node was seen shutting down.
     pub stops: bool,
 }
 
-/// What Pacemaker makes of a node. `has_disks`: others can tell it to end; else it has to end by itself when it loses quorum
-/// and the configuration wants that.
+/// Returns a node's health according to the CIB. With `has_disks`, other nodes can fence it through a disk; otherwise
+/// it has to self-fence when it loses quorum, subject to the configuration.
 pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) -> Opinion {
     if cluster.dc.is_none() {
         return (Health::Open, "there is no DC");
@@ -70,8 +69,8 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
     }
 }
 
-/// Whether the loss of Pacemaker is a clean stop: the node is shutting down and only unmanaged resources are active, or it is an
-/// idle remote node whose connection's host is shutting down.
+/// Whether the loss of Pacemaker is a clean stop: the node is shutting down and only unmanaged resources are active, or
+/// it is an idle remote node whose connection's host is shutting down.
 pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {
     let Some(node) = cluster.node_named(node).map(|id| cluster.node(id)) else { return false };
     let state = &node.state;
@@ -84,22 +83,22 @@ pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {
     state.running.is_empty() && hosts.any(|host| cluster.node(*host).state.shutdown)
 }
 
-/// What the cluster layer is configured to be.
+/// Corosync's quorum settings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Layer {
     /// `two_node`: each of two has quorum by itself.
     pub two_node: bool,
-    /// A third party has a vote, and quorum waits for it for so many seconds.
+    /// `quorum.device.sync_timeout` in seconds; `None` without a quorum device.
     pub device_s: Option<u32>,
 }
 
-/// What the cluster layer makes of it. `saw_both`: there were more than one once.
+/// Returns the health according to the membership. `saw_both`: the group has had more than one member.
 pub fn of_layer(layer: Layer, members: usize, saw_both: bool, watchdog_s: u32) -> Opinion {
     if members == 0 {
         return (Health::Unwell, "the process group has no members, not even this node");
     }
     if layer.two_node && saw_both && members == 1 {
-        // Both would have quorum, and each takes the other for dead.
+        // Both would have quorum, and each would treat the other as dead.
         return (Health::Unwell, "two_node is set, and the other node is missing");
     }
     if layer.device_s.is_some_and(|wait_s| wait_s > watchdog_s) {
@@ -136,7 +135,7 @@ mod tests {
         assert_eq!(judge(0, "fence", false), Health::Well, "not yet");
         assert_eq!(judge(0, "fence", true), Health::Unwell);
         assert_eq!(judge(1, "fence", false), Health::Well);
-        // Saying nothing ends the node, too, only later.
+        // Without reports the node is reset too, only later.
         assert_eq!(judge(0, "suicide", false), Health::Open);
         assert_eq!(judge(0, "stop", false), Health::Open);
         assert_eq!(of_node(&cluster(1, "stop", "", ""), "n7", false, &mut past).0, Health::Unwell);

@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! When the watchdog is fed, and when this machine ends itself.
+//! The inquisitor's state machine: decides when to arm and feed the watchdog, restart servants, and self-fence.
 //!
-//! Told: what servants say (each watches one disk, Pacemaker, or the cluster layer) and how they end, the time. Wants: servants
-//! started, the watchdog armed and fed, the machine ended. The rules are those of `sbd-inquisitor.c` of ClusterLabs' sbd:
-//! with disks, most of them have to be readable (of two, one), or else Pacemaker and the cluster layer have to be well;
-//! without disks, those two, as soon as they have once been. The watchdog is armed when all is well for the first time.
+//! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
+//! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
+//! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
+//! is first healthy.
 
 use super::settings::Settings;
 use messages::fencer::SbdState;
 use model::{Instant, Level};
 use std::time::Duration;
 
-/// What a servant watches.
+/// The component that a servant monitors.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// A disk, by its path.
     Disk(String),
-    /// Pacemaker, and what it thinks of this node.
+    /// Pacemaker's daemons, and this node's state in the CIB.
     Pacemaker,
     /// Corosync.
     Cluster,
 }
 
 impl Subject {
-    /// For the log.
+    /// Returns the name used in the log and in a servant's role.
     pub fn name(&self) -> &str {
         match self {
             Subject::Disk(path) => path,
@@ -37,29 +37,29 @@ impl Subject {
     }
 }
 
-/// What it has to know.
+/// The inquisitor's configuration.
 #[derive(Clone, Debug)]
 pub struct Terms {
-    /// One servant for each.
+    /// The monitored components, with one servant each.
     pub subjects: Vec<Subject>,
-    /// With disks, Pacemaker counts only if they cannot be read. Else both have to be well.
+    /// Whether Pacemaker's health matters only while the disks are unreadable. Otherwise both must be healthy.
     pub disks_decide: bool,
     /// There is a watchdog device.
     pub has_watchdog: bool,
-    /// How long the watchdog waits to be fed.
+    /// The watchdog timeout.
     pub watchdog: Duration,
-    /// After how long without food to warn; zero for never.
+    /// Time without feeding after which a warning is logged; zero for never.
     pub warn: Duration,
-    /// A servant that has said nothing for so long is not well.
+    /// Age at which a servant's healthy report expires.
     pub patience: Duration,
-    /// How long a servant is left alone before it counts as started anew.
+    /// Time since a servant's last start after which its restart count is reset.
     pub restart_interval: Duration,
-    /// How often within that it is started; zero for as often as it ends.
+    /// Limit on the restart count; zero for no limit.
     pub restarts_max: u32,
 }
 
 impl Terms {
-    /// Derives the terms from the settings.
+    /// Derives the configuration from the settings.
     pub fn of(settings: &Settings) -> Terms {
         let span = |seconds: u32| Duration::from_secs(seconds.into());
         let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
@@ -78,38 +78,38 @@ impl Terms {
     }
 }
 
-/// How this machine is to end.
+/// A self-fencing action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// Restart.
     Reset,
     /// Power off.
     Off,
-    /// Restart, and keep the kernel's memory.
+    /// Crash the kernel, so that it dumps its memory and restarts.
     Crashdump,
-    /// As `SBD_TIMEOUT_ACTION` says.
+    /// The action in `SBD_TIMEOUT_ACTION`.
     Timeout,
 }
 
-/// How a servant ended.
+/// The reason for a servant's exit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It was told on its disk that the machine is to end.
+    /// The servant read a fencing message from its disk.
     Told(Fate),
-    /// Pacemaker has stopped in an orderly way.
+    /// Pacemaker has shut down cleanly.
     CleanStop,
-    /// Anything else: it is started again.
+    /// Any other exit. The servant is restarted.
     Failed,
 }
 
-/// What happens.
+/// An input to the inquisitor. Servants are identified by the index of their subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// Time has passed.
     Tick,
-    /// A servant says that all is well.
+    /// A servant's health check passed.
     Well(usize),
-    /// A servant says that something is wrong.
+    /// A servant's health check failed.
     Unwell(usize),
     /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
     Formed(usize),
@@ -119,47 +119,46 @@ pub enum Event {
     RemoteNode,
     /// Whether the CIB shows resources as active on this node.
     Active(bool),
-    /// A servant is gone.
+    /// A servant has exited.
     Ended(usize, Ending),
     /// The watchdog cannot be armed.
     NotArmed,
-    /// Somebody wants it to end.
+    /// A signal or a servant requests the daemon's exit.
     Stop,
-    /// Somebody wants servants that are gone to be started again now.
+    /// `SIGUSR1`: restart all exited servants at once.
     StartAll,
 }
 
-/// What it wants.
+/// An action for the inquisitor's process to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Order {
     /// Start a servant.
     Start {
-        /// Which.
+        /// The index of its subject.
         servant: usize,
-        /// None of its like has said yet that all is well.
+        /// No predecessor has sent a healthy report.
         is_first: bool,
         /// One of its predecessors has reported [`Event::Formed`].
         was_formed: bool,
     },
     /// Feed the watchdog.
     Feed,
-    /// Arm the watchdog, and tell whoever has started us that we are up.
+    /// Arm the watchdog, and report readiness to the parent process.
     Arm,
-    /// End the servants, disarm the watchdog, end.
+    /// Kill the servants, disarm the watchdog, and exit.
     End {
-        /// Nothing was wrong.
+        /// Whether to exit with success.
         is_good: bool,
     },
-    /// End this machine.
+    /// Self-fence.
     Panic(Fate),
-    /// Say something.
     Log(Level, String),
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Servant {
     runs: bool,
-    /// When it last said that all is well.
+    /// The time of the last healthy report.
     well_at: Option<Instant>,
     was_well: bool,
     was_formed: bool,
@@ -169,14 +168,14 @@ struct Servant {
     is_blocked: bool,
 }
 
-/// The one who decides.
+/// The state machine that controls the watchdog.
 #[derive(Debug)]
 pub struct Inquisitor {
     terms: Terms,
     servants: Vec<Servant>,
     /// The watchdog is armed.
     is_armed: bool,
-    /// Pacemaker and the cluster layer were well, and count from now on.
+    /// Pacemaker and the cluster layer have been healthy, and must stay so.
     has_cluster: bool,
     is_unknown_node: bool,
     has_resources: bool,
@@ -196,7 +195,7 @@ struct Verdict {
 }
 
 impl Inquisitor {
-    /// One that has started nothing yet: give it a [`Event::Tick`].
+    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants.
     pub fn new(terms: Terms, now: Instant) -> Inquisitor {
         let servants = vec![Servant::default(); terms.subjects.len()];
         Inquisitor {
@@ -215,7 +214,7 @@ impl Inquisitor {
         }
     }
 
-    /// What is to be done about what happens.
+    /// Handles an event, and returns the actions to perform in order.
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Order> {
         let mut orders = Vec::new();
         if self.is_over {
@@ -298,8 +297,8 @@ impl Inquisitor {
         is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
     }
 
-    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with its
-    /// executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
+    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with
+    /// its executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
     fn must_watch_disks(&self) -> bool {
         let mut servants = self.servants.iter().zip(&self.terms.subjects);
         // A clean stop of Pacemaker resets `was_well`.
@@ -308,7 +307,7 @@ impl Inquisitor {
         self.is_remote_node && self.has_resources && is_in_cluster && self.state() == SbdState::UsesDisks
     }
 
-    /// Takes in what happened; the last order, if it is the end.
+    /// Applies an event. Returns the final action if the inquisitor has to exit or self-fence.
     fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Order>) -> Option<Order> {
         match event {
             Event::Tick => {}
@@ -360,7 +359,7 @@ impl Inquisitor {
                         return Some(Order::Panic(fate));
                     }
                     Ending::CleanStop => {
-                        // As if there never had been a cluster.
+                        // Forget that the cluster was ever up.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
                         let text = "Pacemaker has shut down cleanly";
@@ -405,7 +404,7 @@ impl Inquisitor {
         let cluster_is_well = others > 0 && others_well == others;
         if disks == 0 {
             self.has_cluster |= cluster_is_well;
-            // On the way up, one of them is enough to arm the watchdog; from then on, one of them has to be well.
+            // During start-up, one healthy servant arms the watchdog; from then on, at least one must be healthy.
             let comes_up = !self.has_cluster && (others_well > 0 || !self.is_armed);
             return Verdict { feed: cluster_is_well || comes_up, arm: others_well > 0 };
         }
@@ -422,7 +421,7 @@ impl Inquisitor {
         Verdict { feed: most_disks && (cluster_is_well || !self.has_cluster), arm: most_disks }
     }
 
-    /// The last order, if the watchdog has not been fed for too long.
+    /// Returns the final action if the watchdog timeout has passed without feeding.
     fn judge_hunger(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
         let hungry = now.since(self.fed_at);
         if hungry > self.terms.watchdog {

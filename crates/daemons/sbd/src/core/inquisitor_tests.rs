@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine's life under its watchdog, in seconds that nobody waits for.
+//! Tests of the inquisitor in virtual time.
 
 use super::*;
 
@@ -25,7 +25,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
     Inquisitor::new(terms, seconds(0))
 }
 
-/// Lets seconds pass in which these servants are well; all orders but those to the log.
+/// Advances time while these servants are healthy. Returns all actions except logging.
 fn pass(inquisitor: &mut Inquisitor, from: u64, to: u64, well: &[usize]) -> Vec<(u64, Order)> {
     let mut orders = Vec::new();
     for second in from..to {
@@ -53,7 +53,7 @@ fn the_watchdog_is_armed_when_a_disk_can_be_read() {
     let orders = pass(&mut one, 2, 30, &[0]);
     assert_eq!(orders.iter().filter(|(_, order)| *order == Order::Arm).count(), 1);
     assert!(end(&orders).is_none());
-    // The disk dies: four seconds in which it still counts as well, five without food.
+    // The disk fails: its last report is valid for four seconds, then the watchdog expires after five.
     assert_eq!(end(&pass(&mut one, 30, 60, &[])), Some((38, &Order::Panic(Fate::Timeout))));
     assert!(one.handle(seconds(61), Event::Well(0)).is_empty(), "it is over");
 }
@@ -81,7 +81,7 @@ fn without_disks_a_healthy_cluster_saves_the_node() {
     let mut one = inquisitor(1, true, true);
     pass(&mut one, 0, 10, &[0, 1, 2]);
     assert!(end(&pass(&mut one, 10, 60, &[1, 2])).is_none());
-    // But not if it is unwell, too.
+    // The node does not survive if Pacemaker is unhealthy too.
     one.handle(seconds(60), Event::Unwell(1));
     assert_eq!(end(&pass(&mut one, 60, 90, &[2])), Some((65, &Order::Panic(Fate::Timeout))));
 }
@@ -110,7 +110,7 @@ fn an_orderly_stop_of_pacemaker_is_no_reason_to_die() {
     pass(&mut none, 0, 20, &[0, 1]);
     none.handle(seconds(20), Event::Ended(0, Ending::CleanStop));
     assert!(end(&pass(&mut none, 20, 90, &[1])).is_none());
-    // It was gone, not unwell: when it comes back, it counts again.
+    // After a clean stop, Pacemaker's health counts again when it returns.
     pass(&mut none, 90, 100, &[0, 1]);
     assert!(end(&pass(&mut none, 100, 120, &[1])).is_some());
 }

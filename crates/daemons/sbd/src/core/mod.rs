@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is decided about fencing by disk and watchdog, without a disk, a clock or a watchdog.
+//! SBD's logic without I/O: the disk format, the settings, the health checks and the inquisitor.
 
 pub mod disk;
 pub mod health;

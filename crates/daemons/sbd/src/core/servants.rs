@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The memory and the decisions of the servants that monitor Pacemaker and the cluster layer. Their processes (`watch`) and the
-//! simulator do the asking.
+//! The state machines of the servants that monitor Pacemaker and the cluster layer.
+//!
+//! Their processes (`watch`) and the simulator do the I/O.
 
 use super::health::{self, Health, Layer, Opinion, Past};
 use messages::pacemakerd::{PingResponse, State};
@@ -8,11 +9,11 @@ use model::{Flaw, Instant, Now, WallTime, flaw};
 use std::time::Duration;
 use xml::Element;
 
-/// How long a servant waits for a reply.
+/// Timeout of a servant's requests.
 pub const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The name under which the Pacemaker servant connects. Pacemakerd starts the other daemons at a ping from it, and exits when it has
-/// reported their stop to it.
+/// The name under which the Pacemaker servant connects. Pacemakerd starts the other daemons at a ping from it, and
+/// exits when it has reported their stop to it.
 pub const CLIENT_NAME: &str = "sbd:pcmk";
 
 /// The settings of the Pacemaker servant.
@@ -51,7 +52,7 @@ pub struct Findings {
     pub is_remote_node: bool,
     /// Resources are active on the node.
     pub is_active: bool,
-    /// The opinion of the node, if it has changed.
+    /// The node's health and its reason, if changed.
     pub new_opinion: Option<Opinion>,
 }
 
@@ -59,7 +60,7 @@ pub struct Findings {
 #[derive(Clone, Debug)]
 pub struct PacemakerServant {
     terms: PacemakerTerms,
-    /// Until when pacemakerd's last report counts as evidence that its daemons work.
+    /// The time until which pacemakerd's last report is evidence that its daemons work.
     good_until: Option<Instant>,
     past: Past,
     stopped_cleanly: bool,
@@ -78,7 +79,7 @@ impl PacemakerServant {
         }
     }
 
-    /// Takes in pacemakerd's reply to a ping. Returns whether it reports a clean stop, which ends the servant.
+    /// Handles pacemakerd's reply to a ping. Returns whether it reports a clean stop, at which the servant exits.
     pub fn pinged(&mut self, now: Now, reply: &PingResponse) -> bool {
         if matches!(reply.state, State::Running | State::ShuttingDown) && reply.last_good.secs > 0 {
             let age_s = u64::try_from(now.wall.secs.saturating_sub(reply.last_good.secs)).unwrap_or(0);
@@ -88,7 +89,7 @@ impl PacemakerServant {
         reply.state == State::ShutdownComplete
     }
 
-    /// Takes in a new version of the CIB.
+    /// Evaluates a new version of the CIB.
     pub fn judge(&mut self, cib: &Element, now: WallTime) -> Findings {
         let (cluster, _) = scheduler::unpack(cib, now);
         let node = &self.terms.node;
@@ -108,14 +109,14 @@ impl PacemakerServant {
         self.stopped_cleanly && !(self.terms.syncs_startup && stack == Stack::Cluster)
     }
 
-    /// Whether to drop a CIB connection that does not reply. A new one goes through the cluster node that has taken the remote
-    /// connection over, if any has.
+    /// Whether to drop a CIB connection that does not reply. A new one goes through the cluster node that has taken the
+    /// remote connection over, if any has.
     pub fn reconnects_after_timeout(&self, stack: Stack) -> bool {
         stack != Stack::Cluster && !self.stopped_cleanly
     }
 
-    /// Returns the report of one loop. A connection without notifications may be a dead one, so health needs a reply from the CIB
-    /// manager in this loop (rule F5).
+    /// Returns the report of one loop. A connection without notifications may be a dead one, so health needs a reply
+    /// from the CIB manager in this loop (rule F5).
     pub fn health(&self, now: Instant, stack: Stack, cib_has_replied: bool) -> Health {
         let is_remote_running = stack == Stack::Remote { is_running: true };
         let daemons_work = is_remote_running || self.good_until.is_some_and(|until| now < until);
@@ -139,20 +140,20 @@ impl ClusterServant {
         ClusterServant { members: None, saw_peers: saw_peers && !flaw::has(Flaw::SbdForgetsPeers) }
     }
 
-    /// Takes in the loss of the connection to Corosync.
+    /// Handles the loss of the connection to Corosync.
     pub fn disconnected(&mut self) {
         *self = ClusterServant::new(self.saw_peers);
     }
 
-    /// Takes in the size of the group. Returns whether the cluster has formed, which the inquisitor has to know.
+    /// Records the size of the group. Returns whether the cluster has formed, which the inquisitor has to know.
     pub fn membership(&mut self, members: usize) -> bool {
         self.members = Some(members);
         self.saw_peers |= members > 1;
         members > 1
     }
 
-    /// Returns the size of the group and the opinion of one loop. `layer` is `None` if Corosync has not replied; there is no
-    /// opinion then.
+    /// Returns the size of the group and the health for one loop; `None` if the size is unknown, or if `layer` is
+    /// `None` because Corosync has not replied.
     pub fn opinion(&self, layer: Option<Layer>, watchdog_s: u32) -> Option<(usize, Opinion)> {
         let (members, layer) = self.members.zip(layer)?;
         Some((members, health::of_layer(layer, members, self.saw_peers, watchdog_s)))

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the command line and /etc/default/sbd say, put together.
-//!
-//! Decides: which of them counts, and what a word means. Given: both, as texts. Leaves to others: reading them.
+//! Parses the command line and the `SBD_*` variables of /etc/default/sbd, and merges them into the settings.
 
 use super::disk::Timeouts;
 use super::inquisitor::Fate;
@@ -9,9 +7,9 @@ use model::{lenient, parse_bool};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// As many disks can be used.
+/// Limit on the number of shared disks.
 pub const DISKS_MAX: usize = 3;
-/// What a settings file may hold, in bytes; more is no settings file.
+/// Limit on the bytes read from a settings file.
 pub const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// Fence nodes through shared disks and watchdogs.
@@ -118,22 +116,22 @@ Commands:
   query-watchdog         list the watchdog devices
   test-watchdog          test the watchdog: a working one resets this machine";
 
-/// Everything put together.
+/// The effective settings. Options take precedence over variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The disks.
+    /// Absolute paths of the shared disks.
     pub disks: Vec<String>,
-    /// They were named for this very command, not in a file.
+    /// Whether the disks come from the command line or the environment, and not from the settings file.
     pub disks_are_asked_for: bool,
-    /// The watchdog; `None` for none.
+    /// The watchdog device; `None` if disabled.
     pub watchdog: Option<String>,
-    /// Somebody has said which.
+    /// Whether the watchdog device was configured explicitly.
     pub watchdog_is_chosen: bool,
-    /// The watchdog is told how long to wait.
+    /// Whether to set the device's timeout.
     pub sets_watchdog_time: bool,
-    /// What goes for all nodes, as far as the disks do not say otherwise.
+    /// The timeouts, until those in a disk's header replace them.
     pub timeouts: Timeouts,
-    /// When to warn; `None` for what follows from the watchdog's time.
+    /// The warning threshold; `None` to derive it from the watchdog timeout.
     pub warn_s: Option<u32>,
     /// See [`CommandLine::crashdump_s`].
     pub crashdump_s: u32,
@@ -147,27 +145,27 @@ pub struct Settings {
     pub restarts: u32,
     /// A node that was fenced does not start.
     pub starts_clean_only: bool,
-    /// Pacemaker counts.
+    /// Whether to run the Pacemaker servant.
     pub checks_pacemaker: bool,
-    /// The cluster layer counts.
+    /// Whether to run the cluster servant.
     pub checks_cluster: bool,
-    /// With disks, they alone decide.
+    /// Whether readable disks alone keep the node alive.
     pub disks_decide: bool,
-    /// What to do when nothing is well.
+    /// The action when the node has been unhealthy for the watchdog timeout.
     pub timeout_fate: Fate,
-    /// What was written is to reach the disks before that.
+    /// Whether to sync file systems before that action.
     pub flushes: bool,
     /// The file for the inquisitor's process ID; `None` if none is configured.
     pub pid_file: Option<String>,
-    /// Wait at the start: for so long, or (zero) for as long as others wait for a node to die.
+    /// `SBD_DELAY_START`. Zero stands for msgwait, or twice the watchdog timeout without disks.
     pub delay: Option<Duration>,
-    /// Pacemaker starts resources only when we are up, and we watch it stop.
+    /// `SBD_SYNC_RESOURCE_STARTUP`: Pacemaker waits for SBD at start-up, and reports its shutdown to SBD.
     pub syncs_startup: bool,
-    /// Leave the control group, if that has no processor time for processes like us: `None` to find out.
+    /// Whether to move to the root cgroup; `None` to do so if the current one has no real-time budget.
     pub leaves_control_group: Option<bool>,
 }
 
-/// The texts of a settings file: lines like `NAME="value"`. What is no such line is left out.
+/// Parses the `NAME="value"` lines of a settings file, and ignores all others.
 pub fn read_file(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
     let pairs = lines.filter_map(|line| line.strip_prefix("export ").unwrap_or(line).split_once('='));
@@ -189,7 +187,8 @@ pub fn disks(line: &str) -> Vec<String> {
 }
 
 impl Settings {
-    /// Puts them together. `lookup` knows the variables that begin with `SBD_`: value, and whether a file said so.
+    /// Merges options and variables, and fails on an invalid value. `lookup` returns the value of an `SBD_*` variable,
+    /// and whether it came from a file.
     pub fn new(
         line: &CommandLine,
         lookup: impl Fn(&str) -> Option<(String, bool)>,
@@ -250,7 +249,7 @@ impl Settings {
         })
     }
 
-    /// After how long without anything well to warn.
+    /// Returns how long the node may be unhealthy before a warning; zero for never.
     pub fn warn_after(&self) -> Duration {
         let watchdog = self.timeouts.watchdog;
         let usual = if watchdog < 5 { 2 } else { watchdog / 5 * 3 };
@@ -272,7 +271,7 @@ fn timeouts(line: &CommandLine, watchdog: Option<&str>) -> Result<Timeouts, Stri
         },
     };
     let watchdog = line.watchdog_s.or(named).unwrap_or(usual.watchdog);
-    // A node may live as long as its watchdog lets it: whoever believes earlier that it is dead runs its services twice.
+    // The target may run until its watchdog fires. Reporting success earlier could run its resources twice.
     let msgwait = line.msgwait_s.unwrap_or_else(|| watchdog.saturating_mul(2).max(usual.msgwait));
     let all = Timeouts {
         watchdog,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Watches the cluster layer: whether this node is still among others. On a Pacemaker Remote node, which has none, it watches
-//! that daemon.
+//! The cluster servant: monitors Corosync's membership, or `pacemaker-remoted` on a Pacemaker Remote node.
 
 use super::voice::Voice;
 use crate::Context;
@@ -12,14 +11,14 @@ use model::Level;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// C's sbd is in the same group, so that each counts the other.
+/// The process group. ClusterLabs' sbd joins the same one, so that each counts the other.
 const GROUP: &str = "sbd:cluster";
-/// What the kernel keeps of `pacemaker-remoted`.
+/// `pacemaker-remoted`, as truncated in `/proc/PID/comm`.
 const REMOTED: &str = "pacemaker-remot";
-/// Corosync's own value of `quorum.device.sync_timeout`, see votequorum.h.
+/// Corosync's default for `quorum.device.sync_timeout`, see votequorum.h.
 const DEVICE_MS: u32 = 30_000;
 
-/// Watches for ever. `saw_both`: a predecessor has seen more than one member.
+/// Runs the servant. `saw_both`: a predecessor has seen more than one member.
 pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
     let mut core = ClusterServant::new(saw_both);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -48,7 +47,7 @@ pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
     }
 }
 
-/// Until the connection is lost.
+/// Reports the membership's health until the connection is lost.
 async fn attend(
     context: &Context,
     voice: &Voice<'_>,
@@ -109,7 +108,7 @@ async fn read(connection: &mut Option<Map>) -> Option<Layer> {
     Some(Layer { two_node, device_s })
 }
 
-/// The process of `pacemaker-remoted`, which runs on a remote node alone.
+/// Returns the PID of `pacemaker-remoted`, which runs only on remote nodes.
 pub fn remoted() -> Option<u32> {
     std::fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
         let pid = process.file_name().to_str()?.parse().ok()?;
@@ -117,15 +116,15 @@ pub fn remoted() -> Option<u32> {
     })
 }
 
-/// Whether the process is this machine's `pacemaker-remoted`. That of a bundle's container is in another PID namespace, and says
-/// nothing about the host.
+/// Whether the process is this machine's `pacemaker-remoted`. That of a bundle's container is in another PID namespace,
+/// and says nothing about the host.
 pub fn is_remoted(pid: u32) -> bool {
     let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/pid")).ok();
     std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == REMOTED)
         && namespace(&pid.to_string()) == namespace("self")
 }
 
-/// Until it is gone.
+/// Reports health until `pacemaker-remoted` exits.
 async fn attend_remoted(context: &Context, voice: &Voice<'_>, pid: u32) {
     context.log.write("sbd", Level::Notice, &format!("Monitoring Pacemaker Remote {pid}"));
     while is_remoted(pid) {

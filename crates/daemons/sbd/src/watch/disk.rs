@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Watches this node's slot on one disk: whether it can be read, and what the node is told.
+//! The disk servant: polls this node's slot on one disk for messages, and reports whether the disk is readable.
 
 use super::voice::Voice;
 use crate::Context;
@@ -13,12 +13,12 @@ use model::Level;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Watches until the machine is to end, or the disk cannot be used.
+/// Runs the servant until it reads a fencing message or the disk fails.
 pub fn watch(context: &Context, voice: &Voice<'_>, path: &str, is_first: bool) -> ! {
     let ending = match Slot::open(context, path) {
         Ok(mut slot) => {
             if is_first && !slot.begin(context, voice) {
-                // The inquisitor ends us.
+                // Wait to be killed by the inquisitor.
                 std::thread::sleep(Duration::from_secs(60));
             }
             slot.keep_watching(context, voice)
@@ -60,7 +60,7 @@ impl Slot {
         Ok(Slot { disk, path: path.to_owned(), header, number, name })
     }
 
-    /// Clears what was said before we were there. False if that was to end this node, and it is not to start then.
+    /// Clears a message from before start-up. Returns false if the node was fenced and the start mode forbids starting.
     fn begin(&mut self, context: &Context, voice: &Voice<'_>) -> bool {
         let word = self.disk.mailbox(self.number).map(|(word, _)| word);
         if context.settings.starts_clean_only && !matches!(word, Ok(Word::Clear | Word::Exit)) {
@@ -72,7 +72,7 @@ impl Slot {
             voice.stop();
             return false;
         }
-        // If this fails, so does what follows.
+        // If this fails, so does the next access.
         let _ = self.disk.clear(self.number);
         true
     }
@@ -99,7 +99,7 @@ impl Slot {
                 Word::Off => return Ok(Ending::Told(Fate::Off)),
                 Word::Crashdump => return Ok(Ending::Told(Fate::Crashdump)),
                 Word::Exit => voice.stop(),
-                // Clearing is the answer; half a word is none.
+                // Clearing answers a test, and discards a partly written message.
                 Word::Test | Word::Undefined(_) => self.disk.clear(self.number).map_err(words)?,
             }
             voice.tell(Health::Well);

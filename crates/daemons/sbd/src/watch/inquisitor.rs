@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process that feeds the watchdog: does what its core wants, and tells it what servants say.
+//! The inquisitor's process: passes the servants' reports to the state machine, and performs its actions.
 
 use super::pid_file::{self, PidFile};
 use super::{DOWN, UP, voice};
@@ -20,13 +20,13 @@ use std::process::Stdio;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
-/// How long servants may take to be gone when all is over. One that waits for a disk in the kernel is left behind.
+/// The wait for killed servants at exit. A servant in uninterruptible I/O is abandoned.
 const FAREWELL: Duration = Duration::from_secs(2);
 
 struct Process {
     context: Context,
     subjects: Vec<Subject>,
-    /// Processes of servants, as far as they run.
+    /// The servants' PIDs; `None` for one that is not running.
     servants: Vec<Option<Pid>>,
     events: Sender<Event>,
     watchdog: Option<Watchdog>,
@@ -34,11 +34,11 @@ struct Process {
     is_up: bool,
 }
 
-/// Runs until it is told to stop, or the machine ends.
+/// Runs the inquisitor until it stops or self-fences. Returns whether it stopped without error.
 pub fn run(mut context: Context) -> bool {
     let mut signals = SigSet::empty();
     [Signal::SIGTERM, Signal::SIGINT, Signal::SIGUSR1].into_iter().for_each(|signal| signals.add(signal));
-    // Before there is any thread: all are to leave them to the one that waits for them.
+    // Block the signals before any thread starts, so that only the signal thread receives them.
     if signals.thread_block().is_err() {
         return false;
     }
@@ -65,7 +65,7 @@ pub fn run(mut context: Context) -> bool {
     Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
 }
 
-/// Who has started us, and waits until we watch: what keeps servants from it is to be heard there.
+/// Returns the pipe to `sbd watch`, which prints the servants' start-up errors.
 fn starter() -> Stdio {
     std::io::stdout().as_fd().try_clone_to_owned().map_or_else(|_| Stdio::null(), Stdio::from)
 }
@@ -82,7 +82,7 @@ fn listen(signals: SigSet, events: Sender<Event>) {
     });
 }
 
-/// The first disk that can be read says what holds for all; then waits, if this node is to come up late.
+/// Reads the timeouts from the first readable disk, then waits for `SBD_DELAY_START`.
 fn find_times(context: &mut Context) -> Result<(), String> {
     let end = Instant::now() + Duration::from_secs(context.settings.startup_s.into());
     let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
@@ -158,7 +158,7 @@ impl Process {
     fn log(&self, level: Level, text: &str) {
         self.context.log.write("sbd", level, text);
         if !self.is_up && matches!(level, Level::Critical | Level::Error | Level::Warning) {
-            // For whoever has started us; nobody listens any more if that took too long.
+            // For `sbd watch`, which may have stopped waiting.
             let _ = writeln!(std::io::stdout(), "{text}");
         }
     }
@@ -194,7 +194,7 @@ impl Process {
             }
         }
         self.is_up = true;
-        // As above.
+        // For `sbd watch`, which may have stopped waiting.
         let _ = writeln!(std::io::stdout(), "{UP}").and_then(|()| std::io::stdout().flush());
         true
     }
@@ -211,7 +211,7 @@ impl Process {
             Ok(child) => child,
             Err(error) => {
                 self.log(Level::Error, &format!("Cannot start a servant for {}: {error}", subject.name()));
-                // Nobody hears this only if all is over.
+                // The receiver is dropped only when no more results are needed.
                 let _ = events.send(Event::Ended(index, voice::ending(None)));
                 return;
             }
@@ -233,11 +233,11 @@ impl Process {
         self.context.machine.end(fate, self.watchdog.take())
     }
 
-    /// Servants first: without us, they would end the machine.
+    /// Shuts down. The servants are killed first, because they self-fence if they outlive the inquisitor.
     fn end(mut self, is_good: bool) -> bool {
         self.publish(SbdState::Stopped);
         for pid in self.servants.iter().flatten() {
-            // One that is gone is what we want.
+            // The process may have exited already.
             let _ = kill(*pid, Signal::SIGKILL);
         }
         let until = Instant::now() + FAREWELL;

@@ -14,12 +14,12 @@ use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
 use std::process::Stdio;
 
-/// What the inquisitor says when it watches. Anything before that is for whoever has started it.
+/// The line by which the inquisitor reports readiness. Earlier lines are messages for the user.
 const UP: &str = "up";
-/// What it says when it does not, or not any more.
+/// The line by which the inquisitor reports its exit.
 const DOWN: &str = "down";
 
-/// Starts the inquisitor, and returns when it watches.
+/// Starts the inquisitor, and waits until it is ready.
 pub fn start(context: &Context) -> Result<(), String> {
     let settings = &context.settings;
     if settings.checks_pacemaker != settings.syncs_startup && settings.syncs_startup {

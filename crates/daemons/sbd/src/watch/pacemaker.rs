@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Watches Pacemaker: whether its daemons live, and what the cluster thinks of this node.
+//! The Pacemaker servant: monitors the daemons' liveness and this node's state in the CIB.
 
 use super::cluster::{is_remoted, remoted};
 use super::voice::Voice;
@@ -15,21 +15,21 @@ use model::{CompatLevel, Level};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How long the query for the whole CIB may take.
+/// Timeout of a query for the whole CIB.
 const WHOLE_CIB: Duration = Duration::from_secs(10);
 
-/// The connection to the CIB's manager, and what came by it.
+/// The connection to the CIB manager, and the local copy of the CIB.
 struct Source {
     client: Client,
     cib: Element,
-    /// It has changed since it was judged.
+    /// Whether the CIB has changed since it was evaluated.
     is_new: bool,
 }
 
 struct Servant<'c> {
     context: &'c Context,
     daemon: Option<Client>,
-    /// On a remote node, which has no pacemakerd: the process that there is instead, or was.
+    /// The last known PID of `pacemaker-remoted`, which takes pacemakerd's place on a remote node.
     remoted: Option<u32>,
     references: References,
     source: Option<Source>,
@@ -37,7 +37,7 @@ struct Servant<'c> {
     clock: runtime::Clock,
 }
 
-/// Watches until Pacemaker has stopped in an orderly way, or for ever. `had_quorum`: a predecessor has seen quorum.
+/// Runs the servant until Pacemaker shuts down cleanly. `had_quorum`: a predecessor has seen quorum.
 pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
     context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
     let settings = &context.settings;
@@ -130,7 +130,7 @@ impl Servant<'_> {
         answers
     }
 
-    /// Applies the changes that arrive until then, and judges the result.
+    /// Applies the changes that arrive before the deadline, and evaluates the result.
     fn follow_cib(&mut self, until: Instant, voice: &Voice<'_>) {
         // A remote node's connection that has migrated is usable at once, and may be stopped within the second.
         for _attempt in 0..2 {
@@ -177,7 +177,7 @@ impl Source {
         Some(Source { client, cib, is_new: true })
     }
 
-    /// False if the connection is lost.
+    /// Applies CIB changes until the deadline. Returns false if the connection is lost.
     fn follow(&mut self, until: Instant) -> bool {
         loop {
             let left = until.saturating_duration_since(Instant::now());
@@ -190,7 +190,7 @@ impl Source {
                     let applied = ::cib::patch::apply(&self.cib, &change.patch, xml::Escaping::default());
                     match applied {
                         Ok(applied) => self.cib = applied.cib,
-                        // What was answered to the query may have it already.
+                        // The queried CIB may include this change already.
                         Err(error) if error.is_old_news() => continue,
                         Err(_) => match query(&mut self.client, option::NONE, WHOLE_CIB) {
                             Some(cib) => self.cib = cib,

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The file with the inquisitor's process: systemd finds it by that, and so do Pacemaker's daemons.
+//! The inquisitor's PID file, which systemd and Pacemaker's daemons read.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The file, as long as it is ours.
+/// A PID file that this process owns.
 #[derive(Debug)]
 pub struct PidFile(PathBuf);
 
 impl PidFile {
-    /// Writes it, unless another sbd runs that has.
+    /// Writes the file. Fails if it names another running sbd.
     pub fn take(path: &Path) -> Result<PidFile, String> {
         let failed = |error: io::Error| format!("{}: {error}", path.display());
         let written = std::fs::read_to_string(path).unwrap_or_default();
@@ -20,14 +20,13 @@ impl PidFile {
         Ok(PidFile(path.to_owned()))
     }
 
-    /// Removes it.
     pub fn remove(self) {
-        // Somebody may have been quicker.
+        // The file may have been removed already.
         let _ = std::fs::remove_file(self.0);
     }
 }
 
-/// Writes a file of one line. A reader finds the old one or the new one, whole.
+/// Replaces a one-line file atomically.
 pub fn replace(path: &Path, line: &str) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -50,7 +49,7 @@ mod tests {
     fn there_is_one_at_a_time() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sbd.pid");
-        // Somebody of old, whose number means nothing now.
+        // A stale PID.
         std::fs::write(&path, "4294967295\n").unwrap();
         let file = PidFile::take(&path).unwrap();
         assert_eq!(std::fs::read_to_string(&path).unwrap(), format!("{:>10}\n", std::process::id()));

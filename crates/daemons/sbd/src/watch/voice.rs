@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How servants tell the inquisitor what they see: a letter a time, and in the end an exit code.
+//! The protocol from servants to the inquisitor: one byte on standard output for each report, and an exit code.
 
 use crate::Context;
 use crate::core::health::Health;
@@ -16,7 +16,7 @@ const REMOTE_NODE: u8 = b'r';
 const ACTIVE: u8 = b'a';
 const IDLE: u8 = b'i';
 
-/// Exit codes, as C's servants have them.
+/// Exit codes, as in the servants of ClusterLabs' sbd.
 const CODES: [(i32, Ending); 4] = [
     (21, Ending::Told(Fate::Reset)),
     (22, Ending::Told(Fate::Off)),
@@ -25,7 +25,7 @@ const CODES: [(i32, Ending); 4] = [
 ];
 const FAILED: i32 = 20;
 
-/// What a letter of a servant means.
+/// Decodes a servant's report; `None` for a byte that carries none.
 pub fn understand(servant: usize, letter: u8) -> Option<Event> {
     match letter {
         WELL => Some(Event::Well(servant)),
@@ -39,13 +39,13 @@ pub fn understand(servant: usize, letter: u8) -> Option<Event> {
     }
 }
 
-/// What a servant's end means.
+/// Decodes a servant's exit status.
 pub fn ending(status: Option<ExitStatus>) -> Ending {
     let code = status.and_then(|status| status.code());
     CODES.iter().find(|(known, _)| Some(*known) == code).map_or(Ending::Failed, |(_, ending)| *ending)
 }
 
-/// A servant's voice.
+/// A servant's channel to the inquisitor.
 #[derive(Clone, Debug)]
 pub struct Voice<'c> {
     context: &'c Context,
@@ -53,7 +53,7 @@ pub struct Voice<'c> {
 }
 
 impl<'c> Voice<'c> {
-    /// One of a servant of this process.
+    /// Creates the channel to the inquisitor with PID `parent`.
     pub const fn new(context: &'c Context, parent: i32) -> Voice<'c> {
         Voice { context, parent }
     }
@@ -61,19 +61,19 @@ impl<'c> Voice<'c> {
     fn say(&self, letter: u8) {
         let mut out = io::stdout().lock();
         let said = out.write_all(&[letter]).and_then(|()| out.flush());
-        // Whoever feeds the watchdog is gone, and the machine is to go, too: others count on it.
+        // The inquisitor has died. Other nodes rely on this one being reset.
         if said.is_err() || nix::unistd::getppid().as_raw() != self.parent {
             self.context.log.write("sbd", model::Level::Warning, "The inquisitor is dead");
             self.context.machine.end(Fate::Timeout, None);
         }
     }
 
-    /// How it is.
+    /// Reports the result of a health check.
     pub fn tell(&self, health: Health) {
         match health {
             Health::Well => self.say(WELL),
             Health::Unwell => self.say(UNWELL),
-            // Only to see whether somebody listens.
+            // Only checks that the inquisitor is alive.
             Health::Open => self.say(b'-'),
         }
     }
@@ -98,12 +98,12 @@ impl<'c> Voice<'c> {
         self.say(if is_active { ACTIVE } else { IDLE });
     }
 
-    /// It was told to stop watching.
+    /// Requests the daemon's exit.
     pub fn stop(&self) {
         self.say(STOP);
     }
 
-    /// Ends.
+    /// Exits with the code for this reason.
     pub fn end(&self, ending: Ending) -> ! {
         let code = CODES.iter().find(|(_, known)| *known == ending).map_or(FAILED, |(code, _)| *code);
         std::process::exit(code)
