@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemakerd: starts the other daemons of a node, watches over them, starts them again, and stops them in order.
+//! Pacemakerd: starts, supervises, respawns and stops the other daemons of a node.
 //!
-//! Everything it decides is in [`core`]; the rest looks at processes, starts and signals them.
+//! [`core`] is the state machine. The other modules check, spawn and signal processes.
 
 pub mod core;
 mod membership;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Pacemakerd's own, small view of the cluster layer: whether it is there. It is in no group.
+//! Monitors whether the cluster layer is available. Pacemakerd joins no process group.
 
 use crate::core::Event;
 use cluster::corosync::{Map, Shutdown};
@@ -7,15 +7,15 @@ use cluster::{Address, JoinError};
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-/// The pause before Corosync is looked for again.
+/// The delay between attempts to connect to Corosync.
 const PAUSE: Duration = Duration::from_millis(200);
-/// How often it is said that it is not there.
+/// The interval at which an unchanged connection error is reported again.
 const REMINDER: Duration = Duration::from_secs(60);
-/// How long it may take to agree to its end.
+/// Timeout of a shutdown request to Corosync.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Tells of the cluster layer for as long as this daemon lives. `group` is that of the daemons who are not root: Corosync
-/// is told to let them in.
+/// Reports the cluster layer's state until this daemon exits. Grants `group`, the GID of the non-root subdaemons,
+/// access to Corosync.
 pub async fn watch(address: Address, group: Option<u32>, tell: impl Fn(Event)) {
     if address != Address::Corosync {
         return tell(Event::ClusterUp);
@@ -33,7 +33,7 @@ pub async fn watch(address: Address, group: Option<u32>, tell: impl Fn(Event)) {
     }
 }
 
-/// Takes this node out of the membership. Without Corosync it is out when its daemons are.
+/// Shuts Corosync down. With other engines, a node leaves the membership when its daemons exit.
 pub async fn leave(address: Address) -> Result<(), String> {
     if address != Address::Corosync {
         return Ok(());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Looks at the daemons' processes, starts them and signals them.
+//! Checks, spawns and signals the subdaemons' processes.
 
 use crate::core::{Effect, Ending, Endpoint, Event, Look, Pacemakerd, StopSignal};
 use crate::membership;
@@ -22,22 +22,22 @@ pub const CLUSTER_USER: &str = "hacluster";
 /// The file by which a privileged process restarts a Linux machine at once.
 const SYSRQ: &str = "/proc/sysrq-trigger";
 
-/// How pacemakerd's effects are done on this machine.
+/// Performs pacemakerd's effects.
 #[derive(Debug)]
 pub struct Processes {
     libexec: PathBuf,
     paths: Paths,
     options: ClientOptions,
-    /// Whom to start daemons as that need not be root; `None` to start all as ourselves.
+    /// The user for subdaemons that do not need root; `None` to run all as the current user.
     cluster_user: Option<User>,
-    /// This is a real node: what must end it may end the machine.
+    /// Whether this is a real node, on which a panic resets the host.
     is_machine: bool,
     standby: bool,
     address: cluster::Address,
 }
 
 impl Processes {
-    /// For the daemons in a folder.
+    /// `libexec` is the directory of the subdaemons' programs.
     pub fn new(
         libexec: PathBuf,
         environment: &Environment,
@@ -63,7 +63,7 @@ impl Processes {
     fn command(&self, service: Service, respawned: bool) -> Command {
         let mut command = Command::new(self.program(service));
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        // By this daemons know who has started them; they begin a session of their own then.
+        // These show a daemon that pacemakerd has started it, so it begins its own session.
         command.env("PCMK_mcp", "true").env("HA_mcp", "true");
         if respawned {
             command.env("PCMK_respawned", "true").env("HA_respawned", "true");
@@ -78,12 +78,12 @@ impl Processes {
     }
 }
 
-/// A node of a cluster, not one of several in folders of one machine.
+/// Whether this process runs as root on a real node, and not under `SYSTOLE_ROOT`.
 pub fn is_machine(environment: &Environment) -> bool {
     environment.paths.root.as_os_str().is_empty() && geteuid().is_root()
 }
 
-/// Whom to start daemons as that need not be root, if we can.
+/// Returns the user for subdaemons that do not need root; `None` if it is missing or this is not a real node.
 pub fn cluster_user(environment: &Environment) -> Option<User> {
     if !is_machine(environment) {
         return None;
@@ -91,7 +91,8 @@ pub fn cluster_user(environment: &Environment) -> Option<User> {
     User::from_name(CLUSTER_USER).ok().flatten()
 }
 
-/// Returns all groups of a user, as initgroups(3) would set them. If the lookup fails, the primary group is enough to run.
+/// Returns all groups of a user, as initgroups(3) would set them. If the lookup fails, the primary group is enough to
+/// run.
 fn groups(user: &User) -> Vec<Gid> {
     let name = CString::new(user.name.as_str()).ok();
     name.and_then(|name| getgrouplist(&name, user.gid).ok()).unwrap_or_else(|| vec![user.gid])
@@ -145,27 +146,27 @@ impl Effects<Pacemakerd> for Processes {
 }
 
 impl Processes {
-    /// Ends the machine; where it is not ours to end, everything of the node.
+    /// Panics the host on a real node, and kills the node's daemons in any case.
     fn panic(&self, pids: &[u32]) -> Result<(), String> {
-        // Who feeds the watchdog must not any more, in case all that follows fails.
+        // Kill SBD first, so that the watchdog fires if the rest fails.
         if let Some(sbd) = runtime::sbd::locate(&self.paths) {
             let _ = send_signal(sbd, StopSignal::Kill);
         }
         let restarted = if self.is_machine { end_machine(PanicAction::from_environment()) } else { Ok(()) };
         for pid in pids {
-            // One that is gone is what we want.
+            // The process may have exited already.
             let _ = send_signal(*pid, StopSignal::Kill);
         }
         restarted
     }
 }
 
-/// How a machine ends when that is the only safe thing to do (`PCMK_panic_action`).
+/// The parsed `PCMK_panic_action`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct PanicAction {
-    /// What was written is to reach the disks first.
+    /// Whether to sync file systems first.
     sync: bool,
-    /// The kernel's letter for it, see its "magic SysRq" documentation.
+    /// The command key, see the kernel's "magic SysRq" documentation.
     letter: &'static str,
 }
 
@@ -174,7 +175,7 @@ impl PanicAction {
         PanicAction::read(&std::env::var("PCMK_panic_action").unwrap_or_default())
     }
 
-    /// What has no meaning is a reboot.
+    /// Parses the setting. An unknown value means reboot.
     fn read(word: &str) -> PanicAction {
         let (sync, word) = word.strip_prefix("sync-").map_or((false, word), |word| (true, word));
         let letter = match word {
@@ -191,7 +192,7 @@ fn end_machine(action: PanicAction) -> Result<(), String> {
         nix::unistd::sync();
     }
     let Err(error) = std::fs::write(SYSRQ, action.letter) else { return Ok(()) };
-    // In a container, say, which has an end of its own.
+    // SysRq may be unavailable, as in a container, which reboot(2) terminates.
     use nix::sys::reboot::{RebootMode, reboot};
     let mode = if action.letter == "o" { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
     let Err(errno) = reboot(mode);
@@ -217,7 +218,7 @@ fn start(
     tokio::task::spawn_local(async move {
         let ending = match process.wait().await {
             Ok(status) => ending(status),
-            // It is not ours to wait for any more, so we cannot know.
+            // The exit status is not available.
             Err(_) => Ending::Exited(ExitCode::ERROR),
         };
         outcomes.send(id, Event::Ended(ending));
@@ -252,7 +253,7 @@ async fn find_endpoint(service: Service, options: &ClientOptions, program: &Path
     }
 }
 
-/// Whether a process is there and runs this program.
+/// Whether a process exists and runs this program.
 fn runs(pid: u32, program: &Path) -> bool {
     let is_there =
         || i32::try_from(pid).is_ok_and(|pid| pid > 0 && kill(Pid::from_raw(pid), None) != Err(Errno::ESRCH));
@@ -263,7 +264,7 @@ fn runs(pid: u32, program: &Path) -> bool {
             let found = found.to_string_lossy();
             Path::new(found.strip_suffix(" (deleted)").unwrap_or(&found)) == wanted
         }
-        // Of another user: we cannot see what it runs, only that it does.
+        // For another user's process, only its existence can be checked.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => is_there(),
         Err(_) => false,
     }
@@ -278,7 +279,7 @@ mod tests {
         let own = std::env::current_exe().unwrap();
         assert!(runs(std::process::id(), &own));
         assert!(!runs(std::process::id(), Path::new("/bin/true")));
-        // More than any system gives out.
+        // Above any system's PID limit.
         assert!(!runs(u32::MAX, &own));
     }
 

@@ -32,7 +32,7 @@ Start and supervise the other Pacemaker daemons of this node
   -h, --help           show this help and exit
 ";
 
-/// How long the one that runs may take to end.
+/// The time that `--shutdown` waits for the running instance to exit.
 const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Debug, Default)]
@@ -52,7 +52,7 @@ enum Task {
     Help,
 }
 
-/// The program; `args[0]` is the name it was called by.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let arguments = match parse(args.into_iter().skip(1).map(|arg| arg.to_string_lossy().into_owned())) {
         Ok(arguments) => arguments,
@@ -69,7 +69,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Task::Features => features(environment.level),
         Task::Shutdown => return shut_down(&environment.client_options(), environment.level),
         Task::Run => {
-            // Daemons without a cluster would only end and be started again, a hundred times.
+            // With an invalid cluster address, the subdaemons would only fail until the respawn limit.
             return match environment.cluster.as_deref().unwrap_or_default().parse::<cluster::Address>() {
                 Ok(address) => run(&environment, address, arguments.standby),
                 Err(problem) => {
@@ -79,7 +79,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
             };
         }
     };
-    // Whoever reads it may have gone.
+    // The reader may have closed the pipe.
     let _ = io::stdout().write_all(answer.as_bytes());
     ExitCode::OK
 }
@@ -139,7 +139,7 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
     runtime::run(Daemon::of(Service::Pacemakerd), environment, core, processes)
 }
 
-/// The folder of the daemons: as the environment says, or beside this program or in the installation's other folder.
+/// Finds the subdaemons' directory: `SYSTOLE_LIBEXEC`, this program's directory, or one under the same prefix.
 fn libexec() -> Option<PathBuf> {
     if let Some(folder) = std::env::var_os("SYSTOLE_LIBEXEC").filter(|folder| !folder.is_empty()) {
         return Some(PathBuf::from(folder));
@@ -157,7 +157,7 @@ fn libexec() -> Option<PathBuf> {
     .find(|folder| folder.join(Service::Based.program()).exists())
 }
 
-/// Makes the folders that all daemons of a node share, and the log, so that those who are not root may use them.
+/// Creates the shared directories and the log file, with access for the non-root subdaemons.
 fn prepare(environment: &Environment) -> Result<(), (PathBuf, io::Error)> {
     let user = cluster_user(environment);
     let give = |path: &Path, mode: u32| -> io::Result<()> {
@@ -183,7 +183,7 @@ fn prepare(environment: &Environment) -> Result<(), (PathBuf, io::Error)> {
     opened.and_then(|_| give(log, 0o660)).map_err(failed(log))
 }
 
-/// Tells the one that runs to end, and waits until it has.
+/// Requests the shutdown of the running instance, and waits for its exit.
 fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
     let mut client = match Client::connect(Service::Pacemakerd.ipc_name(), options) {
         Ok(client) => client,
@@ -207,7 +207,7 @@ fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
         }
     }
     let deadline = std::time::Instant::now() + SHUTDOWN_PATIENCE;
-    // Its hanging up is its end.
+    // The connection closes when it exits.
     while std::time::Instant::now() < deadline {
         if client.next_event(Some(Duration::from_secs(10))).is_err() {
             return ExitCode::OK;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A node from boot to shutdown, with real processes: this program, laid into a folder under every daemon's name.
+//! Tests a node from start-up to shutdown with real processes. This binary is linked under every daemon's name.
 //!
-//! As `pacemakerd` it is pacemakerd; as any other daemon it serves that daemon's IPC names and nothing more, ends on
-//! SIGTERM, and with any exit code a client wishes.
+//! As `pacemakerd` it runs the real daemon. Under other names it is a stub that serves the IPC endpoints, and exits on
+//! SIGTERM or with the code that a client requests.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use messages::controller::Envelope;
@@ -31,7 +31,7 @@ fn main() {
         let daemon = Daemon { service, clients_of: &[], cluster: false };
         std::process::exit(runtime::run(daemon, &environment, Dummy::default(), Nothing).value());
     }
-    // What test runners ask of a program of tests.
+    // Test runners list the tests first.
     if args.iter().any(|arg| arg == "--list") {
         return println!("a_node_boots_respawns_and_ends: test\nothers: test");
     }
@@ -49,7 +49,7 @@ const TESTS: [(&str, fn()); 4] = [
     ("a_fatal_daemon_takes_the_node_down", a_fatal_daemon_takes_the_node_down),
 ];
 
-/// A daemon that only lives.
+/// A stub subdaemon.
 #[derive(Default)]
 struct Dummy {
     exit: Option<ExitCode>,
@@ -156,7 +156,7 @@ impl Node {
         panic!("pacemakerd does not end\n{}", self.log());
     }
 
-    /// Waits for something to be so.
+    /// Waits for a condition.
     fn until(&self, what: &str, is_so: impl Fn() -> bool) {
         for _ in 0..1000 {
             if is_so() {

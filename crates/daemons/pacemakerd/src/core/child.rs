@@ -1,39 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is known of one daemon.
+//! The state of one subdaemon, and its respawn backoff.
 
 use super::RESPAWNS_MAX;
 use messages::core::{EffectId, Service};
 use model::Instant;
 use std::time::Duration;
 
-/// Whoever ends before this will do so again.
+/// An exit sooner than this after the start suggests a crash loop.
 const SHORT_LIFE: Duration = Duration::from_secs(2);
-/// So many short lives in a row may be bad luck.
+/// Consecutive early exits that are respawned without delay.
 const BAD_LUCK: u32 = 3;
-/// How long it is waited after that: each start is news to the whole cluster.
+/// The respawn delay in a crash loop. Each start is a membership change for the whole cluster.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// A daemon's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Process {
-    /// There is none.
     None,
-    /// It is being started.
     Starting {
         /// The effect that starts it.
         by: EffectId,
     },
-    /// It is there.
     Running {
-        /// Which.
         pid: u32,
-        /// The effect that started it; `None` if it was there before us.
+        /// The effect that started the process; `None` if it was adopted.
         by: Option<EffectId>,
     },
 }
 
 impl Process {
-    /// Its id, if there is one.
+    /// Returns the PID; `None` unless running.
     pub fn pid(self) -> Option<u32> {
         match self {
             Process::Running { pid, .. } => Some(pid),
@@ -51,46 +47,39 @@ impl Process {
     }
 }
 
-/// What a look at it meant.
+/// The conclusion from a liveness check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// It serves its name.
+    /// The subdaemon accepts IPC connections.
     Serving,
-    /// It is there, but does not serve its name.
+    /// The process exists, but accepts no IPC connections.
     NotServing,
-    /// It is not there.
+    /// The process does not exist.
     Gone,
-    /// Somebody who may not serves its name.
-    Stranger {
-        /// The process.
-        pid: u32,
-        /// Its user.
-        uid: u32,
-    },
+    /// An unauthorized process serves the IPC endpoint.
+    Stranger { pid: u32, uid: u32 },
 }
 
-/// One daemon.
+/// A subdaemon.
 #[derive(Clone, Debug)]
 pub struct Child {
-    /// Which.
     pub service: Service,
-    /// Its process.
     pub process: Process,
-    /// It is to be started again when it ends.
+    /// Whether to respawn the subdaemon when it exits.
     pub may_respawn: bool,
-    /// It has been asked to end.
+    /// Whether it has been sent `SIGTERM`.
     pub is_told_to_stop: bool,
-    /// Looks in vain, in a row.
+    /// Consecutive failed liveness checks.
     pub checks_failed: u32,
     endings: u32,
     began_at: Instant,
     short_lives: u32,
-    /// It is to be started again then.
+    /// The time of a delayed respawn.
     pub respawn_at: Option<Instant>,
 }
 
 impl Child {
-    /// One that does not run.
+    /// Creates a subdaemon that is not running.
     pub fn new(service: Service) -> Child {
         Child {
             service,
@@ -105,17 +94,17 @@ impl Child {
         }
     }
 
-    /// It has ended because the cluster layer did, and is to come back with it.
+    /// Whether the subdaemon is down, and is to be respawned when the cluster layer returns.
     pub fn waits_for_cluster(&self) -> bool {
         self.process == Process::None && self.may_respawn && self.service.group().is_some()
     }
 
-    /// It begins to run.
+    /// Records the start time.
     pub fn begins(&mut self, now: Instant) {
         self.began_at = now;
     }
 
-    /// When it may be started again; at once if nothing is said.
+    /// Applies the backoff after an exit. Returns the time of the respawn; `None` for at once.
     pub fn pause(&mut self, now: Instant) -> Option<Instant> {
         let is_short = now.since(self.began_at) < SHORT_LIFE;
         self.short_lives = if is_short { self.short_lives + 1 } else { 0 };
@@ -123,7 +112,7 @@ impl Child {
         self.respawn_at
     }
 
-    /// Its process is no more. Says whether that was once too often.
+    /// Records an exit, and returns whether the respawn limit is exceeded.
     pub fn gone(&mut self) -> bool {
         self.process = Process::None;
         self.checks_failed = 0;

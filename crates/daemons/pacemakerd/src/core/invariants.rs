@@ -30,7 +30,8 @@ impl Pacemakerd {
 
     fn check_child(&self, index: usize, child: &Child) -> Result<(), String> {
         let name = child.service.program();
-        // Otherwise its exit would go unnoticed. The mutant that ignores exits is left for the simulator's liveness checks to find.
+        // Otherwise its exit would go unnoticed. The mutant that ignores exits is left for the simulator's liveness
+        // checks to find.
         if let Process::Starting { by } | Process::Running { by: Some(by), .. } = child.process
             && self.asked.get(&by) != Some(&Asked::Start { child: index })
             && !flaw::has(Flaw::NoRespawn)

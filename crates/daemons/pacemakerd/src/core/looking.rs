@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a look at a daemon means, and what is done about it.
+//! Handles the results of liveness checks: adopts, kills or respawns subdaemons.
 
 use super::child::{Liveness, Process};
 use super::{CHECKS_MAX, Endpoint, Look, Pacemakerd, Phase, Purpose, StopSignal};
@@ -20,12 +20,12 @@ impl Pacemakerd {
         self.go_on_stopping(now);
     }
 
-    /// What a look means; adopts who serves the daemon's name in place of the one we thought.
+    /// Interprets a check, and adopts a process that serves the endpoint in place of the known one.
     fn judge(&mut self, index: usize, look: Look) -> Liveness {
         let Some(child) = self.children.get_mut(index) else { return Liveness::Gone };
         let process = child.process;
         match (look.endpoint, process) {
-            // It is just being started: whoever was found is not it.
+            // The subdaemon is still being started, so any process found is another one.
             (_, Process::Starting { .. }) => Liveness::NotServing,
             (Endpoint::Stranger { pid, uid }, _) => Liveness::Stranger { pid, uid },
             (Endpoint::Trusted { pid, .. }, Process::None) => {
@@ -40,7 +40,7 @@ impl Pacemakerd {
             {
                 child.process = Process::Running { pid, by: None };
                 if look.is_alive {
-                    // It does not serve its name any more: somebody else has taken its place.
+                    // Another process has taken over the endpoint.
                     self.signal(index, known, StopSignal::Kill);
                 }
                 Liveness::Serving
@@ -50,7 +50,7 @@ impl Pacemakerd {
         }
     }
 
-    /// Before anything is started.
+    /// Handles the check for an existing process at start-up.
     fn found(&mut self, now: Now, index: usize, liveness: Liveness) {
         let (name, pid) = (self.name(index), self.children.get(index).and_then(|child| child.process.pid()));
         match (liveness, pid) {
@@ -80,7 +80,7 @@ impl Pacemakerd {
         self.outputs.push_back(Output::Exit { code: ExitCode::FATAL });
     }
 
-    /// It was its turn.
+    /// Handles a periodic check.
     fn checked(&mut self, now: Now, index: usize, liveness: Liveness) {
         let Some(child) = self.children.get_mut(index) else { return };
         let (name, process) = (child.service.program(), child.process);
@@ -110,7 +110,7 @@ impl Pacemakerd {
                 self.log(level, format!("Subdaemon {name}[{pid}] terminated"));
                 self.child_gone(now, index);
             }
-            // The end of one that we have started is told by the system.
+            // The exit of a child process arrives as its own event.
             Liveness::Gone => {}
         }
     }
@@ -128,7 +128,7 @@ impl Pacemakerd {
         self.signal(index, pid, StopSignal::Kill);
     }
 
-    /// It has ended, and is to be started again unless somebody did so.
+    /// Respawns a subdaemon, unless another process serves its endpoint already.
     fn respawn(&mut self, index: usize, liveness: Liveness) {
         let Some(child) = self.children.get(index) else { return };
         let (name, ipc) = (child.service.program(), child.service.ipc_name());

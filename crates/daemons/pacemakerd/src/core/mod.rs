@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What pacemakerd decides: which daemon to start, start again, adopt, stop or kill, and when.
+//! Pacemakerd's state machine: starts, adopts, respawns, stops and kills the subdaemons, by Pacemaker's rules.
 //!
-//! Given: what a look at a daemon found, how processes ended, what clients want, the time. Leaves to others: looking,
-//! starting and signalling (its effects).
+//! Running subdaemons are adopted. A subdaemon that exits is respawned up to 100 times, but [`ExitCode::FATAL`] stops
+//! the node's cluster services and [`ExitCode::PANIC`] panics the host. One subdaemon is checked each second. Shutdown
+//! stops them one by one in reverse order, and kills any except the controller after three minutes.
 //!
-//! The rules are Pacemaker's: daemons that run already are adopted, not started twice; one that ends is started again, a
-//! hundred times; one that ends with [`ExitCode::FATAL`] takes the node's cluster software down, with
-//! [`ExitCode::PANIC`] the machine; every second one of them is looked at; they are stopped one after the other, in
-//! reverse order, and those that do not end within three minutes are forced to, except for the controller.
-//!
-//! Nothing is started before the cluster layer is there. Daemons that need it end when it does; they are started again when
-//! it is back.
+//! Nothing starts before the cluster layer is up. Subdaemons that exit with it are respawned when it returns.
 
 mod child;
 mod invariants;
@@ -32,63 +27,53 @@ use std::time::Duration;
 pub const SUBDAEMONS: [Service; 6] =
     [Service::Based, Service::Fenced, Service::Execd, Service::Attrd, Service::Schedulerd, Service::Controld];
 
-/// How often one of them is looked at.
+/// The interval between liveness checks, each of one subdaemon.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// After how many looks in vain it is killed.
+/// Consecutive failed checks after which a subdaemon is killed.
 const CHECKS_MAX: u32 = 5;
-/// How often it is started again.
+/// Limit on the respawns of each subdaemon.
 const RESPAWNS_MAX: u32 = 100;
-/// How long it may take to stop before it is forced to.
+/// Time for a subdaemon to stop before it is killed.
 const STOP_PATIENCE: Duration = Duration::from_secs(180);
-/// How often it is said that it has not stopped yet.
+/// The interval between "Still waiting" log messages.
 const STOP_REMINDER: Duration = Duration::from_secs(30);
 
-/// What it is told once.
+/// The start-up parameters.
 #[derive(Clone, Copy, Debug)]
 pub struct Config {
-    /// Which Pacemaker to pass for.
+    /// The Pacemaker release to report to clients.
     pub compat: CompatLevel,
-    /// A daemon that ends takes the machine with it (`PCMK_fail_fast`).
+    /// Whether a subdaemon's failure panics the host (`PCMK_fail_fast`).
     pub fail_fast: bool,
 }
 
-/// What it wants done.
+/// The I/O that only pacemakerd requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Tell when the cluster layer comes and goes. Outcomes, as long as we live: [`Event::ClusterUp`],
-    /// [`Event::ClusterDown`], [`Event::ClusterWantsToStop`].
+    /// Monitor the cluster layer. Results, until exit: [`Event::ClusterUp`], [`Event::ClusterDown`],
+    /// [`Event::ClusterWantsToStop`].
     WatchCluster,
-    /// Have the cluster layer end on this node. Outcome: [`Event::Signalled`].
+    /// Shut down the local cluster layer. Outcome: [`Event::Signalled`].
     LeaveCluster,
-    /// Look who serves a daemon's name, and whether its process (if we think it has one) is there. Outcome:
+    /// Check which process serves a subdaemon's IPC endpoint, and whether its known process exists. Outcome:
     /// [`Event::Looked`].
     Look {
-        /// Which daemon.
         service: Service,
-        /// The process we think it has.
+        /// The subdaemon's known process, if any.
         pid: Option<u32>,
     },
     /// Start a daemon. Outcomes: [`Event::Started`], then [`Event::Ended`]; or [`Event::NotStarted`].
     Start {
-        /// Which.
         service: Service,
-        /// It is not the first time.
+        /// Whether to set `PCMK_respawned`.
         respawned: bool,
     },
     /// Send a signal to a daemon. Outcome: [`Event::Signalled`].
-    Signal {
-        /// Which.
-        service: Service,
-        /// Its process.
-        pid: u32,
-        /// Which signal.
-        signal: StopSignal,
-    },
-    /// End this machine at once, together with all that runs on it. Outcome, if any: [`Event::Signalled`].
+    Signal { service: Service, pid: u32, signal: StopSignal },
+    /// Panic the host. Outcome, if any: [`Event::Signalled`].
     Panic {
-        /// Why.
         reason: String,
-        /// The processes that have to end even where the machine cannot.
+        /// The processes to kill if the host cannot be reset.
         pids: Vec<u32>,
     },
 }
@@ -96,16 +81,16 @@ pub enum Effect {
 /// The signals by which a daemon is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopSignal {
-    /// Please end.
+    /// Requests a clean exit.
     Term,
-    /// End, and leave a core file to see what you were at.
+    /// Forces an exit with a core dump.
     Segv,
-    /// End.
+    /// Forces an exit.
     Kill,
 }
 
 impl StopSignal {
-    /// Its number, on every Linux.
+    /// Returns the signal number, which is the same on all Linux architectures.
     pub const fn number(self) -> i32 {
         match self {
             StopSignal::Term => 15,
@@ -115,96 +100,73 @@ impl StopSignal {
     }
 }
 
-/// What became of it.
+/// The result of an [`Effect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The cluster layer can be used.
     ClusterUp,
-    /// It is not there (any more).
-    ClusterDown {
-        /// Why, for people.
-        reason: String,
-    },
-    /// It was asked to end, and has been told that it may not while we are here.
+    /// The cluster layer is unavailable.
+    ClusterDown { reason: String },
+    /// Corosync asked whether it may shut down, and was refused.
     ClusterWantsToStop,
-    /// What a look found.
+    /// The result of a liveness check.
     Looked(Look),
-    /// It runs.
-    Started {
-        /// Its process.
-        pid: u32,
-        /// The user it runs as.
-        uid: u32,
-        /// The group.
-        gid: u32,
-    },
-    /// It could not be started.
-    NotStarted {
-        /// Why.
-        reason: String,
-    },
-    /// It has ended.
+    /// The subdaemon's process was spawned.
+    Started { pid: u32, uid: u32, gid: u32 },
+    /// The subdaemon could not be spawned.
+    NotStarted { reason: String },
+    /// The subdaemon has exited.
     Ended(Ending),
-    /// The signal was sent, or why not.
+    /// The signal was sent, or failed with this error.
     Signalled(Result<(), String>),
 }
 
-/// What a look found.
+/// The result of a liveness check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Look {
-    /// Who serves the daemon's name.
     pub endpoint: Endpoint,
-    /// The process we thought it has is there, and is that daemon.
+    /// Whether the known process exists and runs the subdaemon's program.
     pub is_alive: bool,
 }
 
-/// Who serves a daemon's name.
+/// The server of a subdaemon's IPC endpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Endpoint {
-    /// Nobody, or nobody who answers.
+    /// No process responds.
     Nobody,
-    /// Somebody who may.
+    /// An authorized process serves the endpoint.
     Trusted {
-        /// The process.
         pid: u32,
-        /// It runs that daemon's program.
+        /// Whether the process runs the subdaemon's program.
         is_program: bool,
     },
-    /// Somebody who may not.
-    Stranger {
-        /// The process.
-        pid: u32,
-        /// Its user.
-        uid: u32,
-    },
+    /// An unauthorized process serves the IPC endpoint.
+    Stranger { pid: u32, uid: u32 },
 }
 
-/// How a process ended.
+/// A process's exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// By itself.
     Exited(ExitCode),
-    /// By a signal.
     Killed {
-        /// Its number.
         signal: i32,
-        /// There is a core file.
+        /// Whether the process dumped core.
         dumped: bool,
     },
 }
 
-/// Why a look was asked for.
+/// The reason for a liveness check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Purpose {
-    /// Before anything is started.
+    /// Finding existing processes at start-up.
     Startup,
-    /// It is its turn.
+    /// The periodic check.
     Check,
-    /// It has ended.
+    /// The subdaemon has exited.
     Respawn,
 }
 
-/// What an effect that has outcomes yet to come is about.
+/// An effect whose results are pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Asked {
     Watch,
@@ -214,44 +176,51 @@ enum Asked {
     Signal { child: usize, signal: StopSignal, pid: u32 },
 }
 
-/// How far it is.
+/// Pacemakerd's life cycle.
 #[derive(Clone, Copy, Debug)]
 enum Phase {
     /// Waiting for the cluster layer.
     Waiting,
     /// Looking for daemons that run already.
     Looking,
-    /// Waiting for SBD before it starts them.
-    Held { remind_at: Instant },
-    /// Watching over them.
+    /// Waiting for SBD's ping before starting the subdaemons.
+    Held {
+        remind_at: Instant,
+    },
+    /// Supervising the subdaemons.
     Running,
-    /// Stopping them.
-    Stopping { force_at: Option<Instant>, remind_at: Instant },
-    /// They have stopped, and SBD has not pinged since.
-    ///
-    /// ClusterLabs' sbd crashes, and so never disarms, if it learns of the complete shutdown before it has handled the
-    /// end of its CIB connection (`clean_up()` in `sbd-pacemaker.c`). By its second ping, it has.
-    Settling { remind_at: Instant },
-    /// They have stopped; SBD has to be told.
-    Telling { remind_at: Instant },
-    /// Done.
+    /// Stopping the subdaemons.
+    Stopping {
+        force_at: Option<Instant>,
+        remind_at: Instant,
+    },
+    /// The subdaemons have stopped, and SBD has not pinged since. ClusterLabs' sbd crashes, and so never disarms, if it
+    /// learns of the complete shutdown before it has handled the end of its CIB connection (`clean_up()` in
+    /// `sbd-pacemaker.c`). By its second ping, it has.
+    Settling {
+        remind_at: Instant,
+    },
+    /// Waiting to report the complete shutdown to SBD.
+    Telling {
+        remind_at: Instant,
+    },
     Stopped,
 }
 
-/// Pacemakerd's decisions.
+/// Pacemakerd's state machine.
 #[derive(Debug)]
 pub struct Pacemakerd {
     config: Config,
     children: Vec<Child>,
     phase: Phase,
     is_cluster_up: bool,
-    /// A daemon said that it is no use to go on.
+    /// A subdaemon had a fatal failure.
     is_fatal: bool,
     /// See `sbd`.
     waits_for_sbd: bool,
     /// SBD has pinged before the daemons could start. ClusterLabs' sbd sends that ping only once (`servant_pcmk()`).
     has_early_ping: bool,
-    /// The client by which SBD was told that all has stopped.
+    /// The SBD client to which the complete shutdown was reported.
     told: Option<ClientId>,
     next_check: Option<Instant>,
     check_turn: usize,
@@ -264,7 +233,7 @@ pub struct Pacemakerd {
 }
 
 impl Pacemakerd {
-    /// One that waits for the cluster layer, and then looks for daemons that run already.
+    /// Creates a state machine that waits for the cluster layer, and then checks for running subdaemons.
     pub fn new(config: Config) -> Pacemakerd {
         let mut pacemakerd = Pacemakerd {
             config,
@@ -288,7 +257,7 @@ impl Pacemakerd {
         pacemakerd
     }
 
-    /// How far it is, as clients are told.
+    /// Returns the state reported in ping replies.
     pub fn state(&self) -> State {
         match self.phase {
             Phase::Waiting | Phase::Looking => State::Init,
@@ -339,7 +308,7 @@ impl Pacemakerd {
         self.ask(Some(Asked::Signal { child, signal, pid }), effect);
     }
 
-    // --- what effects come to -----------------------------------------------------------------------------------
+    // --- results of effects ---
 
     fn done(&mut self, now: Now, id: EffectId, event: Event) {
         let Some(asked) = self.asked.get(&id).copied() else { return };
@@ -431,7 +400,7 @@ impl Pacemakerd {
     fn ended(&mut self, now: Now, index: usize, by: EffectId, ending: Ending) {
         let Some(child) = self.children.get(index) else { return };
         let (name, pid) = (child.service.program(), child.process.pid().unwrap_or(0));
-        // It was replaced by an adopted one: its end is of no concern any more.
+        // The exit of a process that an adopted one has replaced is only logged.
         let is_current = child.process.is_started_by(by);
         match ending {
             Ending::Killed { signal, dumped } => {
@@ -459,7 +428,7 @@ impl Pacemakerd {
         }
     }
 
-    /// A daemon says that there is no use in starting it again.
+    /// Handles an exit code that forbids respawning.
     fn give_up(&mut self, index: usize, code: ExitCode) {
         let Some(child) = self.children.get_mut(index) else { return };
         let (name, pid) = (child.service.program(), child.process.pid().unwrap_or(0));
@@ -479,7 +448,7 @@ impl Pacemakerd {
         self.ask(None, Effect::Panic { reason, pids });
     }
 
-    /// A daemon's process is no more.
+    /// Handles a subdaemon's exit.
     fn child_gone(&mut self, now: Now, index: usize) {
         let Some(child) = self.children.get_mut(index) else { return };
         let name = child.service.program();
@@ -512,7 +481,7 @@ impl Pacemakerd {
         }
     }
 
-    /// Starts those again whose pause is over, unless all are to stop.
+    /// Respawns the subdaemons whose backoff has expired, unless shutting down.
     fn respawn_late(&mut self, now: Now) {
         for index in 0..self.children.len() {
             let Some(child) = self.children.get_mut(index) else { continue };
@@ -548,7 +517,7 @@ impl Core for Pacemakerd {
                 self.respawn_late(now);
                 self.on_time(now);
             }
-            // It is nobody's client and in no group.
+            // Pacemakerd is no client of another daemon, and joins no process group.
             Input::ServiceUp { .. }
             | Input::ServiceResponse { .. }
             | Input::ServiceEvent { .. }

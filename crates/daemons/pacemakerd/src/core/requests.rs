@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clients want of pacemakerd.
+//! Pacemakerd's IPC requests.
 
 use super::Pacemakerd;
 use messages::controller::{Envelope, ack};
@@ -9,7 +9,7 @@ use model::{ExitCode, Now};
 use xml::Element;
 
 impl Pacemakerd {
-    /// Answers a request; `number` is there if the client waits for the acknowledgement.
+    /// Answers a request; `number` is `None` if the client does not wait for the acknowledgement.
     pub(super) fn request(&mut self, now: Now, client: ClientId, number: Option<i32>, message: &Element) {
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! In step with SBD (`SBD_SYNC_RESOURCE_STARTUP`): nothing is started before SBD watches over this node, and SBD is told that all
-//! has stopped in an orderly way, since what just disappears has it end the machine.
+//! Synchronization with SBD (`SBD_SYNC_RESOURCE_STARTUP`). No subdaemon starts before SBD monitors this node. A clean
+//! shutdown is reported to SBD, which would otherwise reset the node.
 //!
-//! SBD is known by the name under which it pings: `PID_sbd:pcmk`.
+//! SBD is recognized by the client name in its pings: `PID_sbd:pcmk`.
 
 use super::child::Process;
 use super::{CHECK_INTERVAL, Pacemakerd, Phase, STOP_REMINDER};
@@ -10,13 +10,13 @@ use messages::core::{ClientId, Level, Service};
 use model::Now;
 
 impl Pacemakerd {
-    /// The same, but it waits for SBD, which runs on this node.
+    /// Enables start-up and shutdown synchronization with the local SBD.
     pub fn in_step_with_sbd(mut self) -> Pacemakerd {
         self.waits_for_sbd = true;
         self
     }
 
-    /// All daemons have been looked at: starts those that do not run, or waits until it may.
+    /// Starts the missing subdaemons after the start-up checks, or waits for SBD first.
     pub(super) fn ready(&mut self, now: Now) {
         if self.waits_for_sbd && !self.has_early_ping {
             self.log(Level::Notice, "Waiting for startup-trigger from SBD".to_owned());
@@ -31,8 +31,8 @@ impl Pacemakerd {
         self.next_check = Some(now.instant + CHECK_INTERVAL);
         for child in 0..self.children.len() {
             let Some([own, later @ ..]) = self.children.get(child..) else { continue };
-            // A daemon that starts after the attribute manager and stops before it has survived: the node has not restarted,
-            // and keeps its transient attributes.
+            // A daemon that starts after the attribute manager and stops before it has survived: the node has not
+            // restarted, and keeps its transient attributes.
             let respawned =
                 own.service == Service::Attrd && later.iter().any(|other| other.process != Process::None);
             if own.process == Process::None {
@@ -41,7 +41,7 @@ impl Pacemakerd {
         }
     }
 
-    /// A client of this name has been told how it is.
+    /// Advances start-up or shutdown if the ping just answered came from SBD.
     pub(super) fn pinged(&mut self, now: Now, client: ClientId, name: &str) {
         let is_trusted = self.clients.get(&client).is_some_and(|who| who.privileged);
         if !name.contains("sbd") || !is_trusted {
@@ -73,14 +73,14 @@ impl Pacemakerd {
         self.end();
     }
 
-    /// Who has been told everything hangs up: it has understood.
+    /// Handles a disconnect, by which SBD acknowledges the complete shutdown.
     pub(super) fn hung_up(&mut self, client: ClientId) {
         if self.told == Some(client) && matches!(self.phase, Phase::Telling { .. }) {
             self.end();
         }
     }
 
-    /// Says again and again whom it waits for: without that, people only see that nothing happens.
+    /// Logs periodically while waiting for SBD, so that the administrator sees why nothing happens.
     pub(super) fn remind_of_sbd(&mut self, now: Now) {
         let (Phase::Held { remind_at } | Phase::Settling { remind_at } | Phase::Telling { remind_at }) =
             &mut self.phase

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Stopping the daemons one after the other; and what the clock has to do with them.
+//! The ordered shutdown of the subdaemons, and the timers for checks and escalation.
 
 use super::child::Process;
 use super::{
@@ -19,7 +19,7 @@ impl Pacemakerd {
         self.go_on_stopping(now);
     }
 
-    /// The last of those that are still there.
+    /// Returns the last subdaemon in start order that has a process.
     fn last_running(&self) -> Option<usize> {
         self.children.iter().rposition(|child| child.process != Process::None)
     }
@@ -34,7 +34,7 @@ impl Pacemakerd {
             return;
         }
         let Some(pid) = child.process.pid() else {
-            // It is being started, and told as soon as it is there. The patience was for the one before.
+            // This subdaemon is signalled once it has started. The deadline was that of the previous one.
             if let Phase::Stopping { force_at, .. } = &mut self.phase {
                 *force_at = None;
             }
@@ -47,8 +47,8 @@ impl Pacemakerd {
         self.signal(index, pid, StopSignal::Term);
     }
 
-    /// A node that stays down does not stay a member, as with Pacemaker: others could take it for one that is still starting, and
-    /// wait for it.
+    /// Exits. After a fatal error the cluster layer is stopped first, as in Pacemaker: peers could otherwise treat the
+    /// node as still starting, and wait for it.
     pub(super) fn end(&mut self) {
         self.phase = Phase::Stopped;
         if self.is_fatal {
@@ -101,7 +101,7 @@ impl Pacemakerd {
         if self.is_checking {
             return;
         }
-        // Who is being stopped is waited for: nobody tells us of the end of one we have not started.
+        // Poll the subdaemon being stopped, because the exit of an adopted process causes no event.
         let turn = match self.phase {
             Phase::Waiting
             | Phase::Looking

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Feeds what happens, drains what is wanted.
+//! Tests of pacemakerd's state machine on a mock host.
 
 use super::*;
 use messages::controller::Envelope;
 use std::sync::Arc;
 use xml::Element;
 
-/// A machine on which what pacemakerd wants happens at once, unless a test says otherwise.
+/// A mock host that completes effects at once by default.
 struct Machine {
     core: Pacemakerd,
     /// The effect by which the cluster layer is watched.
@@ -15,13 +15,13 @@ struct Machine {
     next_pid: u32,
     /// The daemons that run: process, and the effect that started it.
     running: BTreeMap<Service, (u32, Option<EffectId>)>,
-    /// Those that run but do not answer.
+    /// Subdaemons that are unresponsive to IPC.
     deaf: Vec<Service>,
-    /// Those that do not end when they are told to.
+    /// Subdaemons that ignore `SIGTERM`.
     stubborn: Vec<Service>,
-    /// Those whose start takes longer than any test.
+    /// Subdaemons whose start never completes.
     slow: Vec<Service>,
-    /// Lines of the log and what was done, in order.
+    /// Log lines and effects, in order.
     story: Vec<String>,
     said: Vec<(String, Element)>,
     exit: Option<ExitCode>,
@@ -202,7 +202,7 @@ fn what_runs_already_is_adopted_watched_and_stopped() {
     machine.settle();
     assert_eq!(machine.did("start").len(), 5);
     assert!(machine.has_said("Tracking existing pacemaker-execd process (pid=77)"));
-    // Nobody tells of its end, so it has to be noticed.
+    // Only polling detects the exit of an adopted process.
     machine.running.remove(&Service::Execd);
     machine.story.clear();
     machine.wait(7);
@@ -241,7 +241,7 @@ fn a_daemon_that_ends_is_started_again_a_hundred_times() {
     machine.end(Service::Attrd, Ending::Killed { signal: 9, dumped: false });
     assert!(machine.has_said("terminated with signal 9"));
     assert_eq!(machine.did("start"), ["start pacemaker-attrd again"]);
-    // The cluster hears of each: after some that have not lived a moment there is a pause.
+    // Each respawn affects the whole cluster, so a crash loop causes a backoff.
     for _ in 0..3 {
         machine.end(Service::Attrd, Ending::Exited(ExitCode::ERROR));
     }
