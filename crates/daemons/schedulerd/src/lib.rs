@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The scheduler as a daemon: the controller sends a CIB and gets back the graph of everything to be done. Every input
-//! is saved, so that what was decided can be looked at again.
+//! The scheduler daemon: receives a CIB from the controller, and returns the transition graph.
 //!
-//! What is planned is the `scheduler` crate's; what becomes of requests and inputs is in [`core`]; the rest runs that.
+//! Inputs are saved for later analysis. [`core`] handles the requests, and the `scheduler` crate computes the
+//! transitions.
 
 pub mod core;
 mod save;

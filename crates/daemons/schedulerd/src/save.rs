@@ -20,7 +20,7 @@ pub(crate) fn read_numbers(directory: &Path) -> BTreeMap<Series, u32> {
     Series::ALL.into_iter().filter_map(read).collect()
 }
 
-/// Writes an input and the counter. A half-written file never has the name of a whole one.
+/// Writes an input and the counter, each by an atomic rename.
 pub(crate) fn save(
     directory: &Path,
     input: &Element,
@@ -33,7 +33,8 @@ pub(crate) fn save(
     replace(directory, counter_file, next.to_string().as_bytes())
 }
 
-/// In blocks no larger than needed: bzip2 takes eight bytes of memory for each byte of a block, used or not.
+/// Compresses with the smallest sufficient block size: bzip2 allocates eight bytes for each byte of a block, used or
+/// not.
 fn compressed(text: &[u8]) -> io::Result<Vec<u8>> {
     let blocks = text.len().div_ceil(100_000).clamp(1, 9);
     let level = u32::try_from(blocks).map_or(Compression::best(), Compression::new);

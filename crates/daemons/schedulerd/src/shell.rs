@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 
 type Job = (EffectId, Effect, Outcomes<Event>);
 
-/// Saves inputs one after the other, beside the loop: files must not overtake each other, as the counter would go back.
+/// Saves inputs on a background thread, in order, so that the counter never goes back.
 struct Saver {
     directory: PathBuf,
     jobs: Option<mpsc::UnboundedSender<Job>>,
@@ -44,7 +44,7 @@ fn save_all(directory: &std::path::Path, mut jobs: mpsc::UnboundedReceiver<Job>)
     }
 }
 
-/// The program; `args[0]` is the name it was called by.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-schedulerd");
     let metadata = || option_list::of_daemon(Reader::Scheduler, environment.level.release());

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The decisions of the scheduler daemon.
+//! The scheduler daemon's state machine: answers requests with the `scheduler` crate, and chooses where inputs are
+//! saved.
 //!
-//! Decides: what is a request, how it is answered, where its input is saved. Given: what clients say, moments, the
-//! numbers of the last inputs saved. Leaves to others: the planning itself (the `scheduler` crate), the saving (the
-//! shell). The answer does not wait for the saving: a disk that is slow or full must not delay any recovery.
+//! A reply does not wait for the save, because a slow or full disk must not delay recovery.
 
 mod series;
 
@@ -18,43 +17,43 @@ use scheduler::{About, ConfigIssue, Severity, Summary};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xml::{Element, Escaping, digest_v1};
 
-/// What is logged of a transition that starts something which may still run elsewhere.
+/// The log text for a transition that starts a resource which may still be active elsewhere.
 pub const NOT_SAFE: &str = "is not safe, please report this";
 
-/// So much is remembered as told; then it begins anew.
+/// Limit on the remembered one-time messages. The set is cleared when it is full.
 const TOLD_MAX: usize = 1_000;
 
-/// What a scheduler daemon needs to know before it starts.
+/// The start-up parameters.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// The compatibility level until the controller names one.
     pub compat: model::NodeCompat,
-    /// The folder of saved inputs, as the controller is told.
+    /// The directory of saved inputs, as reported to the controller.
     pub directory: String,
     /// The number of the next input of each series; missing is 0.
     pub numbers: BTreeMap<Series, u32>,
 }
 
-/// What only the scheduler daemon asks for.
+/// The I/O that only the scheduler daemon requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Save an input.
     Save {
-        /// The input, with the moment it was used at.
+        /// The input, with its `execution-date`.
         input: Element,
-        /// The name of its file in the folder of inputs; what is there is replaced.
+        /// The file name in the input directory. An existing file is replaced.
         file: String,
         /// The name of the series' counter file.
         counter_file: String,
-        /// The number of the series' next input, which goes there.
+        /// The next sequence number, to write to the counter file.
         next: u32,
     },
 }
 
-/// What happens to the scheduler daemon only.
+/// The result of an [`Effect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// An input was saved, or why it was not.
+    /// An input was saved, or failed to save with this error.
     Saved(Result<(), String>),
 }
 
@@ -69,12 +68,12 @@ pub struct Schedulerd {
     /// The file of the last input, if it was saved.
     last_file: Option<String>,
     last_effect: u64,
-    /// What was told that is told once in its life: deprecations, above all.
+    /// The one-time messages logged so far, mostly deprecations.
     told: BTreeSet<String>,
     outputs: VecDeque<Output<Effect>>,
 }
 
-/// What came of an input.
+/// The result of a scheduler run.
 struct Outcome {
     graph: Element,
     transition: i32,
@@ -84,7 +83,6 @@ struct Outcome {
 }
 
 impl Schedulerd {
-    /// A daemon that has seen no input yet.
     pub fn new(config: Config) -> Schedulerd {
         let transition = config.compat.level().first_transition();
         Schedulerd {
@@ -132,7 +130,7 @@ impl Schedulerd {
         }
     }
 
-    /// Plans, and says what the controller is told.
+    /// Runs the scheduler, and returns the reply to the controller.
     fn calculate(&mut self, now: Now, request: &Envelope) -> Element {
         // The controller follows the cluster's level, and sends it with each request.
         self.config.compat.follow(request.version.as_deref());
@@ -159,7 +157,7 @@ impl Schedulerd {
         reply
     }
 
-    /// The CIB as the scheduler knows it; none if it cannot be brought to that.
+    /// Upgrades the CIB to a schema that the scheduler reads; `None` if that fails.
     fn in_todays_schema(&mut self, cib: &Element) -> Option<Element> {
         // The scheduler reads only the newest schema, at every level.
         let compat = CompatLevel::NEWEST;
@@ -230,8 +228,7 @@ impl Schedulerd {
         }
     }
 
-    /// Has the input saved, unless it is the same as last time or inputs of its kind are not kept. Says in which file
-    /// it is to be found.
+    /// Saves the input unless it is unchanged. Returns its path; `None` if its series is disabled.
     fn keep(&mut self, now: Now, cib: &Element, outcome: &Outcome) -> Option<String> {
         let digest = digest_v1(cib, Escaping::Modern);
         let is_same = self.last_digest.as_ref() == Some(&digest);
@@ -274,7 +271,7 @@ impl Schedulerd {
         }
     }
 
-    /// Whether it is worth telling. What is deprecated was not yet so in older releases.
+    /// Whether to log an issue. One-time messages are not repeated, and older levels report no deprecations.
     fn is_news(&mut self, issue: &ConfigIssue) -> bool {
         let is_deprecation = issue.about == About::Deprecation;
         if !issue.once && !is_deprecation {
@@ -328,14 +325,14 @@ impl Core for Schedulerd {
             }
             Input::Done { event: Event::Saved(Err(reason)), .. } => {
                 self.log(Level::Error, format!("Could not save scheduler input: {reason}"));
-                // What is not on disk must be saved when it comes again.
+                // Save the input again if it is repeated.
                 self.last_digest = None;
             }
             Input::Shutdown => {
                 self.log(Level::Info, "Shutting down scheduler".into());
                 self.outputs.push_back(Output::Exit { code: ExitCode::OK });
             }
-            // Clients are all the same, and nobody else speaks to a scheduler.
+            // The scheduler keeps no state for clients, and has no other connections.
             Input::Done { event: Event::Saved(Ok(())), .. }
             | Input::ClientConnected { .. }
             | Input::ClientGone { .. }

@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The series of saved inputs: which one an input belongs to, its file, and the number that comes next.
+//! The series of saved inputs: file names, sequence numbers and retention.
 
-/// A series: inputs are kept apart by what was wrong with them, so that the interesting ones live longer.
+/// A series of saved inputs. Inputs are separated by severity, so that those with problems are kept longer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Series {
-    /// Something is wrong enough to be left out.
+    /// The run had errors.
     Error,
-    /// Something may not be as meant, or a node has to be fenced.
+    /// The run had warnings, or a node has to be fenced.
     Warn,
-    /// All is well.
+    /// The run had neither errors nor warnings.
     Input,
 }
 
 impl Series {
-    /// All of them.
     pub const ALL: [Series; 3] = [Series::Error, Series::Warn, Series::Input];
 
-    /// What its files' names begin with.
+    /// Returns the file name prefix.
     pub const fn name(self) -> &'static str {
         match self {
             Series::Error => "pe-error",
@@ -25,7 +24,7 @@ impl Series {
         }
     }
 
-    /// The cluster option that says how many are kept.
+    /// Returns the cluster option that limits the number of files.
     pub const fn option(self) -> &'static str {
         match self {
             Series::Error => "pe-error-series-max",
@@ -34,7 +33,7 @@ impl Series {
         }
     }
 
-    /// How many are kept if the configuration does not say.
+    /// Returns the retention that applies if the option is unset.
     pub const fn default_keep(self) -> Keep {
         match self {
             Series::Error => Keep::All,
@@ -54,19 +53,18 @@ impl Series {
     }
 }
 
-/// How many inputs of a series are kept.
+/// The retention of a series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Keep {
-    /// Every one.
     All,
-    /// None; nothing is saved.
+    /// Saving is disabled.
     None,
-    /// The last so many.
+    /// The sequence number wraps after this many inputs.
     Last(u32),
 }
 
 impl Keep {
-    /// From the option's value; what is no number is as if it was not there.
+    /// Parses the option's value. A missing or non-numeric value gives the default.
     pub fn from_option(value: Option<&str>, series: Series) -> Keep {
         match value.and_then(|value| value.trim().parse::<i64>().ok()) {
             None => series.default_keep(),
@@ -75,7 +73,7 @@ impl Keep {
         }
     }
 
-    /// The number after this one.
+    /// Returns the next sequence number, wrapping at the limit.
     pub fn next(self, number: u32) -> u32 {
         let next = number.wrapping_add(1);
         match self {

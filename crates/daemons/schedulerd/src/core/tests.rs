@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a controller sees of the scheduler daemon.
+//! Tests of the scheduler daemon's replies and saved inputs.
 
 use super::*;
 use graph::TransitionGraph;
@@ -43,7 +43,7 @@ fn reply(outputs: &[Output<Effect>]) -> Option<&Element> {
     })
 }
 
-/// File and next number of what is saved.
+/// Returns the saved input's file name and the next sequence number.
 fn saved(outputs: &[Output<Effect>]) -> Option<(String, u32)> {
     outputs.iter().find_map(|output| match output {
         Output::Effect { effect: Effect::Save { file, next, input, .. }, .. } => {
@@ -95,7 +95,7 @@ fn an_unchanged_input_is_not_saved_again() {
     let changed = ask(&mut core, request("pe_calc", Some(cib("", 2))));
     assert!(saved(&changed).is_some());
     assert_ne!(file(&first), file(&changed));
-    // A failed saving is made good when the input comes again.
+    // A failed save is retried when the input is repeated.
     let failed = Event::Saved(Err("no space left".to_owned()));
     core.handle(Now::default(), Input::Done { effect: EffectId(2), event: failed });
     assert!(logged(&std::iter::from_fn(|| core.poll()).collect::<Vec<_>>(), Level::Error, "no space left"));
@@ -234,10 +234,10 @@ fn inputs_are_named_by_the_worst_that_was_found() {
     let nodes = "<node id='1' uname='n1'/><node id='2' uname='n2'/>";
     let up = |operations: &str| member("1", "n1", operations) + &member("2", "n2", "");
     assert_eq!(file_of(cib_with(nodes, "", &up(""))), ("pe-input-0.bz2".to_owned(), false));
-    // That something failed is no fault of the configuration, but worth keeping.
+    // A failed action is no configuration error, but the input is worth keeping.
     let failed = up(&operation("start", 1));
     assert_eq!(file_of(cib_with(nodes, "", &failed)), ("pe-warn-0.bz2".to_owned(), false));
-    // What may not even be stopped, on a node that cannot be fenced, needs somebody to look at it.
+    // A failed stop on a node that cannot be fenced needs an administrator.
     let stuck = up(&operation("stop", 4));
     assert_eq!(file_of(cib_with(nodes, "", &stuck)), ("pe-error-0.bz2".to_owned(), false));
     // A node that is lost, and cannot be fenced.
