@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs agents for an executor's core, here and on remote nodes.
+//! Runs agents for the executor's core, on cluster nodes and remote nodes.
 
 use crate::core::{Effect, Event, Orphan};
 use crate::machine::Machine;
@@ -13,23 +13,21 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use tokio::sync::oneshot;
 
-/// Runs agents.
 pub(crate) struct Agents {
     machine: Machine,
-    /// What is told to those that run, if they are to be killed.
+    /// The cancellation channels of running agents.
     running: BTreeMap<EffectId, oneshot::Sender<()>>,
-    /// What an executor before us has left behind, by its process.
+    /// Agents left by an earlier executor, by PID.
     orphans: BTreeMap<u32, Remains>,
 }
 
 impl Agents {
-    /// For a daemon of that name, whose process is made fit for agents. Agents that another one has left are killed, and told
-    /// of.
+    /// Prepares this process for running agents. Kills the agents that an earlier executor has left, and returns them.
     pub fn new(environment: &Environment, program: &str) -> (Agents, Vec<Orphan>) {
-        // Many agents keep their state there, and rely on it. One that cannot be made they will complain of themselves.
+        // Many agents keep their state in this directory. If it cannot be created, they report the error.
         let state = environment.paths.run.with_file_name("resource-agents");
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(state);
-        // What agents write is not for everybody, as with all of Pacemaker's daemons.
+        // Files that agents create are not world-readable, as with all of Pacemaker's daemons.
         nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
         let finder = Finder {
             ocf_root: environment.ocf_root.clone(),
@@ -39,7 +37,7 @@ impl Agents {
         let log = &environment.log;
         let mut surroundings = Surroundings::of_daemon(program, log.file.as_deref(), log.debug);
         let (mut orphans, mut told) = (BTreeMap::new(), Vec::new());
-        // Beside the daemons' own folder, which is not root's alone.
+        // Outside the daemons' runtime directory, which users other than root can write.
         let folder = environment.paths.run.with_file_name("systole-agents");
         match Ledger::open(folder.clone()) {
             Ok(ledger) => {
@@ -59,13 +57,13 @@ impl Agents {
         (Agents { machine, running: BTreeMap::new(), orphans }, told)
     }
 
-    /// Does what the core wants. What becomes of it is told to `report`, now or later.
+    /// Starts an effect, and passes its results to `report`.
     pub fn start(&mut self, id: EffectId, effect: Effect, report: impl Fn(EffectId, Event) + Send + 'static) {
         self.running.retain(|_, killer| !killer.is_closed());
         match effect {
             Effect::Kill { run } => {
                 if let Some(killer) = self.running.remove(&run) {
-                    // It may have ended meanwhile, which is as good.
+                    // The process may have exited already.
                     let _ = killer.send(());
                 }
             }
@@ -93,7 +91,7 @@ impl Agents {
                 let machine = self.machine.clone();
                 tokio::spawn(async move {
                     let cancel = async {
-                        // The sender gone is no order to kill.
+                        // A dropped sender is not a cancellation.
                         if killed.await.is_err() {
                             std::future::pending::<()>().await;
                         }

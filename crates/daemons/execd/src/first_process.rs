@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `pacemaker-remoted` as process 1 of a container: another process does the work, and this one ends what others have left
-//! behind, as the kernel expects of process 1.
+//! `pacemaker-remoted` as PID 1 of a container: runs the daemon as a child, and reaps orphaned processes.
 //!
-//! Given: `PCMK_remote_pid1`, and what the container's host has put into `/etc/pacemaker/pcmk-init.env`.
+//! `PCMK_remote_pid1` selects the mode. The container's host provides variables in `/etc/pacemaker/pcmk-init.env`.
 
 use model::ExitCode;
 use nix::errno::Errno;
@@ -21,7 +20,7 @@ const LOG: &str = "/var/log/pcmk-init.log";
 
 const SETTING: &str = "PCMK_remote_pid1";
 
-/// Stands for the process that does the work until that has ended, and says how. `None` if this is that process.
+/// Acts as init until the worker exits, and returns the exit code. `None` if this process is to run the daemon itself.
 pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
     let wanted = std::env::var(SETTING).unwrap_or_default();
     let (is_first, only_variables) = (std::process::id() == 1, wanted == "vars");
@@ -29,14 +28,14 @@ pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
         return None;
     }
     let mut worker = Command::new("/proc/self/exe");
-    // It is not process 1, and must not take itself for a stand-in.
+    // The worker must not act as init in turn.
     worker.arg0(args.first()?).args(args.get(1..)?).env(SETTING, "default");
     let known = |name: &str| std::env::var_os(name).is_some();
     if !known("PCMK_logfile") && !only_variables {
         worker.env("PCMK_logfile", LOG);
     }
     let text = std::fs::read_to_string(VARIABLES).unwrap_or_default();
-    // What the bundle's configuration says comes first.
+    // Variables from the bundle's configuration take precedence.
     worker.envs(text.lines().filter_map(assignment).filter(|(name, _)| !known(name)));
     if only_variables && !is_first {
         // The same process, with more variables.
@@ -51,17 +50,17 @@ pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
             return Some(ExitCode::OSERR);
         }
     };
-    // Blocked, they wait for us. Not earlier: the worker would have them blocked, too.
+    // Block signals for sigwait(3) only after the spawn, because the worker would inherit the mask.
     let signals = SigSet::all();
     let _ = signals.thread_block();
     loop {
-        // First of all: it may have ended before signals were waited for.
+        // Reap first: the worker may have exited before the signals were blocked.
         if let Some(code) = reap(worker) {
             return Some(code);
         }
         match signals.wait() {
             Ok(Signal::SIGINT) => return Some(ExitCode::OK),
-            // A container that is told to stop: the cluster is asked first.
+            // The container is being stopped. The worker requests shutdown from the cluster.
             Ok(Signal::SIGTERM) => {
                 let _ = kill(worker, Signal::SIGTERM);
             }
@@ -70,7 +69,7 @@ pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
     }
 }
 
-/// Takes in all that have ended; says how the worker has, if it is among them.
+/// Reaps exited children. Returns the worker's exit code if it is among them.
 fn reap(worker: Pid) -> Option<ExitCode> {
     loop {
         match waitpid(None, Some(WaitPidFlag::WNOHANG)) {
@@ -83,7 +82,7 @@ fn reap(worker: Pid) -> Option<ExitCode> {
     }
 }
 
-/// `NAME=VALUE` as a shell reads it: with quotes, and a comment behind it.
+/// Parses `NAME=VALUE` with shell quoting and an optional trailing comment.
 fn assignment(line: &str) -> Option<(String, String)> {
     let (name, rest) = line.trim().split_once('=')?;
     let starts_well = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
@@ -96,7 +95,7 @@ fn assignment(line: &str) -> Option<(String, String)> {
             (None, '\'' | '"') => quote = Some(character),
             (Some(open), close) if open == close => quote = None,
             (None | Some('"'), '\\') => value.extend(characters.next()),
-            // More than one word is no value.
+            // A second unquoted word makes the line invalid.
             (None, blank) if blank.is_whitespace() => {
                 let rest = characters.as_str().trim_start();
                 return (rest.is_empty() || rest.starts_with('#')).then(|| (name.to_owned(), value));

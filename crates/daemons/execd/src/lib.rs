@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The executor: knows resources, runs their agents, tells how it ended.
+//! The executor: runs resource and alert agents for its clients, mainly the controller, and reports the results.
 //!
-//! Decides: in which order operations of a resource run (one at a time), when recurring ones run again, what cancelling
-//! means, whom to tell ([`core`]). Given: requests of clients (the controller above all). Leaves to others: what to run
-//! (the controller), how to run a program (`agents`), fencing (the fencer, which devices are handed to).
+//! [`core`] serializes each resource's operations, repeats recurring ones, and handles cancellation. The `agents` crate
+//! runs the processes. Operations of fence devices are delegated to the fencer.
 
 mod agents;
 pub mod core;

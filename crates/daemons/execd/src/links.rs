@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The network side of a remote node's executor: keeps the connections of those who have the key.
-//!
-//! Leaves to others: how many may knock at the same time (`remote`), what is said (the core).
+//! The remote executor's TLS listener and connections. The `remote` crate limits concurrent handshakes.
 
 use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
@@ -13,7 +11,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use xml::Element;
 
-/// So long a stranger may take to show the key, as with Pacemaker.
+/// Timeout of the TLS handshake, as in Pacemaker.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The default of `SBD_WATCHDOG_TIMEOUT`.
@@ -24,7 +22,7 @@ const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
 pub(crate) struct Links(Guests);
 
 impl Links {
-    /// Begins to take connections.
+    /// Starts accepting connections.
     pub fn listen(&mut self, id: EffectId, settings: Settings, paths: Paths, outcomes: &Outcomes<Event>) {
         let (address, port) = (settings.address.clone(), settings.port());
         self.0.receive(address, port, 1, Door { id, settings, paths, outcomes: outcomes.clone() });
@@ -38,14 +36,14 @@ impl Links {
         self.0.send(to.0, message);
     }
 
-    /// It ends when all is said.
+    /// Closes a connection after its queued messages are sent.
     pub fn hang_up(&self, on: LinkId) {
         self.0.hang_up(on.0);
     }
 }
 
-/// Makes the kernel close a connection whose peer acknowledges nothing for this long, also an idle one (tcp(7)). A node with SBD
-/// is reset after a longer outage anyway.
+/// Makes the kernel close a connection whose peer acknowledges nothing for this long, also an idle one (tcp(7)). A node
+/// with SBD is reset after a longer outage anyway.
 fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
     let timeout_ms = u32::try_from(timeout.max(KEEPALIVE_TIMEOUT_MIN).as_millis()).unwrap_or(u32::MAX);
     setsockopt(stream, sockopt::KeepAlive, &true)?;
@@ -54,7 +52,7 @@ fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
     setsockopt(stream, sockopt::TcpUserTimeout, &timeout_ms)
 }
 
-/// Tells the core of whoever comes.
+/// Authenticates connections, and passes their events to the core.
 struct Door {
     id: EffectId,
     settings: Settings,
@@ -73,7 +71,7 @@ impl Host for Door {
             }
         };
         self.outcomes.send(self.id, event);
-        // Said now rather than when somebody connects; a key may still be put there later.
+        // Warn before the first connection. The key may still be installed later.
         if let Err(error) = self.settings.credentials(TlsSide::Server) {
             tracing::warn!("Refusing cluster connections until the TLS credentials are usable: {error}");
         }
@@ -84,7 +82,7 @@ impl Host for Door {
             keep_alive(&stream, runtime::sbd::watchdog_timeout())
                 .map_err(|error| format!("TCP keepalive: {error}"))?;
         }
-        // Read for each, so that a new key needs no restart.
+        // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
         let agreed = Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, PATIENCE).await;
         let connection = agreed.map_err(|error| match error {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Agents of this machine, and all that they need to run.
-//!
-//! Decides: what an agent is told beyond what was asked. Leaves to others: when it runs (the core), how (`agents`).
+//! Prepares agent invocations for the `agents` crate: adds the environment and CIB secrets, and fetches metadata.
 
 use crate::core::Run;
 use crate::unclear::Unclear;
@@ -13,10 +11,10 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// So long a result is held back for an agent that has not said yet what its parameters are.
+/// The time that a result waits for the agent's metadata.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Where agents are, and what they need.
+/// The locations, environment and secrets of this node's agents.
 #[derive(Clone)]
 pub(crate) struct Machine {
     finder: Finder,
@@ -24,7 +22,7 @@ pub(crate) struct Machine {
     surroundings: Surroundings,
     secrets: Secrets,
     unclear: Arc<Unclear>,
-    /// This is a real node, not one of several in folders of a machine.
+    /// Whether this is a real node, and not one under `SYSTOLE_ROOT`.
     is_real: bool,
 }
 
@@ -38,13 +36,13 @@ impl Machine {
     /// Sends an alert.
     pub async fn send(&self, alert: &Alert) -> Ended {
         let Alert { path, variables, timeout_ms, .. } = alert;
-        // Agents of a folder's node work with what is in that folder, which is ours.
+        // Under `SYSTOLE_ROOT`, agents need files that the current user owns.
         let as_cluster_user = self.is_real && nix::unistd::geteuid().is_root();
         let call = alert::Call { path, variables, timeout_ms: *timeout_ms, as_cluster_user };
         alert::send(&call, &self.surroundings).await
     }
 
-    /// Has an agent do something, and learns what it says of its parameters.
+    /// Runs an action. Returns its result, and the parameter lists from the agent's metadata.
     pub async fn run(&self, wanted: &Run, cancel: impl Future<Output = ()>) -> (Ended, ParameterLists) {
         let Agent { class, provider, kind } = &wanted.agent;
         let Some(standard) = Standard::named(class) else {
@@ -59,7 +57,7 @@ impl Machine {
         let provider = provider.as_deref().unwrap_or_default();
         let description = self.describe(standard, &wanted.agent, &wanted.action);
         let action = match &*wanted.action {
-            // What is asked of all is `reload-agent`. Agents from before version 1.1 of the standard call it otherwise.
+            // The cluster requests `reload-agent`, which agents before OCF 1.1 call `reload`.
             "reload" | "reload-agent" => {
                 let agent = self.catalogue.agent(standard, provider, kind).await.ok();
                 agent.and_then(|agent| agent.reload()).map_or("reload-agent", Reload::action)
@@ -80,7 +78,7 @@ impl Machine {
         (ended, lists)
     }
 
-    /// Asks an agent of its parameters while it does something else, if the action's record should tell of them.
+    /// Fetches the metadata concurrently with the action, if the action's history entry needs the parameter lists.
     fn describe(
         &self,
         standard: Standard,
@@ -90,7 +88,7 @@ impl Machine {
         let is_told = standard.has_parameters() && ParameterLists::belong_to(action);
         let (catalogue, agent) = (Arc::clone(&self.catalogue), agent.clone());
         let unclear = Arc::clone(&self.unclear);
-        // A task of its own, which goes on when it is not waited for any more: then the next action finds the answer.
+        // A separate task outlives the timeout, so that the next action finds the metadata cached.
         let asked = is_told.then(|| {
             tokio::spawn(async move {
                 let provider = agent.provider.as_deref().unwrap_or_default();
@@ -112,14 +110,14 @@ impl Machine {
         }
     }
 
-    /// With secrets, if the agent can be told any.
+    /// Returns the parameters with CIB secrets substituted, if the standard supports parameters.
     fn parameters(&self, standard: Standard, wanted: &Run) -> Result<Parameters, Verdict> {
         if !standard.has_parameters() {
             return Ok(wanted.parameters.clone());
         }
         let (parameters, revealed) = self.secrets.reveal(&wanted.resource, &wanted.parameters);
         if let Err(error) = revealed {
-            // A stop may do without, and if it does not, the node is fenced.
+            // A stop may succeed without secrets, and a failed stop gets the node fenced.
             if wanted.action != "stop" {
                 let reason = Some(format!("Unable to load CIB secrets: {error}"));
                 return Err(Verdict { rc: OcfCode::INVALID_PARAM, status: ExecStatus::NoSecrets, reason });
@@ -214,7 +212,7 @@ mod tests {
         let ended = machine.send(&alert).await;
         assert_eq!(ended.stdout, "node mx pacemaker-execd\n");
         assert_eq!((ended.verdict.rc, ended.verdict.status), (OcfCode::new(3), ExecStatus::Done));
-        // One without a folder is not looked for where programs are.
+        // A bare name is not searched in `PATH`.
         alert.path = "true".into();
         let ended = machine.send(&alert).await;
         assert_eq!(ended.verdict.status, ExecStatus::NotInstalled);

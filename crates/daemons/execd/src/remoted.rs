@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process of a remote node's executor, `pacemaker-remoted`: gives the core agents and the network.
+//! Runs `pacemaker-remoted`: parses the command line, and connects the core to agents and the network.
 
 use crate::agents::Agents;
 use crate::core::remoted::{Config, Effect, Event, Remoted};
@@ -18,7 +18,7 @@ const GUISE: Guise = Guise {
     ipc_names: &["lrmd", "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd", "pacemakerd"],
 };
 
-/// Runs it to its end.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     if let Some(code) = first_process::stand_in(&args) {
         return code;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The executor's process: gives the core its agents.
+//! Runs the executor: parses the command line, and connects the core to the agents.
 
 use crate::agents::Agents;
 use crate::core::{Config, Effect, Event, Executor};
@@ -8,7 +8,7 @@ use model::ExitCode;
 use runtime::{Daemon, Effects, Environment, Outcomes, command_line};
 use std::ffi::OsString;
 
-/// Runs the executor to its end.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Execd.program());
     if let Err(code) =

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Agents whose meta-data cannot be used. Decides: when that is news. Leaves to others: asking them (`agents::Catalogue`).
+//! Suppresses repeated warnings about agents whose metadata is unusable.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-/// Why agents cannot say what their parameters are, by agent.
+/// The last metadata error of each agent.
 #[derive(Default)]
 pub(crate) struct Unclear(Mutex<BTreeMap<String, String>>);
 
 impl Unclear {
-    /// What there is to say of an agent's answer. An error is told once, not with every operation.
+    /// Records the result of a metadata request. Returns a warning if the error differs from the last one.
     pub fn news(&self, agent: String, error: Option<String>) -> Option<String> {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(error) = error else {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts: agents that tell people of events. They have nothing to do with resources and wait for none.
-//!
-//! Decides: how many run at a time, their numbers, how long the executor's end waits for them. Leaves to others: which events
-//! are told, and to whom (who asks).
+//! Runs alert agents, independently of resource operations: limits their concurrency, numbers them, and delays the
+//! executor's exit for them. Clients choose the events and recipients.
 
 use super::{Effect, Event, Executor};
 use messages::core::{ClientId, EffectId, Level, Output};
@@ -11,25 +9,25 @@ use model::{ExecStatus, ExitCode, Instant, Now, OcfCode};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// When many resources fail at once there is an alert for each. More than so many would hold up the recovery.
+/// Limit on concurrent alert agents. Mass failures cause an alert each, which must not slow recovery.
 const AT_ONCE: usize = 100;
 
-/// So much longer than its time limit an agent may take to be gone.
+/// Extra time for an agent to exit after its timeout.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// By this agents put alerts in order that overtake each other.
+/// The variable by which agents order alerts that overtake each other.
 const SEQUENCE: &str = "CRM_alert_node_sequence";
 /// The same for agents from before Pacemaker 1.1.15, whose names only older controllers send.
 const OLD_SEQUENCE: &str = "CRM_notify_node_sequence";
 
-/// An alert, and the name of who wants it sent.
+/// An alert, and the name of the requesting client.
 #[derive(Debug)]
 struct Wanted {
     alert: Alert,
     client: String,
 }
 
-/// All alerts that are not done with.
+/// The queued and running alerts.
 #[derive(Debug, Default)]
 pub(super) struct Alerts {
     last_sequence: u64,
@@ -38,15 +36,13 @@ pub(super) struct Alerts {
     pub end: End,
 }
 
-/// Whether the executor ends.
+/// The progress of the executor's shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum End {
-    /// No.
     #[default]
     Far,
-    /// When all alerts are sent, but not later than this.
+    /// Waiting for pending alerts until this deadline.
     Near(Instant),
-    /// It has.
     Reached,
 }
 
@@ -80,7 +76,7 @@ impl Executor {
         }
     }
 
-    /// Takes the end of an effect, if it was an alert.
+    /// Handles an effect's result if the effect was an alert.
     pub(super) fn alert_ended(&mut self, effect: EffectId, event: &Event) {
         let Event::Exited { pid, rc, status, reason, .. } = event else { return };
         let Some(Wanted { alert, client }) = self.alerts.running.remove(&effect) else { return };
@@ -102,14 +98,14 @@ impl Executor {
         self.run_alerts();
     }
 
-    /// Ends the executor as soon as all alerts are sent: the last ones tell of the end of this node's resources.
+    /// Exits once all alerts are sent. The last ones report the stops of this node's resources.
     pub(super) fn shut_down(&mut self, now: Now) {
         let (clients, running) = (self.clients.len(), self.occupied.len());
         let text = format!("Terminating with {clients} clients and {running} operations running");
         self.log(Level::Info, text);
         if let Some(longest_ms) = self.alerts.all().map(|wanted| wanted.alert.timeout_ms).max() {
             self.alerts.end = End::Near(now.instant + Duration::from_millis(longest_ms) + GRACE);
-            // Nobody is served any more.
+            // No more requests are accepted.
             for client in std::mem::take(&mut self.clients).into_keys() {
                 self.outputs.push_back(Output::Disconnect { client });
             }
@@ -123,7 +119,7 @@ impl Executor {
         self.outputs.push_back(Output::Exit { code: ExitCode::OK });
     }
 
-    /// Ends the executor if it need not wait for alerts any longer.
+    /// Exits if no alert is pending or the deadline has passed.
     pub(super) fn end_after_alerts(&mut self, now: Now) {
         let End::Near(end) = self.alerts.end else { return };
         let (left, is_late) = (self.alerts.all().count(), end <= now.instant);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources of class stonith: the fencer has the devices, and does what is done with them.
+//! Resources of class stonith, whose operations are delegated to the fencer.
 //!
-//! To start one is to register it and to see that its monitor succeeds; to stop one is to remove it; a probe needs nobody:
-//! it tells whether this executor has started it.
+//! A start registers the device and monitors it once. A stop unregisters it. A probe is answered locally, by whether
+//! this executor has started the device.
 
 use super::Executor;
 use super::operation::{Ended, Op, OpNumber, State};
@@ -13,26 +13,25 @@ use model::{ExecStatus, Interval, Now, OcfCode};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The fencer may take so much longer than the operation's own timeout, because it has to queue it.
+/// Added to an operation's timeout, because the fencer may queue it.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A fencer that has died is back within a second. So long an operation waits for it, as long as Pacemaker's executor tries to
-/// reach one (ten times, every two seconds): a stop that fails would have this node fenced.
+/// The time that an operation waits for a fencer connection, as in Pacemaker (ten attempts, two seconds apart). A
+/// fencer respawns within a second, and a failed stop would get this node fenced.
 const ABSENCE: Duration = Duration::from_secs(20);
 
 /// Whether a device is known to the fencer, as far as this executor can tell.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum DeviceState {
-    /// No: it was never started, or stopped.
+    /// Never started, or stopped.
     #[default]
     Stopped,
-    /// Yes.
     Started,
-    /// It was, but the fencer has gone since.
+    /// Started, but the fencer connection was lost since.
     Lost,
 }
 
-/// What a call to the fencer was for.
+/// The purpose of a call to the fencer.
 #[derive(Clone, Copy, Debug)]
 enum Purpose {
     Hello,
@@ -44,16 +43,17 @@ enum Purpose {
 /// The connection to the fencer.
 #[derive(Debug, Default)]
 pub(super) struct Fencer {
-    /// It has answered our hello.
+    /// Whether the fencer has answered the registration.
     ready: bool,
     last_call: i32,
     calls: BTreeMap<i32, Purpose>,
-    /// What waits until there is one.
+    /// Operations that wait for the connection.
     awaited_by: BTreeSet<OpNumber>,
 }
 
 impl Executor {
-    /// Responses come by our number of the call; what is asked without one, as an event with the same number.
+    /// Sends a request, and returns its call ID. A monitor's result arrives as an event with that ID, all others as
+    /// responses.
     fn call_fencer(&mut self, request: Request, purpose: Purpose, timeout_s: u32) -> i32 {
         self.fencer.last_call = self.fencer.last_call.checked_add(1).unwrap_or(1);
         let call = self.fencer.last_call;
@@ -91,8 +91,8 @@ impl Executor {
         let lost = self.ops.iter().filter(|(_, op)| is_device(op));
         let lost: Vec<_> = lost.map(|(number, op)| (*number, op.exec.clone(), op.state)).collect();
         for (number, exec, state) in lost {
-            // The next fencer can be asked for the same. But nobody watches the devices any more, so monitors have failed, also
-            // those that wait for their turn or their interval.
+            // Starts and stops are retried with the next fencer. The devices are unmonitored, so all monitors fail,
+            // including those that are queued or between runs.
             match (exec.action.as_str(), state) {
                 ("start" | "stop", State::AtFencer { .. }) => self.await_fencer(number, &exec, now),
                 ("start" | "stop", _) => {}
@@ -163,7 +163,7 @@ impl Executor {
     }
 
     fn wait_for_fencer(&mut self, number: OpNumber, call: i32, exec: &Exec, now: Now) {
-        // What is configured of the device itself counts more to the fencer than the operation's timeout.
+        // The fencer prefers the device's own timeout to the operation's.
         let own = exec.parameters.get("pcmk_monitor_timeout").and_then(|text| text.parse::<Interval>().ok());
         let timeout = Duration::from_millis(exec.timeout_ms).max(own.map_or(Duration::ZERO, Duration::from));
         let until = now.instant + timeout + PATIENCE;
@@ -243,7 +243,7 @@ fn seconds(ms: u64) -> u32 {
     u32::try_from(ms.div_ceil(1000)).unwrap_or(u32::MAX)
 }
 
-/// A fencer's result, as clients of an executor expect results.
+/// Maps a fencer result to an executor result.
 fn in_our_words(action: &str, result: &ActionResult) -> Ended {
     let failed = OcfCode::UNKNOWN_ERROR;
     let (rc, status) = match result.status {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The executor's decisions.
+//! The executor's state machine.
 //!
-//! [`Executor`] hears clients, answers them and knows resources; [`operation`](self) are the states of one operation;
-//! the order in which operations run is in `queue`, what ends them or holds them up in `occupied`; resources of class
-//! stonith, which the fencer runs, in `fencing`; alerts, which are no resources, in `alerts`. On remote nodes all of it is inside
-//! [`remoted`].
+//! [`Executor`] handles client requests and holds the registered resources. `operation` has an operation's states,
+//! `queue` their order, and `occupied` the running agents. `fencing` handles class stonith, and `alerts` the alert
+//! agents. [`remoted`] wraps the executor on remote nodes.
 
 mod alerts;
 mod fencing;
@@ -30,92 +29,78 @@ use operation::{Op, OpNumber};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use xml::Element;
 
-/// "It goes on still": an unregistered resource has an operation that runs.
+/// `-EINPROGRESS`: the unregistered resource still has a running operation.
 const IN_PROGRESS: LegacyRc = LegacyRc::new(-115);
 
-/// What the executor is told at its start.
+/// The start-up parameters.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// This node's name, if it is known.
     pub node_name: String,
-    /// What an executor before this one has begun, and is still there. It is being killed.
+    /// Agents left running by an earlier executor. They are being killed.
     pub orphans: Vec<Orphan>,
 }
 
 /// An agent whose executor has died.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Orphan {
-    /// Its process.
     pub pid: u32,
-    /// What it was to do.
     pub action: String,
-    /// With what.
     pub resource: String,
 }
 
-/// What the executor wants done.
+/// The I/O that only the executor requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Run a resource agent. Exactly one [`Event::Exited`] follows: when the agent has ended, or when nothing is left of
-    /// it after it was killed, since the timeout was over or because of [`Effect::Kill`]. If that takes long, an
-    /// [`Event::Stuck`] comes before.
+    /// Run a resource agent. Exactly one [`Event::Exited`] follows: when the agent exits, or when all its processes are
+    /// gone after a timeout or [`Effect::Kill`]. If they linger, an [`Event::Stuck`] comes first.
     Run(Run),
     /// Kill an agent that runs.
     Kill {
         /// The effect that started it.
         run: EffectId,
     },
-    /// Wait until nothing is left of an orphan. One [`Event::Exited`] follows.
-    Outlive {
-        /// Its process.
-        pid: u32,
-    },
+    /// Wait until all processes of an orphan have exited. One [`Event::Exited`] follows.
+    Outlive { pid: u32 },
     /// Run an alert agent. One [`Event::Exited`] follows.
     Alert(Alert),
 }
 
-/// What is to be run.
+/// An invocation of a resource agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Run {
-    /// The agent; one of class `stonith` never comes here.
+    /// The agent; never of class `stonith`.
     pub agent: Agent,
     /// The resource's id.
     pub resource: String,
     /// `start`, `stop`, `monitor`, …
     pub action: String,
-    /// Its parameters.
     pub parameters: Parameters,
-    /// How long it may take; zero for no limit.
+    /// Zero for no timeout.
     pub timeout_ms: u64,
 }
 
-/// What became of an effect.
+/// The result of an [`Effect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The agent was killed, and something of it is still there: it may yet do what it was about to do.
+    /// The agent was killed, but one of its processes remains and may still complete its action.
     Stuck {
-        /// Its process.
         pid: Option<u32>,
-        /// Why it was killed: its time was over, or nobody wanted it any more.
+        /// The reason for the kill: timeout or cancellation.
         status: ExecStatus,
-        /// The same, for people.
+        /// The exit reason, for users.
         reason: Option<String>,
     },
-    /// The agent has ended, and nothing is left of it that should not be.
+    /// The agent has exited. If it was killed, so have all its processes.
     Exited {
-        /// Its process.
         pid: Option<u32>,
-        /// What it said.
         rc: OcfCode,
-        /// How the execution ended.
         status: ExecStatus,
-        /// Why, for people.
+        /// The exit reason, for users.
         reason: Option<String>,
-        /// What it wrote.
         stdout: String,
-        /// What it complained.
         stderr: String,
-        /// What it says of its parameters, if it has any.
+        /// The parameter lists from the agent's metadata, if any.
         lists: ParameterLists,
     },
 }
@@ -123,24 +108,24 @@ pub enum Event {
 /// A connected client.
 #[derive(Debug)]
 struct Client {
-    /// Its id, as it was told.
+    /// The ID returned at registration.
     id: String,
-    /// Set by its first request: until then, it is not told anything.
+    /// `None` until the client registers. It gets no notifications before that.
     name: Option<String>,
     privileged: bool,
 }
 
-/// A known resource.
+/// A registered resource.
 #[derive(Debug)]
 struct Resource {
     agent: Agent,
-    /// Some client wants its recurring operations to end with it.
+    /// Whether a client's disconnect cancels its recurring operations.
     drop_recurring: bool,
     /// Operations that wait for their turn.
     queue: VecDeque<OpNumber>,
-    /// The one that runs.
+    /// The running operation.
     active: Option<OpNumber>,
-    /// Those that recur: they run, or wait for their interval or their turn.
+    /// All recurring operations, whether running, queued or between runs.
     recurring: Vec<OpNumber>,
     /// For class stonith: whether the device is registered, as a probe would find it.
     device: fencing::DeviceState,
@@ -155,9 +140,9 @@ pub struct Executor {
     resources: BTreeMap<String, Resource>,
     ops: BTreeMap<OpNumber, Op>,
     last_op: u64,
-    /// When an operation wants to be looked at.
+    /// The operations' deadlines.
     timers: BTreeSet<(Instant, OpNumber)>,
-    /// Agents by their resource's id. One that is registered anew is no other to what still runs of it.
+    /// Running agents, by resource ID. An entry outlives the resource's registration.
     occupied: BTreeMap<String, Occupant>,
     last_effect: u64,
     last_call: i32,
@@ -167,7 +152,7 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// With nothing known yet.
+    /// Creates an executor without resources or clients.
     pub fn new(config: Config, now: Now) -> Executor {
         let mut executor = Executor {
             ids: Ids::new("execd", &config.node_name),
@@ -199,7 +184,7 @@ impl Executor {
         EffectId(self.last_effect)
     }
 
-    /// Numbers start again before they overflow, as answers below zero are errors.
+    /// Returns the next call ID. IDs wrap to 1, because negative replies are errors.
     fn next_call(&mut self) -> i32 {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         self.last_call
@@ -217,8 +202,8 @@ impl Executor {
         }
     }
 
-    /// A controller elsewhere has gone, and another one may have taken its place: what it had watched goes on as long as any
-    /// is there (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
+    /// Handles a remote controller's disconnect. Another may have taken over, so recurring operations continue while
+    /// any is connected (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
     fn gone_from_afar(&mut self, client: ClientId, is_last: bool, now: Now) {
         if self.clients.remove(&client).is_some() && is_last {
             self.end_work_for(None, now);
@@ -226,7 +211,8 @@ impl Executor {
         self.run_queues(now);
     }
 
-    /// Ends what recurs or waits for a client, or for any, unless it is to outlive them.
+    /// Cancels the recurring operations and queued activations of a client (`None`: of all), for resources with
+    /// `drop_recurring`.
     fn end_work_for(&mut self, client: Option<ClientId>, now: Now) {
         let resources: Vec<String> = self
             .resources
@@ -313,7 +299,7 @@ impl Executor {
                     return Answer::code(LegacyRc::EPROTO, call_id);
                 }
                 if *is_ipc_provider {
-                    // Only executors on remote nodes need a way to the cluster.
+                    // Only remote executors proxy IPC.
                     return Answer::code(LegacyRc::EPROTONOSUPPORT, call_id);
                 }
                 let uptime_s = now.instant.since(self.started).as_secs();
@@ -415,12 +401,12 @@ impl Executor {
     }
 }
 
-/// The first number of a version is at least 1.
+/// Whether the major protocol version is at least 1.
 fn speaks_our_language(version: &str) -> bool {
     version.split('.').next().and_then(|major| major.parse::<u32>().ok()).is_some_and(|major| major >= 1)
 }
 
-/// What is said to a client, and then to all.
+/// A reply to one client, and a notification for all.
 struct Answer {
     xml: Element,
     notify: Option<Notify>,
@@ -476,7 +462,7 @@ impl Core for Executor {
             Input::Done { effect, event } => self.exited(effect, event, now),
             Input::Tick => {}
             Input::Shutdown => return self.shut_down(now),
-            // It is a client of the fencer only, and does not talk to other nodes.
+            // The executor is a client of the fencer only, and has no cluster connection.
             Input::ServiceUp { .. }
             | Input::ServiceDown { .. }
             | Input::ServiceResponse { .. }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Agents that run, and what becomes of those who wait when one does not end though it was killed.
+//! Tracks running agents, and blocks a resource's operations while a killed agent has not exited.
 //!
-//! A process that waits for a disk in the kernel may do what it was about to do long after it was given up. As long as it is
-//! there, nothing else is done with its resource.
+//! A process in uninterruptible I/O may complete its action long after it has timed out.
 
 use super::operation::{Ended, Op, OpNumber, State};
 use super::{Effect, Event, Executor, Orphan};
@@ -10,17 +9,17 @@ use messages::core::{EffectId, Level, Output};
 use model::{ExecStatus, Flaw, Now, OcfCode, flaw};
 use std::time::Duration;
 
-/// An agent of a resource that runs, or of which something is left.
+/// An agent that is running, or that has processes left.
 #[derive(Debug)]
 pub(super) struct Occupant {
     pub effect: EffectId,
     pub number: OpNumber,
-    /// It does not end though it was killed: what is told to those who have to wait for it.
+    /// The exit reason for blocked operations, if the agent has survived a kill.
     pub stuck: Option<String>,
 }
 
 impl Executor {
-    /// Somebody has begun this before us. Nobody waits for its answer any more, but it may yet do its work.
+    /// Blocks a resource until an earlier executor's agent has exited, because that may still complete its action.
     pub(super) fn outlive(&mut self, Orphan { pid, action, resource }: Orphan) {
         let text = format!("Process {pid} of a {action} begun by an earlier executor is still running");
         self.log(
@@ -76,8 +75,8 @@ impl Executor {
         }
     }
 
-    /// Who waits behind an agent that does not end is told so when the time is over in which it should have been done. A
-    /// stop has failed then, and the node is fenced, which ends the agent, too.
+    /// Starts the timeouts of operations queued behind a stuck agent. A stop that times out gets the node fenced, which
+    /// also terminates the agent.
     pub(super) fn hold_up(&mut self, now: Now) {
         let stuck = self.occupied.iter().filter(|(_, occupant)| occupant.stuck.is_some());
         let queues = stuck.filter_map(|(id, _)| self.resources.get(id)).flat_map(|resource| &resource.queue);

@@ -1,42 +1,39 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One operation: what was asked, how far it is, and what will be told of it.
+//! An operation's request, state and result.
 
 use messages::core::{ClientId, EffectId};
 use messages::execd::{Exec, OPT_NOTIFY_CHANGES_ONLY, OPT_NOTIFY_ORIGIN_ONLY, OpResult, ParameterLists};
 use model::{ExecStatus, Instant, Now, OcfCode, OpKey, WallTime};
 
-/// Which operation; grows.
+/// An operation's internal ID, in ascending order of requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct OpNumber(pub u64);
 
-/// How far an operation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// In the queue, but its turn must not come before this.
+    /// Queued, with a start delay.
     Delayed {
         /// The end of its start delay.
         until: Instant,
     },
-    /// In the queue.
     Queued,
-    /// In the queue behind an agent that does not end.
+    /// Queued behind a stuck agent.
     HeldUp {
-        /// Its time is over, though it never began.
+        /// The time at which the operation times out without having begun.
         until: Instant,
     },
-    /// Its agent runs.
+    /// The agent is running.
     Running {
-        /// The effect.
         effect: EffectId,
     },
-    /// The fencer does it.
+    /// Delegated to the fencer.
     AtFencer {
-        /// Our number of the call.
+        /// The call ID; 0 while waiting for the connection.
         call: i32,
-        /// When to give up waiting.
+        /// The deadline for the result.
         until: Instant,
     },
-    /// It recurs, and waits for its interval to be over.
+    /// Between two runs of a recurring operation.
     Waiting {
         /// The end of the interval.
         until: Instant,
@@ -44,7 +41,7 @@ pub(super) enum State {
 }
 
 impl State {
-    /// When it wants to be looked at.
+    /// Returns the state's deadline, if it has one.
     pub fn timer(self) -> Option<Instant> {
         match self {
             State::Delayed { until }
@@ -55,13 +52,13 @@ impl State {
         }
     }
 
-    /// It is being executed.
+    /// Whether the operation is being executed.
     pub fn is_active(self) -> bool {
         matches!(self, State::Running { .. } | State::AtFencer { .. })
     }
 }
 
-/// How one execution ended.
+/// The result of one execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Ended {
     pub rc: OcfCode,
@@ -69,7 +66,7 @@ pub(super) struct Ended {
     pub reason: Option<String>,
     pub output: Option<String>,
     pub pid: Option<u32>,
-    /// What the agent says of its parameters.
+    /// The parameter lists from the agent's metadata, if any.
     pub lists: ParameterLists,
 }
 
@@ -78,7 +75,7 @@ impl Ended {
         Ended { rc, status, reason, output: None, pid: None, lists: ParameterLists::default() }
     }
 
-    /// Before it began, or between two executions, of which the last ended with a code.
+    /// Returns the result of a cancellation while not running. `last` is the code of the previous run.
     pub fn cancelled(last: Option<OcfCode>) -> Ended {
         Ended::new(last.unwrap_or(OcfCode::OK), ExecStatus::Cancelled, None)
     }
@@ -88,7 +85,7 @@ impl Ended {
     }
 }
 
-/// An operation that was asked for and has not ended for good.
+/// A pending or recurring operation.
 #[derive(Debug)]
 pub(super) struct Op {
     pub exec: Exec,
@@ -96,9 +93,9 @@ pub(super) struct Op {
     pub options: u32,
     pub call_id: i32,
     pub state: State,
-    /// Somebody has cancelled it while it was executed.
+    /// Whether the operation was cancelled while running.
     pub cancelled: bool,
-    /// Its entry among the executor's timers.
+    /// The deadline registered in the executor's timers.
     pub timer: Option<Instant>,
     queued_at: Instant,
     run_at: Option<Instant>,
@@ -131,19 +128,19 @@ impl Op {
         }
     }
 
-    /// The same operation was asked for again: this one stands for both from now on.
+    /// Merges a duplicate request, adopting its call ID and user data.
     pub fn take_over(&mut self, exec: Exec, call_id: i32) {
         self.exec.user_data = exec.user_data;
         self.call_id = call_id;
         self.told = None;
     }
 
-    /// By this it is known in the log and in the CIB.
+    /// Returns the operation key, as in the log and the CIB.
     pub fn key(&self) -> String {
         OpKey::new(&self.exec.resource, &self.exec.action, self.exec.interval).to_string()
     }
 
-    /// What the last execution ended with.
+    /// Returns the code of the last execution.
     pub fn last_rc(&self) -> Option<OcfCode> {
         self.last.map(|(rc, _)| rc)
     }
@@ -163,7 +160,7 @@ impl Op {
         self.run_time = now.wall;
     }
 
-    /// How long it has run and how long it had waited before, in milliseconds.
+    /// Returns the execution time and the queue time, in milliseconds.
     pub fn spans_ms(&self, now: Now) -> (u64, u64) {
         let ms = |span: std::time::Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         match self.run_at {
@@ -172,7 +169,7 @@ impl Op {
         }
     }
 
-    /// What is to be told of this end; `None` if nobody wants to hear the same again.
+    /// Records a result, and returns its notification; `None` if it is unchanged and the client wants only changes.
     pub fn ended(&mut self, ended: &Ended, resource_deleted: bool, now: Now) -> Option<OpResult> {
         let result = (ended.rc, ended.status);
         if self.last.is_none_or(|(rc, _)| rc != ended.rc) {
@@ -206,7 +203,7 @@ impl Op {
         })
     }
 
-    /// Only the client that asked is told.
+    /// Whether only the requesting client is notified.
     pub fn is_private(&self) -> bool {
         self.options & OPT_NOTIFY_ORIGIN_ONLY != 0
     }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What agents write: into the log, as they have nowhere else to say what they mind.
+//! Logs the standard output and standard error of agents.
 
 use super::{Event, Executor};
 use agents::OUTPUT_LIMIT;
 use messages::core::Level;
 
-/// An agent that complains in each monitor must not fill the log.
+/// Limit on the lines logged for each stream, so that a noisy monitor cannot fill the log.
 const LINES: usize = 50;
 
 impl Executor {
-    /// `subject` is what ran, by its operation's key or its own id.
+    /// `subject` is the operation key or the alert ID.
     pub(super) fn log_output(&mut self, subject: &str, event: &Event) {
         let Event::Exited { pid, stdout, stderr, .. } = event else { return };
         let pid = pid.unwrap_or_default();
@@ -20,7 +20,7 @@ impl Executor {
             }
             let more = lines.count();
             if more > 0 {
-                // The rest was not kept, and nobody has counted it.
+                // Truncated output has an unknown number of further lines.
                 let least = if text.len() < OUTPUT_LIMIT { "" } else { "at least " };
                 self.log(level, format!("{subject}[{pid}] {kind} has {least}{more} lines more"));
             }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! In which order operations run: of one resource, one at a time, first come first served.
+//! The operation queues. Each resource runs one operation at a time, in order of arrival.
 
 use super::occupied::Occupant;
 use super::operation::{Ended, Op, OpNumber, State};
@@ -16,7 +16,7 @@ impl Executor {
         if self.merge_into_equal(&exec, call_id, now) {
             return;
         }
-        // Nothing may watch a resource while it stops: it would find it stopped, and call that a failure.
+        // A monitor would find the resource stopped, and report a failure.
         if exec.action == "stop" {
             self.cancel_recurring(&exec.resource.clone(), None, now);
         }
@@ -34,8 +34,8 @@ impl Executor {
         }
     }
 
-    /// A recurring operation that is already known is not run twice as often: the known one takes the new one's number and
-    /// user data, and if it waits for its interval, that is over.
+    /// Merges a duplicate recurring operation into the existing one, which takes the new call ID and user data, and
+    /// skips the rest of its interval. Returns whether there was one.
     fn merge_into_equal(&mut self, exec: &Exec, call_id: i32, now: Now) -> bool {
         if exec.interval.is_zero() {
             return false;
@@ -99,7 +99,7 @@ impl Executor {
         while let Some((at, number)) = self.timers.first().copied().filter(|(at, _)| *at <= now.instant) {
             self.timers.remove(&(at, number));
             match self.ops.get(&number).map(|op| op.state) {
-                // It has been in the queue since it was asked for; now its turn may come.
+                // The operation has been in the queue since its request, and becomes runnable.
                 Some(State::Delayed { .. }) => self.set_state(number, State::Queued),
                 Some(State::Waiting { .. }) => self.requeue(number, now),
                 Some(State::AtFencer { .. }) => self.fencer_is_late(number, now),
@@ -109,7 +109,7 @@ impl Executor {
         }
     }
 
-    /// Starts whatever can be started.
+    /// Starts all runnable operations.
     pub(super) fn run_queues(&mut self, now: Now) {
         self.hold_up(now);
         loop {
@@ -146,9 +146,9 @@ impl Executor {
         self.outputs.push_back(Output::Effect { id: effect, effect: Effect::Run(run) });
     }
 
-    /// One execution has ended. If it was a start, those who have asked for the same meanwhile, as each new DC does, get the same
-    /// answer: what has started need not start again, and what has failed is to be stopped first. Else they would be done one
-    /// after the other, long after anybody wants that.
+    /// Finishes an execution. A start's result also answers the identical starts queued behind it, such as each new DC
+    /// requests: a started resource needs no second start, and a failed one needs a stop first. Otherwise they would
+    /// run in turn, long after they became obsolete.
     pub(super) fn finish_start(&mut self, number: OpNumber, ended: Ended, now: Now) {
         let op = self.ops.get(&number).filter(|op| op.exec.action == "start" && !op.cancelled);
         let queue = op.and_then(|op| self.resources.get(&op.exec.resource)).map(|resource| &resource.queue);
@@ -164,7 +164,7 @@ impl Executor {
         }
     }
 
-    /// One execution has ended. The operation ends with it, unless it recurs.
+    /// Reports an execution's result, and removes the operation unless it recurs.
     pub(super) fn finish(&mut self, number: OpNumber, mut ended: Ended, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         if op.cancelled && ended.status != ExecStatus::Cancelled {
@@ -172,7 +172,7 @@ impl Executor {
         }
         let again = op.recurs() && ended.status != ExecStatus::Cancelled;
         let resource_id = op.exec.resource.clone();
-        // The resource may be another one of that id by now: then this operation is none of its.
+        // The ID may have been registered again, for a resource that does not own this operation.
         let mut deleted = true;
         if let Some(resource) = self.resources.get_mut(&resource_id)
             && resource.owns(number)
@@ -223,7 +223,7 @@ impl Executor {
         };
         let found = known.queue.iter().find(is_it).or_else(|| known.recurring.iter().find(is_it)).copied();
         match found {
-            // Nothing of that name, or it is no recurring one and runs already.
+            // The operation is unknown, or is non-recurring and already running.
             None => LegacyRc::EOPNOTSUPP,
             Some(number) => {
                 self.cancel_op(number, now);
@@ -232,7 +232,7 @@ impl Executor {
         }
     }
 
-    /// What runs is killed, and told as cancelled when it has ended; what waits is told at once.
+    /// Cancels an operation. A running one is killed and reported at its exit; any other is reported at once.
     pub(super) fn cancel_op(&mut self, number: OpNumber, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         if op.state.is_active() {
@@ -247,7 +247,7 @@ impl Executor {
         }
     }
 
-    /// Cancels all recurring operations of a resource (that one client has asked for).
+    /// Cancels a resource's recurring operations: those of one client, or all for `None`.
     pub(super) fn cancel_recurring(&mut self, resource: &str, client: Option<ClientId>, now: Now) {
         let Some(known) = self.resources.get(resource) else { return };
         let wanted = |number: &OpNumber| {
@@ -259,8 +259,8 @@ impl Executor {
         }
     }
 
-    /// Cancels what waits to bring a resource up (for one client). The next controller knows nothing of that: it would hear the end
-    /// of a stop that came before, and have the resource started elsewhere.
+    /// Cancels queued operations that activate a resource: those of one client, or all for `None`. The next controller
+    /// does not know of them. It would see the result of an earlier stop, and have the resource started elsewhere.
     pub(super) fn cancel_beginnings(&mut self, resource: &str, client: Option<ClientId>, now: Now) {
         let Some(known) = self.resources.get(resource) else { return };
         let wanted = |op: &Op| brings_up(&op.exec.action) && client.is_none_or(|client| op.client == client);
@@ -270,7 +270,7 @@ impl Executor {
         }
     }
 
-    /// Forgets a resource. What waits is cancelled; what recurs is, too; what runs otherwise may end.
+    /// Removes a resource, and cancels its queued and recurring operations. A running non-recurring one may finish.
     pub(super) fn forget(&mut self, id: &str, now: Now) {
         let Some(resource) = self.resources.remove(id) else { return };
         let mut numbers: Vec<OpNumber> = resource.queue.into_iter().chain(resource.recurring).collect();
@@ -288,7 +288,7 @@ impl Resource {
     }
 }
 
-/// Without what the cluster adds: another plan may give the same instance of a clone another number.
+/// Returns the parameters without meta-attributes, because another transition may renumber a clone instance.
 fn own_parameters(exec: &Exec) -> impl Iterator<Item = (&String, &String)> {
     exec.parameters.iter().filter(|(name, _)| !model::is_meta(name))
 }
@@ -299,7 +299,7 @@ fn next_ready(resource: &mut Resource, ops: &std::collections::BTreeMap<OpNumber
         return None;
     }
     let number = *resource.queue.front()?;
-    // What waits for its delay holds up what came later.
+    // A delayed operation blocks those behind it.
     if ops.get(&number).is_some_and(|op| op.state != State::Queued) {
         return None;
     }

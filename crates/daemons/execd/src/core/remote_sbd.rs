@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The SBD of a remote node, as its executor announces it to the cluster.
 //!
-//! SBD arms only after it has seen the node online, which needs the connection. Resource requests are held back until then, so
-//! that no resource starts on a node that could not be fenced.
+//! SBD arms only after it has seen the node online, which needs the connection. Resource requests are held back until
+//! then, so that no resource starts on a node that could not be fenced.
 
 use messages::core::ClientId;
 use messages::fencer::SbdState;
@@ -10,13 +10,13 @@ use model::{Instant, lenient};
 use std::time::Duration;
 use xml::Element;
 
-/// How often a running SBD's state is read. Equal to SBD's loop timeout.
+/// The interval for reading a running SBD's state. Equal to SBD's loop timeout.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The same while no SBD runs. Looking for one takes a scan of `/proc`, and it is started together with the executor.
 const ABSENT_INTERVAL: Duration = Duration::from_secs(30);
 
-/// How long SBD may take to appear, or to arm once the node is online. It needs two or three of its loops.
+/// Time for SBD to appear, or to arm once the node is online. It needs two or three of its loops.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Limits the requests that are held back. A controller has a few dozen in flight at most.
@@ -39,7 +39,8 @@ pub(super) struct RemoteSbd {
     state: SbdState,
     started_at: Instant,
     inspect_at: Option<Instant>,
-    /// Controllers that have asked for announcements. Pacemaker's would block on a held request, and starve SBD of its CIB.
+    /// Controllers that have asked for announcements. Pacemaker's would block on a held request, and starve SBD of its
+    /// CIB.
     subscribers: Vec<ClientId>,
     hold: Hold,
 }
@@ -115,14 +116,15 @@ impl RemoteSbd {
         self.inspect_at.take_if(|at| *at <= now).is_some()
     }
 
-    /// Takes in a state that was read. Returns the released requests if there is something to announce.
+    /// Records a state that was read. Returns the released requests if there is something to announce.
     pub fn inspected(&mut self, state: SbdState, now: Instant) -> Option<Vec<Held>> {
         let is_settled = state == SbdState::Absent && now.since(self.started_at) > START_TIMEOUT;
         self.inspect_at = Some(now + if is_settled { ABSENT_INTERVAL } else { INSPECTION_INTERVAL });
         self.change(state, now)
     }
 
-    /// Withdraws the announcement: systemd stops SBD together with the executor. Returns as [`RemoteSbd::inspected`] does.
+    /// Withdraws the announcement: systemd stops SBD together with the executor. Returns as [`RemoteSbd::inspected`]
+    /// does.
     pub fn withdraw(&mut self, now: Instant) -> Option<Vec<Held>> {
         self.inspect_at = None;
         if self.state == SbdState::Absent { None } else { self.change(SbdState::Stopped, now) }
@@ -155,8 +157,9 @@ impl RemoteSbd {
         }
     }
 
-    /// Validates `fencing-watchdog-timeout` for a Pacemaker controller, by the rules of `pcmk__valid_fencing_watchdog_timeout`
-    /// (`lib/common/watchdog.c`). Returns why this node must not stay in the cluster.
+    /// Validates `fencing-watchdog-timeout` for a Pacemaker controller, by the rules of
+    /// `pcmk__valid_fencing_watchdog_timeout` (`lib/common/watchdog.c`). Returns why this node must not stay in the
+    /// cluster.
     pub fn reject_timeout(&self, value: &str) -> Option<String> {
         let timeout_ms = lenient::timeout_ms(value).filter(|ms| *ms != 0)?;
         match self.state {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The executor of a remote node: the same executor, with clients that come by the network, and a way to the cluster's daemons
-//! for programs of this node.
+//! The state machine of `pacemaker-remoted`: an [`Executor`] with network clients, and an IPC proxy from local clients
+//! to the cluster's daemons.
 //!
-//! Decides: which controller local programs are served by, when this node may end. Given: connections whose other end has the
-//! cluster's key. Leaves to others: resources ([`Executor`]), the connections themselves (the shell).
+//! It chooses the controller that serves the proxy, and coordinates shutdown with it. The shell authenticates
+//! connections.
 
 use super::remote_sbd::{Held, RemoteSbd};
 use super::{Effect as AgentEffect, Event as AgentEvent, Executor, Orphan};
@@ -15,89 +15,67 @@ use model::{ExitCode, Instant, Now};
 use std::collections::{BTreeMap, VecDeque};
 use xml::Element;
 
-/// Clients and effects that are not the local executor's own have numbers from here.
+/// The first ID of clients and effects that are not the inner executor's.
 const OURS: u64 = 1 << 62;
 
-/// A connection by the network. Chosen by the shell, never used again.
+/// The ID of a network connection. The shell assigns it and never reuses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinkId(pub u64);
 
-/// What the executor of a remote node wants done.
+/// The I/O that the remote executor requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// As on any node.
+    /// An effect of the inner executor.
     Agent(AgentEffect),
     /// Read the state of SBD. One [`Event::SbdInspected`] follows.
     InspectSbd,
-    /// Take connections.
+    /// Start accepting connections.
     Listen,
-    /// Take no more; those there are stay.
+    /// Stop accepting connections, and keep the existing ones.
     StopListening,
-    /// Say something.
-    Send {
-        /// To whom.
-        to: LinkId,
-        /// What.
-        message: Element,
-    },
-    /// Hang up, when all is said.
-    HangUp {
-        /// On whom.
-        on: LinkId,
-    },
+    /// Send a message on a connection.
+    Send { to: LinkId, message: Element },
+    /// Close a connection after its queued messages are sent.
+    HangUp { on: LinkId },
 }
 
-/// What happens to it.
+/// The result of an [`Effect`], or an event on a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// As on any node.
+    /// An event for the inner executor.
     Agent(AgentEvent),
     /// The state of SBD.
     SbdInspected(SbdState),
-    /// Connections can be made now.
-    Listening {
-        /// To there.
-        address: String,
-    },
-    /// They cannot, and that will not change by itself.
+    /// The listener is bound.
+    Listening { address: String },
+    /// The listener has failed permanently.
     CannotListen {
-        /// Why, and what helps.
+        /// The error and its remedy.
         reason: String,
     },
-    /// Somebody has connected, and has the key.
+    /// A client has connected and authenticated.
     Connected {
-        /// Who, from now on.
         link: LinkId,
-        /// Their address.
+        /// The client's address.
         from: String,
     },
-    /// They say something.
-    Said {
-        /// Who.
-        link: LinkId,
-        /// What.
-        message: Element,
-    },
-    /// They are gone.
-    Gone {
-        /// Who.
-        link: LinkId,
-        /// Why.
-        reason: String,
-    },
+    /// A client has sent a message.
+    Said { link: LinkId, message: Element },
+    /// A client has disconnected.
+    Gone { link: LinkId, reason: String },
 }
 
-/// A local program that talks with one of the cluster's daemons.
+/// A local client's proxied IPC connection to a cluster daemon.
 #[derive(Debug)]
 struct Session {
     id: String,
-    /// The connection it goes by. It ends with that.
+    /// The controller connection that carries the session. The session ends with it.
     provider: ClientId,
     name: String,
     user: String,
 }
 
-/// What it is told at its start.
+/// The start-up parameters.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// This node's name, if it is known.
@@ -120,12 +98,12 @@ pub struct Remoted {
     sbd: RemoteSbd,
     sbd_limit: Option<model::CompatLevel>,
     ids: Ids,
-    /// Who is connected by the network, and from where.
+    /// The addresses of the network clients.
     links: BTreeMap<ClientId, String>,
-    /// Controllers that local programs can be served by, the newest last.
+    /// Controllers that provide the IPC proxy, the newest last.
     providers: Vec<ClientId>,
     sessions: BTreeMap<ClientId, Session>,
-    /// The cluster was asked to stop what runs here.
+    /// Whether a shutdown request was sent to the cluster.
     is_leaving: bool,
     last_effect: u64,
     outputs: VecDeque<Output<Effect>>,
@@ -136,7 +114,7 @@ fn client_of(link: LinkId) -> ClientId {
 }
 
 impl Remoted {
-    /// With nobody connected yet.
+    /// Creates a remote executor, whose first effect starts the listener.
     pub fn new(mut config: Config, now: Now) -> Remoted {
         let orphans = std::mem::take(&mut config.orphans);
         let executor = Executor::new(super::Config { node_name: config.node_name.clone(), orphans }, now);
@@ -181,7 +159,7 @@ impl Remoted {
     fn connected(&mut self, now: Now, link: LinkId, from: String) {
         let client = client_of(link);
         self.log(Level::Notice, format!("Remote client connection accepted | from={from}"));
-        // Whoever has the key may do anything here.
+        // An authenticated client has full privileges.
         let credentials = Credentials { uid: 0, gid: 0, pid: 0, user: "root".into(), privileged: true };
         self.links.insert(client, from);
         self.executor.handle(now, Input::ClientConnected { client, channel: "lrmd", credentials });
@@ -269,7 +247,7 @@ impl Remoted {
         }
     }
 
-    /// What a daemon of the cluster says to a local program.
+    /// Handles a proxied message from the cluster.
     fn cluster_says(&mut self, now: Now, from: ClientId, Proxied { session, what }: Proxied) {
         match what {
             ProxiedWhat::ShutdownAck if self.is_leaving => {
@@ -307,7 +285,7 @@ impl Remoted {
     // --- local programs -----------------------------------------------------------------------------------------
 
     fn program_connected(&mut self, now: Now, client: ClientId, channel: &str, credentials: &Credentials) {
-        // Nobody here has a pacemakerd, and that of another node would say nothing about this one.
+        // A remote node has no pacemakerd, and that of a cluster node would report the wrong node's state.
         let provider = self.providers.last().copied().filter(|_| channel != "pacemakerd");
         let Some(provider) = provider else {
             let text = format!(
@@ -337,7 +315,7 @@ impl Remoted {
         }
     }
 
-    // --- the end ------------------------------------------------------------------------------------------------
+    // --- shutdown -----------------------------------------------------------------------------------------------
 
     fn shut_down(&mut self, now: Now) {
         let released = self.sbd.withdraw(now.instant);
@@ -353,7 +331,7 @@ impl Remoted {
         self.effect(Effect::StopListening);
     }
 
-    /// Does what the local executor wants.
+    /// Forwards the inner executor's outputs.
     fn drain(&mut self) {
         while let Some(output) = self.executor.poll() {
             match output {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts: they wait for no resource, and the executor's end waits for them.
+//! Alerts run independently of resources, and delay the executor's exit.
 
 use crate::world::{OK, World};
 use execd::core::Event;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who may ask, who is told, and what comes of nonsense.
+//! Client privileges, notifications and malformed requests.
 
 use crate::world::{ME, OK, World, op};
 use messages::core::{ClientId, Core, Input, Output};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources of class stonith, which the fencer has.
+//! Resources of class stonith, which are delegated to the fencer.
 
 use crate::world::{OK, World, op};
 use messages::core::{Input, Service};
@@ -89,8 +89,7 @@ fn a_device_is_stopped_by_the_next_fencer_if_the_last_one_dies() {
     assert_eq!(world.results()[0].rc, OcfCode::OK);
 }
 
-/// Nobody watches the device any more, and the new fencer may not know it: that is a failure, not something to be noticed at
-/// the next monitor.
+/// The device is unmonitored, and the new fencer may not know it. The failure must not wait for the next monitor.
 #[test]
 fn monitors_of_fence_devices_fail_when_the_fencer_dies() {
     let mut world = World::new();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clients of an executor experience: inputs are fed, outputs drained.
+//! Tests of the executor's state machine, as its clients see it.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod alerts;

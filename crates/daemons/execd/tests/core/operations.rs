@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! In which order operations run, how often, and how they are cancelled.
+//! The order, recurrence and cancellation of operations.
 
 use crate::world::{ME, OK, World, cancel, op};
 use messages::execd::{Command, Exec, OPT_NOTIFY_CHANGES_ONLY, ReplyBody, Request};
@@ -114,12 +114,12 @@ fn cancelling_what_waits_what_recurs_and_what_runs() {
     world.exec("a", "monitor", 10_000, 0);
     world.end(OK.0, OK.1);
     world.results();
-    // It waits for its interval: told at once.
+    // Between runs: reported at once.
     assert_eq!(world.ask(cancel("a", "monitor", 10_000)), 0);
     assert_eq!(world.results()[0].status, ExecStatus::Cancelled);
     world.pass(60_000);
     assert!(world.runs.is_empty());
-    // It runs: killed, told when it has ended.
+    // Running: killed, and reported at its exit.
     world.exec("a", "monitor", 10_000, 0);
     assert_eq!(world.ask(cancel("a", "monitor", 10_000)), 0);
     assert_eq!(world.kills, [world.runs[0].0]);
@@ -128,7 +128,7 @@ fn cancelling_what_waits_what_recurs_and_what_runs() {
     assert_eq!(world.results()[0].status, ExecStatus::Cancelled);
     world.pass(60_000);
     assert!(world.runs.is_empty());
-    // There is no such thing.
+    // Unknown operation.
     assert_eq!(world.ask(cancel("a", "monitor", 10_000)), LegacyRc::EOPNOTSUPP.value());
     assert_eq!(world.ask(cancel("b", "monitor", 10_000)), LegacyRc::ENODEV.value());
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Agents that do not end though they were killed.
+//! Agents that survive a kill.
 
 use crate::world::{OK, World};
 use execd::core::{Event, Orphan};
@@ -8,7 +8,7 @@ use messages::execd::Request;
 use model::{ExecStatus, OcfCode};
 
 impl World {
-    /// The oldest running agent was killed, and does not end for that.
+    /// Makes the oldest running agent survive a kill.
     fn stay(&mut self, status: ExecStatus) -> EffectId {
         let (effect, _) = self.runs.remove(0);
         let reason = Some("Resource agent did not complete within 20s".to_owned());
@@ -24,8 +24,8 @@ impl World {
     }
 }
 
-/// A mount that waits for a server that has gone is killed, and mounts all the same when the server is back: nobody may have
-/// been told before that the file system is unmounted.
+/// A killed mount that waits for an unreachable server completes when the server returns. The file system must not have
+/// been reported as unmounted before that.
 #[test]
 fn nothing_is_started_for_a_resource_while_a_process_of_it_is_left() {
     let mut world = World::new();
@@ -70,7 +70,7 @@ fn a_stop_that_cannot_begin_in_its_time_has_failed() {
         results[0].exit_reason.as_deref(),
         Some("Process 7 of an earlier start has not exited although it was killed")
     );
-    // One that was forgotten and is known again is no other to what holds it up.
+    // Registering the resource again does not unblock it.
     world.ask(Request::UnregisterResource { resource: "disk".into() });
     world.register("disk", "ocf");
     world.exec("disk", "start", 0, 0);
@@ -79,7 +79,7 @@ fn a_stop_that_cannot_begin_in_its_time_has_failed() {
     assert_eq!(world.runs.len(), 1);
 }
 
-/// What a dead executor had begun is done by nobody's order, perhaps after the cluster was told that nothing runs here.
+/// An orphaned agent may complete its action after the resource was reported as stopped.
 #[test]
 fn what_another_executor_has_left_holds_up_its_resource() {
     let orphan = Orphan { pid: 9, action: "start".into(), resource: "disk".into() };

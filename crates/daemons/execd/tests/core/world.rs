@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An executor with clients; the agents' and the fencer's parts are played by the test.
+//! The test harness: an executor with mock clients, agents and fencer.
 
 use execd::core::{Config, Effect, Event, Executor, Orphan, Run};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Output, Service};
@@ -34,7 +34,7 @@ impl World {
         World::after(Vec::new())
     }
 
-    /// Where an executor has died and left agents.
+    /// Starts with the agents that an earlier executor has left.
     pub fn after(orphans: Vec<Orphan>) -> World {
         let now = Now { wall: WallTime::from_secs(1_000), ..Now::default() };
         let core = Executor::new(Config { node_name: "n1".into(), orphans }, now);
@@ -137,7 +137,7 @@ impl World {
         run
     }
 
-    /// What was told since the last look, to the test's client.
+    /// Takes the results sent to the test's client since the last call.
     pub fn results(&mut self) -> Vec<OpResult> {
         let told = std::mem::take(&mut self.told).into_iter().filter(|(client, _)| *client == ME);
         told.filter_map(|(_, notify)| match notify {
