@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The fencer: knows the fence devices, and sees together with the fencers of other nodes that a node is off.
+//! The fencer: manages fence devices, and coordinates fencing with the fencers of other nodes.
 //!
-//! Decides: which devices this node may use, which node uses which device against a target and in which order, when an
-//! operation has succeeded or failed, who is told ([`core`]). Given: the CIB's fence devices and topology, requests of
-//! clients (the controller above all), the membership. Leaves to others: whom to fence (the scheduler), how to run a
-//! program (`agents`).
+//! [`core`] chooses nodes and devices from the CIB's devices and topology, and reports results to clients, mainly the
+//! controller. The scheduler decides which nodes to fence, and the `agents` crate runs the processes.
 
 pub mod core;
 mod discretion;

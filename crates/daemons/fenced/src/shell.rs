@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The fencer's process: gives the core its agents.
+//! Runs the fencer: parses the command line, and performs the core's effects.
 
 use crate::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use crate::discretion::masked;
@@ -14,7 +14,7 @@ use model::{ExecStatus, ExitCode};
 use runtime::{Daemon, Effects, Environment, Outcomes, Paths, command_line, flag};
 use std::ffi::OsString;
 
-/// Runs the fencer to its end.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load(Service::Fenced.program());
     let metadata = || option_list::of_daemon(Reader::Fencer, environment.level.release());
@@ -28,7 +28,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Err(code) => return code,
     };
     let daemon = Daemon::of(Service::Fenced).alone(matches.get_flag("stand-alone"));
-    // What agents write is not for everybody, as with all of Pacemaker's daemons.
+    // Files that agents create are not world-readable, as with all of Pacemaker's daemons.
     nix::sys::stat::umask(nix::sys::stat::Mode::from_bits_truncate(0o026));
     let mut core = Fencer::new(Config { pid: std::process::id() }, environment.now());
     let sbd = runtime::sbd::state(&environment.paths);
@@ -98,7 +98,7 @@ impl Agents {
     }
 }
 
-/// The core keeps what it has heard, so nothing has to be kept here.
+/// Fetches an agent's metadata. The core caches the result.
 async fn describe(finder: Finder, agent: &str) -> Result<Capabilities, String> {
     let description = Catalogue::new(finder)
         .agent(Standard::Stonith, "", agent)

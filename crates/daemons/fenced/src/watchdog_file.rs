@@ -16,7 +16,7 @@ const BYTES_MAX: u64 = 8 << 20;
 pub(crate) struct WatchdogFile(PathBuf);
 
 impl WatchdogFile {
-    /// Beside the CIB's folder, whose files the CIB manager owns.
+    /// Locates the file beside the CIB directory, whose files the CIB manager owns.
     pub fn of(paths: &Paths) -> WatchdogFile {
         WatchdogFile(paths.cib.with_file_name("watchdogs.xml"))
     }

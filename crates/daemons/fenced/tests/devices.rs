@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which devices a fencer knows, from where, and what it answers about them.
+//! Device registration, host checks and queries.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -190,7 +190,7 @@ fn devices_that_list_their_targets_are_asked_and_believed_for_a_minute() {
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// Power is lost in a whole rack, and the device has to be asked where its nodes are.
+/// A whole rack loses power, and the device uses a dynamic list.
 #[test]
 fn one_list_is_enough_for_all_who_wait_for_it() {
     let mut world = World::new(3, configuration(&device("a", &[]), ""));
@@ -209,7 +209,7 @@ fn one_list_is_enough_for_all_who_wait_for_it() {
     assert_eq!(world.deeds(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
 }
 
-/// What an agent offers and what its device can are two things.
+/// An agent may advertise an action that its device does not support.
 #[test]
 fn devices_that_cannot_list_after_all_are_asked_for_a_status() {
     let mut world = World::new(2, configuration(&device("a", &[]), ""));
@@ -249,7 +249,7 @@ fn devices_that_know_a_status_are_asked_for_it() {
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// Each node can be asked whether it could use a device, without anybody being fenced.
+/// A rehearsal tests a device on any node without fencing.
 #[test]
 fn a_device_can_be_tried_on_every_node() {
     let mut world = World::new(3, configuration(&device("a", &[("pcmk_host_map", "n3:7")]), "")).start();
@@ -300,7 +300,7 @@ fn history_is_shared_with_who_joins_and_can_be_erased() {
     assert!(world.history("n1", client).is_empty() && world.history("n3", newcomer).is_empty());
 }
 
-/// Who does not see a node takes what it has begun for failed. The node itself knows better.
+/// A peer that loses the owner marks the operation as failed. The owner's state wins.
 #[test]
 fn a_fencing_goes_on_though_others_have_missed_who_asked() {
     let mut world = World::new(3, configuration(&device("a", &[("pcmk_host_check", "none")]), "")).start();

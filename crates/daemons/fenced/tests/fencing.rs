@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What becomes of the wish that a node be fenced: three nodes' fencers together, agents and time played.
+//! Fencing operations on three fencers, with mock agents and virtual time.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -17,7 +17,7 @@ fn three_nodes() -> World {
     World::new(3, configuration(&device("power", ALL), "")).start()
 }
 
-/// After a death that the others have noticed.
+/// Returns a cluster in which n3 has left the membership.
 fn n3_is_dead() -> World {
     let mut world = three_nodes();
     world.kill("n3");
@@ -165,7 +165,7 @@ fn equal_wishes_of_two_nodes_become_one() {
     );
 }
 
-/// The device cuts it off at once, and says so after ten seconds.
+/// The device acts at once, and reports after ten seconds.
 #[test]
 fn who_is_back_before_its_fencing_ends_is_fenced_again_for_those_who_ask_then() {
     for ask_before in [false, true] {
@@ -190,11 +190,11 @@ fn who_is_back_before_its_fencing_ends_is_fenced_again_for_those_who_ask_then() 
 #[test]
 fn who_wants_itself_fenced_does_not_depend_on_one_other_node() {
     let mut world = World::new(3, configuration(&device("power", &[("pcmk_host_list", "n1")]), "")).start();
-    // It is there, and does nothing.
+    // n2 is a member, but unresponsive.
     world.nodes.get_mut("n2").unwrap().up = false;
     let asker = world.connect("n1", 1, true);
     world.fence("n1", asker, "n1", "reboot");
-    // n3 asks all three who could do it, and has to wait for an answer of n2 as well.
+    // n3 queries all three nodes, and has to wait for n2 as well.
     world.pass(40_000);
     assert_eq!(world.deeds(), ["n3 reboot n1 fence_power"]);
     world.nodes.get_mut("n3").unwrap().up = false;
@@ -406,7 +406,7 @@ fn the_whole_operation_may_take_as_long_as_all_its_devices() {
     assert!(world.has_logged("Total timeout set to 72s for peer's fencing targeting n3"));
 }
 
-/// Tools tell by this that trying again may help.
+/// A timeout shows tools that a retry may help.
 #[test]
 fn when_all_fail_and_time_is_over_that_is_a_timeout() {
     let devices = device("a", ALL) + &device("b", ALL) + &device("c", ALL);
@@ -450,7 +450,7 @@ fn that_a_node_stays_off_is_no_failure() {
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
 
-/// A device that is asked which nodes it can fence and does not answer, beside one that need not be asked.
+/// One device hangs in its host check, and the other needs no agent for it.
 #[test]
 fn a_device_that_hangs_does_not_defeat_the_others() {
     let resources = device("good", ALL) + &device("hung", &[("pcmk_list_timeout", "100s")]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is asked for a fencing, for how long, and who next: what the fencers do between a wish and its end.
+//! The steps of a fencing operation: choice of peers, timeouts and fallback.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -27,12 +27,12 @@ fn with(devices: &str, more: &str) -> World {
     world
 }
 
-/// When what was done, and with which agent: `5 off fence_a`.
+/// Returns time, action and agent of each run: `5 off fence_a`.
 fn times(world: &World) -> Vec<String> {
     world.runs.iter().map(|(ms, _, run)| format!("{} {} {}", ms / 1_000, run.action, run.agent)).collect()
 }
 
-/// The first who could do it has failed, and the others still ask their devices.
+/// The first capable peer has failed while the others' host checks are pending.
 #[test]
 fn who_answers_late_is_asked_if_the_first_has_failed() {
     let mut world = World::new(3, configuration(&device("a", &[]), ""));
@@ -109,7 +109,7 @@ fn who_turns_off_instead_of_rebooting_does_so_by_the_rules_of_off() {
     assert!(world.has_logged(gives_up));
 }
 
-/// Devices that only the node itself can turn on again, which is off.
+/// Only the target can run `on` with these devices, and it is off.
 #[test]
 fn a_reboot_by_two_devices_has_the_time_of_off_and_ignores_that_on_fails() {
     let of = |id: &str, off_s: &str| {
@@ -154,7 +154,7 @@ fn no_time_is_too_long() {
     assert_eq!(world.answer("n1", asker, 8), Some(ActionResult::ok()), "no delay is wanted");
 }
 
-/// It may never have been seen by any fencer.
+/// No fencer may ever have seen the node.
 #[test]
 fn a_human_can_confirm_that_a_node_is_off_which_only_the_cib_knows() {
     let nodes = "<nodes><node id='1' uname='n1'/><node id='9' uname='n9'/></nodes>";
@@ -188,7 +188,7 @@ fn nobody_who_can_is_no_failure_of_a_device() {
     assert_eq!(world.answer("n1", asker, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// As C's fencer tells of a reboot by two devices.
+/// Pacemaker's fencer reports a reboot with two devices in this form.
 #[test]
 fn an_outcome_without_who_did_it_is_that_of_who_tells() {
     let mut world = with("", "");
@@ -214,6 +214,6 @@ fn an_outcome_without_who_did_it_is_that_of_who_tells() {
     let notices = world.notices("n1", asker);
     let delegates = notices.iter().map(|notice| notice.delegate.as_deref());
     assert_eq!(delegates.collect::<Vec<_>>(), [Some("n2"), None]);
-    // This fencer has not heard of it before.
+    // The operation was unknown to this fencer.
     assert_eq!(notices[0].lasted_ms, Some(7_000));
 }

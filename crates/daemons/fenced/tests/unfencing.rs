@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes that are let back to what they were cut off from: by all devices that demand it, wherever they stand.
+//! Unfencing uses all devices that require it, whether or not they are in a level.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -11,7 +11,7 @@ use world::{World, all_and, all_but, configuration, device, failed};
 
 const LOCAL: &[(&str, &str)] = &[("pcmk_host_list", "n1")];
 
-/// One node. Agents unfence by themselves; those whose names begin with `bad` fail.
+/// Creates one node whose agents unfence automatically. Those whose names begin with `bad` fail.
 fn world(devices: &[&str], levels: &[&str]) -> World {
     let devices: String = devices.iter().map(|id| device(id, LOCAL)).collect();
     let level = |(index, devices): (usize, &&str)| {
@@ -60,7 +60,7 @@ fn levels_hold_no_device_back_that_demands_it() {
     assert!(two_levels.has_logged("Total timeout set to 10s for peer's fencing targeting n1"));
 }
 
-/// Such as one that gives a node its keys to a shared disk.
+/// An example is a device that registers a node's keys on a shared disk.
 #[test]
 fn what_only_the_node_itself_can_do_nobody_does_for_it() {
     let mut world = World::new(2, configuration(&device("a", &[("pcmk_host_list", "n1 n2 n9")]), ""));

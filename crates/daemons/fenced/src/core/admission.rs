@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Holds requests back until the configuration is current, and until the CIB manager has checked the client's ACLs.
 //!
-//! An outdated device may power off another machine, and an outdated list of devices may skip an unfencing. So a request that
-//! the scheduler has planned needs a configuration at least as new as the plan's, on the owner and on every peer. Any other
-//! request waits for the changes that this fencer knows of.
+//! An outdated device may power off another machine, and an outdated list of devices may skip an unfencing. So a
+//! request that the scheduler has planned needs a configuration at least as new as the plan's, on the owner and on
+//! every peer. Any other request waits for the changes that this fencer knows of.
 
 use super::Fencer;
 use super::job::Asker;
@@ -15,13 +15,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
-/// How long a request waits for the CIB manager. Well below the default `fencing-timeout`, which leaves time for other peers.
+/// The time that a request waits for the CIB manager. Well below the default `fencing-timeout`, which leaves time for
+/// other peers.
 const CIB_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Limits the requests of ordinary users that wait.
 const WAITING_MAX: usize = 1000;
 
-/// What a request waits for.
 #[derive(Debug, PartialEq, Eq)]
 enum Awaits {
     Configuration,
@@ -53,7 +53,8 @@ impl Admission {
 fn affected_node(command: &Command) -> Option<&str> {
     match &command.request {
         Request::Fence(fence) => Some(&fence.target),
-        // An agent that gets no target uses its own parameters, and actions beyond these three are the agent's to define.
+        // An agent that gets no target uses its own parameters, and actions beyond these three are the agent's to
+        // define.
         Request::Execute { action, target, .. } if !super::rehearsal::HARMLESS.contains(&action.as_str()) => {
             Some(target.as_deref().unwrap_or("*"))
         }
@@ -171,7 +172,8 @@ impl Fencer {
                 let reply = QueryReply { remote_op, target, devices: Vec::new() };
                 self.answer(&asker, &command, reply.to_xml(&command));
             }
-            // An empty reply would claim that no device here has to unfence the target. A relay is passed to the next peer.
+            // An empty reply would claim that no device here has to unfence the target. A relay is passed to the next
+            // peer.
             Request::Query { .. } | Request::Relay(_) => {}
             _ => self.reply(&asker, &command, ActionResult::not_done(ExecStatus::Error, reason)),
         }

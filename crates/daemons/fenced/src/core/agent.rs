@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What lies between the fencer and a fence agent, whoever runs it: what is learned of what it can do, how it is called, what
-//! its end says.
-//!
-//! Leaves to others: the rules of fence agents (`agents::fence`); running them.
+//! Converts between the fencer's types and those of `agents::fence`: capabilities, invocations and results.
 
 use super::{Capabilities, Event, Run};
 use agents::{Description, Invocation, Outcome, Verdict, fence};
@@ -36,7 +33,7 @@ impl From<&Description> for Capabilities {
 }
 
 impl Run {
-    /// What its agent is told, with the device's parameters as they really are.
+    /// Builds the agent call. `parameters` are the device's, with CIB secrets substituted.
     pub fn call<'a>(&'a self, parameters: &'a Parameters) -> fence::Call<'a> {
         fence::Call {
             agent: &self.agent,
@@ -51,7 +48,7 @@ impl Run {
 }
 
 impl Event {
-    /// The end of an agent.
+    /// Builds the event for an agent's exit.
     pub fn exited(invocation: &Invocation, outcome: Outcome) -> Event {
         let Verdict { rc, status, reason } = fence::verdict(invocation, &outcome);
         let output = (!outcome.stdout.is_empty()).then_some(outcome.stdout);

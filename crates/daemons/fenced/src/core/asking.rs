@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whom the owner of a fencing operation asks: all fencers who can, then the best of those to do it, then the next.
+//! Delegation of a fencing operation: its owner queries all fencers for capable devices, then tries the peers in order
+//! of preference.
 
 use super::Fencer;
 use super::operation::{Operation, Phase};
@@ -39,7 +40,7 @@ impl Fencer {
         operation.state = OpState::Query;
         operation.expected.clone_from(&self.peers);
         if self.watchdog.is_for(&operation.target) {
-            // Nobody else can do it so: the target is to say that it will.
+            // Only the target can use its watchdog, so it has to offer that device.
             operation.options |= options::ALLOW_SELF_FENCING;
         }
         self.advance_level(id);
@@ -71,7 +72,7 @@ impl Fencer {
         self.timers.set(Timer::Query(id.to_owned()), now.instant, seconds(with_margin(timeout_s)));
     }
 
-    /// Everybody keeps a record of what is asked for.
+    /// Records a queried operation. Every fencer does this.
     pub(super) fn record_query(&mut self, command: &Command, from: &str, now: Now) {
         let Request::Query { target: Some(target), action: Some(action) } = &command.request else { return };
         let Some(id) = &command.remote_op else { return };
@@ -80,7 +81,7 @@ impl Fencer {
             let operation = Operation::new(id.clone(), command, target, action, origin, now);
             self.insert(operation, now);
         }
-        // What this node had passed on, because it is the target, is this operation now.
+        // This operation replaces the self-fencing request that this node has relayed.
         if let Some(relayed) = command.relay_of.as_ref().filter(|_| self.is_local(target)) {
             self.forget_relayed(relayed);
         }
@@ -109,7 +110,7 @@ impl Fencer {
         self.act_on_answers(&id, Some(from), now);
     }
 
-    /// Begins as soon as it is clear whom to ask.
+    /// Delegates the operation once the replies suffice to choose a peer.
     pub(super) fn act_on_answers(&mut self, id: &str, from: Option<&str>, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.is_ending || (operation.state != OpState::Query && !operation.awaits_answers) {
@@ -146,7 +147,7 @@ impl Fencer {
         }
     }
 
-    /// Asks the best peer that is left to do it, or gives up.
+    /// Requests the next step from the best remaining peer, or fails the operation.
     pub(super) fn ask_a_peer(&mut self, id: &str, now: Now) {
         loop {
             let Some(operation) = self.operations.get_mut(id) else { return };
@@ -165,7 +166,7 @@ impl Fencer {
             }
             let may_wait =
                 self.timers.is_set(&Timer::Query(id.to_owned())) && !operation.all_have_replied(&self.peers);
-            // As long as all devices are there: the one that is chosen is none that is left.
+            // Computed first, because choosing a peer marks its device as executed.
             let whole_s = operation.whole_timeout_s(None, &self.topology);
             let choice = operation.choose_peer(may_wait);
             operation.awaits_answers = choice == Choice::Wait;
@@ -207,7 +208,7 @@ impl Fencer {
         }
     }
 
-    /// `whole_s`: how long the devices of all levels may take.
+    /// Sends the fencing request to a peer. `whole_s` is the total timeout of the devices of all levels.
     fn ask(&mut self, id: &str, host: &str, device: Option<String>, whole_s: u32, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let first = operation.asked.is_none();
@@ -275,7 +276,7 @@ impl Fencer {
         );
         self.log(Level::Notice, text);
         let Some(operation) = self.operations.get(id) else { return };
-        // What the last one said is the best there is to tell; if nobody was asked, nobody could be.
+        // Report the last peer's failure. If no peer was tried, none had a capable device.
         let has_failed = operation.state == OpState::Exec && !operation.result.is_ok();
         let in_time = self.timers.is_set(&Timer::Query(id.to_owned()));
         let result = if has_failed && in_time {
@@ -317,7 +318,7 @@ impl Fencer {
 
     fn timed_out(&mut self, id: &str, reason: &str, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
-        // The node is off: that it could not be turned on again is no failure of fencing.
+        // The node is off, so fencing has succeeded even if `on` has not.
         let result = if operation.phase == Phase::On {
             ActionResult::ok()
         } else {

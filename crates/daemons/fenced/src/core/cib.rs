@@ -11,10 +11,10 @@ use model::{Flaw, Now, flaw};
 use std::time::Duration;
 use xml::Element;
 
-/// Changes often come in bursts; one look after them is enough.
+/// Delays the read after a change, because changes often come in bursts.
 const QUIET: Duration = Duration::from_millis(50);
 
-/// After a query that failed, the next.
+/// The delay before a failed query is retried.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// The connection to the CIB manager.
@@ -73,7 +73,7 @@ impl Fencer {
         self.cib.read = None;
     }
 
-    /// Which devices are for this node can only be said when this node knows its name.
+    /// Reads the configuration once the local node name is known, which the choice of devices depends on.
     pub(super) fn cib_may_be_read(&mut self) {
         if self.cib.up {
             self.read_cib();
@@ -169,7 +169,7 @@ impl Fencer {
     }
 }
 
-/// Whether a patch changes the configuration or its version. One that cannot be understood may.
+/// Whether a patch changes the configuration or its version. True for an unknown patch format.
 fn touches_configuration(patch: &Element) -> bool {
     let version = |end| patch.descend(&["version", end]).map(ConfigVersion::of);
     if patch.attr("format") != Some("2") || version("source") != version("target") {

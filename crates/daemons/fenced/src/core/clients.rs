@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clients of this fencer: what they want, and who of them may want it.
+//! The fencer's IPC clients: their requests, privileges and notifications.
 
 use super::job::Asker;
 use super::{Fencer, devices};
@@ -15,15 +15,15 @@ use xml::Element;
 /// A connected client.
 #[derive(Debug)]
 pub(super) struct Client {
-    /// Its id, as it was told, and as peers know it.
+    /// The cluster-wide ID, returned at registration.
     id: String,
-    /// What it calls itself, and its process.
+    /// The registered name and the PID, as `NAME.PID`.
     name: String,
     pid: u32,
     /// The user whose ACLs apply; `None` for a privileged client.
     user: Option<String>,
     topics: BTreeSet<Topic>,
-    /// Requests for which it waits, by its number of the call.
+    /// The IPC request numbers of unanswered calls, by call ID.
     waiting: BTreeMap<i32, i32>,
 }
 
@@ -54,7 +54,7 @@ impl Fencer {
         self.tell(Topic::History, &News::HistoryChanged);
     }
 
-    /// Answers a request: a client by response or event as it wished, a peer by message.
+    /// Answers a request: a client by response or event, according to its call options, and a peer by message.
     pub(super) fn answer(&mut self, asker: &Asker, command: &Command, message: Element) {
         match asker {
             Asker::Peer(peer) => self.send(Some(&peer.clone()), message),
@@ -102,14 +102,14 @@ impl Fencer {
                 if wants {
                     self.outputs.push_back(respond(answer));
                 }
-                // C clients also subscribe to what is their own library's affair.
+                // Pacemaker's clients also subscribe to notifications that their library generates itself.
                 let is_usual = matches!(error, FencerMessageError::UnknownTopic(_));
                 let level = if is_usual { Level::Debug } else { Level::Warning };
                 self.log(level, format!("Ignoring invalid message from client {name}: {error}"));
                 return;
             }
         };
-        // Who it is, it is not asked: the connection says.
+        // The identity comes from the connection, never from the message.
         command.client.id = Some(known.id.clone());
         command.client.name = Some(known.name.clone());
         command.client.node = node;

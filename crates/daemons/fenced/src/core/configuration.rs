@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the CIB says of fencing: the devices this node may use, the levels, nodes' attributes.
+//! Extracts this node's fence devices, the fencing levels and the node attributes from the CIB.
 //!
-//! Given: the configuration, the moment, this node's name. Leaves to others: which devices are for this node, and what their
-//! agents are told there (the scheduler says), which levels make sense (`levels`), and all that follows.
+//! The `scheduler` crate selects the devices and evaluates their parameters. `fencing_topology` validates the levels.
 
 use messages::execd::Parameters;
 use messages::fencer::{Device, Level};
@@ -11,7 +10,7 @@ use scheduler::FenceDevice;
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// What is of interest here.
+/// The parts of the configuration that the fencer uses.
 #[derive(Debug, Default)]
 pub(super) struct Configuration {
     pub devices: Vec<Device>,
@@ -19,15 +18,15 @@ pub(super) struct Configuration {
     pub ignored: Vec<(String, String)>,
     pub levels: Vec<Level>,
     pub attributes: BTreeMap<String, Parameters>,
-    /// All nodes' names, by number.
+    /// Node names by ID.
     pub names: BTreeMap<u32, String>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
     /// `enable-acl`.
     pub acls_are_enabled: bool,
-    /// What could not be understood.
+    /// Warnings about invalid fencing levels.
     pub issues: Vec<String>,
-    /// When it has to be read again though it has not changed, in seconds since the epoch: rules may ask for the time.
+    /// The time at which date rules require another evaluation, in seconds since the epoch.
     pub recheck_by: Option<i64>,
 }
 

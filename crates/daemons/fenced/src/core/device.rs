@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One fence device, as this node knows it: what it can fence, and what this node may do with it.
+//! A fence device: its targets, its capabilities, and the actions that this node may run with it.
 
 use super::parameters::{HostCheck, host_map};
 use messages::execd::Parameters;
@@ -8,10 +8,10 @@ use model::Instant;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// How long the targets that a device has listed are believed; and how long one that has not answered is spared.
+/// The lifetime of a cached target list. Also the time for which a device is avoided after its host check timed out.
 const LIST_AGE: Duration = Duration::from_secs(60);
 
-/// What an agent says it can do.
+/// A fence agent's capabilities, from its metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Capabilities {
     /// `list`, `status`, `reboot` and `on`, and whether `on` is to be done when a node joins.
@@ -28,19 +28,19 @@ pub(super) struct Device {
     pub agent: String,
     pub namespace: Option<String>,
     pub parameters: Parameters,
-    /// Its agent's, and where the device is from.
+    /// The agent's capabilities, and the source of the registration.
     pub flags: SupportFlags,
     pub on_target: Vec<String>,
     pub host_argument: Option<String>,
     /// Node to plug, from `pcmk_host_map`.
     pub aliases: BTreeMap<String, String>,
-    /// Configured or listed.
+    /// The targets from the configuration or from `list`.
     pub targets: Vec<String>,
-    /// When they were listed.
+    /// The time of the last successful `list`.
     pub listed: Option<Instant>,
-    /// It was asked to, and has failed: its targets' status may be known.
+    /// Whether `list` has failed, so that the host check falls back to `status`.
     pub cannot_list: bool,
-    /// When it was asked last which nodes it can fence, and did not answer in time.
+    /// The time at which the last host check timed out, if it did.
     pub hung: Option<Instant>,
     /// Jobs that wait for their turn.
     pub queue: VecDeque<u64>,
@@ -77,7 +77,7 @@ impl Device {
         }
     }
 
-    /// What its agent says; whether it must unfence may also be configured.
+    /// Applies the agent's metadata. Unfencing that the configuration requires stays required.
     pub fn learn(&mut self, capabilities: &Capabilities) {
         self.flags.insert(capabilities.flags);
         self.on_target.clone_from(&capabilities.on_target);
@@ -91,7 +91,7 @@ impl Device {
         self.host_check() == HostCheck::Static
     }
 
-    /// The same agent, told the same.
+    /// Whether agent and parameters are equal, ignoring meta-attributes and the feature set.
     pub fn is_equal(&self, other: &fencer::Device) -> bool {
         let relevant = |parameters: &Parameters| -> Vec<(String, String)> {
             let own = |name: &str| !model::is_meta(name) && name != "crm_feature_set";
@@ -101,13 +101,13 @@ impl Device {
         self.agent == other.agent && relevant(&self.parameters) == relevant(&other.parameters)
     }
 
-    /// What it calls a node.
+    /// Returns a node's plug from `pcmk_host_map`.
     pub fn alias(&self, target: &str) -> Option<&str> {
         let found = self.aliases.iter().find(|(node, _)| node.eq_ignore_ascii_case(target));
         found.map(|(_, alias)| alias.as_str())
     }
 
-    /// The node (or what it is called) is among the targets.
+    /// Whether the node, or its plug for a dynamic list, is among the targets.
     pub fn has_target(&self, target: &str) -> bool {
         let named = |name: &str| self.targets.iter().any(|known| known.eq_ignore_ascii_case(name));
         match self.host_check() {
@@ -120,19 +120,19 @@ impl Device {
         self.listed.is_some_and(|listed| now < listed + LIST_AGE)
     }
 
-    /// It has kept others waiting just now.
+    /// Whether a host check has timed out recently.
     pub fn is_hung(&self, now: Instant) -> bool {
         self.hung.is_some_and(|hung| now < hung + LIST_AGE)
     }
 
-    /// This node may do that to the target itself, not counting remapping.
+    /// Whether this node may run the action on the target, ignoring remapping.
     pub fn is_allowed(&self, action: &str, target: &str, local: &str, allow_self: bool) -> bool {
         let is_self = target.eq_ignore_ascii_case(local);
         if self.on_target.iter().any(|known| known == action) { is_self } else { allow_self || !is_self }
     }
 
-    /// This node may do that, or what it may become: a reboot becomes `off` and `on`, of which the target can never do the
-    /// latter.
+    /// Whether this node may run the action or a part of its remapping. A reboot may become `off` and `on`, and the
+    /// target can never run that `on`.
     pub fn is_allowed_somehow(&self, action: &str, target: &str, local: &str, allow_self: bool) -> bool {
         self.is_allowed(action, target, local, allow_self)
             || (action == "reboot"
@@ -140,7 +140,7 @@ impl Device {
                     || self.is_allowed("on", target, local, false)))
     }
 
-    /// What it really does: an agent that cannot reboot turns off.
+    /// Returns the action to execute: `off` for a reboot that the agent does not support.
     pub fn real_action<'a>(&self, action: &'a str) -> &'a str {
         if action == "reboot" && !self.flags.has(SupportFlags::REBOOT) { "off" } else { action }
     }
@@ -159,7 +159,7 @@ impl Device {
         }
     }
 
-    /// What is answered to a query. With no target, the parameters are told, too.
+    /// Builds the device's entry in a query reply. Without a target, it includes the parameters.
     pub fn describe(&self, action: &str, target: Option<&str>, local: &str, allow_self: bool) -> PeerDevice {
         let disallowed = |action: &str, allow_self: bool| {
             target.is_some_and(|target| !self.is_allowed(action, target, local, allow_self))
@@ -190,7 +190,7 @@ impl Device {
 pub(super) mod tests {
     use super::*;
 
-    /// One with these parameters.
+    /// Creates a device with these parameters.
     pub fn device(parameters: &[(&str, &str)]) -> Device {
         let parameters = parameters.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         Device::new(fencer::Device {

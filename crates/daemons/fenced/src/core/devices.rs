@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which devices this node knows, from the CIB and from clients (the executor above all), and what their agents can do.
+//! The device registry: registrations from the CIB and from clients (mainly the executor), and the agents' metadata.
 
 use super::configuration::Configuration;
 use super::device::{Capabilities, Device};
@@ -12,21 +12,20 @@ use messages::fencer::{self, ActionResult, SupportFlags};
 use model::{ExecStatus, Now};
 use std::time::Duration;
 
-/// How long to wait before an agent that could not describe itself is asked again: at first, and at most.
+/// The initial and maximum backoff after a failed metadata request.
 const ASK_AGAIN: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(160));
 
-/// What is known of an agent.
+/// The state of an agent's metadata.
 #[derive(Debug)]
 pub(super) enum Agent {
-    /// It is being asked for the first time: who wants to know should wait.
+    /// The first request is pending, and searches wait for it.
     Asked,
-    /// It has answered.
     Known(Capabilities),
-    /// It could not; it is asked again after this.
+    /// The request has failed, and is retried after this delay.
     Silent(Duration),
 }
 
-/// Who has registered a device.
+/// The source of a device's registration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Origin {
     Cib,
@@ -68,7 +67,7 @@ impl Fencer {
         let mut fresh = Device::new(device);
         fresh.flags.insert(origin.flag());
         if let Some(old) = self.devices.remove(&id) {
-            // Other parameters, the same device: what waits for it goes on.
+            // Queued jobs survive a change of parameters.
             fresh.queue = old.queue;
             for flag in [SupportFlags::API_REGISTERED, SupportFlags::CIB_REGISTERED] {
                 if old.flags.has(flag) {
@@ -127,7 +126,7 @@ impl Fencer {
         self.log(Level::Info, format!("Removed '{id}' from device list ({count} active devices)"));
     }
 
-    /// What the CIB says takes the place of what it said before.
+    /// Replaces the devices, levels and options that came from the CIB.
     pub(super) fn configure(&mut self, configuration: Configuration, now: Now) {
         for issue in configuration.issues {
             self.log(Level::Warning, issue);
@@ -142,7 +141,7 @@ impl Fencer {
         self.acls_are_enabled = configuration.acls_are_enabled;
         self.heed_watchdog(configuration.watchdog_timeout.as_deref());
         for device in configuration.devices {
-            // If it is refused, that has been told.
+            // A rejection has been logged already.
             let _ = self.register_device(device, Origin::Cib, now);
         }
         self.add_watchdog(now);
@@ -162,8 +161,8 @@ impl Fencer {
         }
     }
 
-    /// A device that the CIB does not have (for this node) any more goes, even if the executor had registered it: it will
-    /// be told to stop it anyway.
+    /// Removes a device that the CIB no longer has for this node, even if the executor has registered it: the cluster
+    /// will stop it anyway.
     fn forget_stale(&mut self, id: &str, now: Now) {
         if let Some(device) = self.devices.get_mut(id) {
             device.flags.remove(SupportFlags::API_REGISTERED);
@@ -204,14 +203,14 @@ impl Fencer {
         self.continue_searches(now);
     }
 
-    /// Its agent has not been heard yet.
+    /// Whether the first metadata request for the device's agent is pending.
     pub(super) fn is_unknown(&self, device: &str) -> bool {
         let agent = self.devices.get(device).and_then(|device| self.agents.get(&device.agent));
         matches!(agent, Some(Agent::Asked))
     }
 }
 
-/// What is special about a device, for the log.
+/// Returns log messages about a device's unfencing and on-target actions.
 fn requirements(device: &Device) -> Vec<String> {
     let mut notes = Vec::new();
     if device.is_required("on") {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a fencing operation begins.
+//! The start of a fencing operation.
 //!
-//! Its owner asks all fencers who can (`asking`), then one after the other to do it (`progress`), and tells all how it ended
-//! (`outcome`). Every fencer, the owner included, takes note when it hears of it, not before.
+//! Its owner queries all fencers (`delegation`), tries capable peers in turn (`progress`), and broadcasts the result
+//! (`outcome`). Every fencer, including the owner, acts on the result only when the broadcast arrives.
 
 use super::Fencer;
 use super::job::Asker;
@@ -12,11 +12,11 @@ use messages::core::{ClientId, Level};
 use messages::fencer::{ActionResult, Command, Fence, OpState, Request, is_fencing_action, options};
 use model::{Flaw, Now, flaw};
 
-/// Timeout of clients that do not say.
+/// The timeout for requests that specify none.
 const DEFAULT_TIMEOUT_S: u32 = 60;
 
 impl Fencer {
-    /// A client wants a node fenced.
+    /// Handles a client's fencing request.
     pub(super) fn fence_for_client(
         &mut self,
         client: ClientId,
@@ -65,7 +65,7 @@ impl Fencer {
         }
     }
 
-    /// A human says that the node is off.
+    /// Handles an administrator's confirmation that the node is off.
     fn confirm(&mut self, command: &Command, fence: &Fence, now: Now) {
         let text = format!("Received manual confirmation that {} has been fenced", fence.target);
         self.log(Level::Notice, text);
@@ -100,7 +100,7 @@ impl Fencer {
         true
     }
 
-    /// A new operation of this node, for a client's request.
+    /// Creates an operation for a client's request, and returns its ID.
     pub(super) fn create(&mut self, command: &Command, fence: &Fence, now: Now) -> String {
         let id = self.ids.next(now.wall);
         let origin = self.local_name().to_owned();
@@ -121,7 +121,7 @@ impl Fencer {
         self.trim_history();
     }
 
-    /// If the same goes on for another client already, the new operation ends with that.
+    /// Marks the operation as a duplicate if an identical one is pending for another client.
     fn merge_into_equal(&mut self, operation: &mut Operation, now: Now) {
         let is_equal = |(_, other): &(&String, &mut Operation)| {
             matches!(other.state, OpState::Query | OpState::Exec)
@@ -130,7 +130,7 @@ impl Fencer {
                 && other.requested == operation.requested
                 && other.client_name() != operation.client_name()
                 && !other.has_returned
-                // Self-fencing is relayed; and what an owner that is gone has begun, nobody ends.
+                // Self-fencing is relayed, and an operation whose owner is lost never completes.
                 && !other.target.eq_ignore_ascii_case(&other.origin)
                 && self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(&other.origin))
                 && (other.total_timeout_s == 0 || other.age_s(now) <= other.total_timeout_s.into())
@@ -170,7 +170,7 @@ impl Fencer {
         self.ask_everybody(&id, now);
     }
 
-    /// A client that does not wait should know how long it may take.
+    /// Sends the total timeout to an asynchronous client.
     pub(super) fn tell_timeout(&mut self, id: &str, timeout_s: u32) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.options & options::SYNC != 0 {
@@ -185,7 +185,7 @@ impl Fencer {
         }
     }
 
-    /// The name of a node of which somebody knows the number only.
+    /// Resolves a node ID to its name. An unknown ID is returned unchanged.
     pub(super) fn name_of(&self, number: &str) -> String {
         let id = number.parse::<u32>().ok();
         let named = id.and_then(|id| self.names.get(&id).or_else(|| self.configured_names.get(&id)));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was fenced: bounded, the same on all nodes as far as they have heard of it.
+//! The fencing history: queries, clean-up, the size limit, and synchronization between nodes.
 
 use super::Fencer;
 use super::job::Asker;
@@ -13,14 +13,14 @@ use model::{ExecStatus, ExitCode, Now};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// More operations than this are not kept; then half of it.
+/// Above this number of operations, the history is trimmed to half of it.
 const LIMIT: usize = 500;
 
 impl Fencer {
     pub(super) fn history_for_client(&mut self, client: ClientId, command: &Command, target: Option<&str>) {
         let asker = Asker::Client(client);
         if command.options & options::CLEANUP != 0 {
-            // Done here, too, when it comes back.
+            // The local history is cleaned up when the broadcast arrives.
             self.broadcast_history(None, options::CLEANUP, target);
             self.reply(&asker, command, ActionResult::ok());
         } else if command.options & options::BROADCAST != 0 {
@@ -38,7 +38,7 @@ impl Fencer {
         }
     }
 
-    /// Another fencer (or this one) tells what it knows, or wants it erased.
+    /// Handles a history broadcast or clean-up from a fencer, including this one.
     pub(super) fn history_from_peer(
         &mut self,
         is_self: bool,
@@ -70,7 +70,7 @@ impl Fencer {
         }
     }
 
-    /// Those who have just joined know nothing: one who was there before tells them.
+    /// Broadcasts the history when peers join, if this node is the first of the existing peers by name.
     pub(super) fn share_history_with_new_peers(&mut self, before: &BTreeSet<String>) {
         let local = self.local_name().to_owned();
         let has_new = self.peers.iter().any(|peer| !before.contains(peer) && *peer != local);
@@ -87,7 +87,7 @@ impl Fencer {
         self.send(None, message);
     }
 
-    /// Newest first; what goes on before all.
+    /// Returns the history: pending operations first, then the newest.
     fn history(&self, target: Option<&str>) -> Vec<HistoryEntry> {
         let wanted = self
             .operations
@@ -101,7 +101,7 @@ impl Fencer {
         entries
     }
 
-    /// Takes over what another node knows better; says what it does not know.
+    /// Merges a peer's history. Returns the entries that the peer lacks or still has as pending.
     fn merge(&mut self, theirs: Vec<HistoryEntry>, now: Now) -> Vec<HistoryEntry> {
         let mut theirs: BTreeMap<String, HistoryEntry> =
             theirs.into_iter().filter_map(|entry| Some((entry.remote_op.clone()?, entry))).collect();
@@ -111,8 +111,7 @@ impl Fencer {
         for operation in self.operations.values_mut() {
             match theirs.remove(&operation.id) {
                 None => lacking.push(operation.to_history()),
-                // Ours goes on, and somebody waits for it. Who has not heard of us for a moment has taken us for dead, and
-                // it for failed.
+                // The owner's state wins. A peer that briefly lost this node has marked the operation as failed.
                 Some(_) if operation.state.is_pending() && operation.origin.eq_ignore_ascii_case(&local) => {}
                 Some(entry) if operation.state.is_pending() && !entry.state.is_pending() => {
                     let id = operation.id.clone();
@@ -131,7 +130,7 @@ impl Fencer {
             is_changed = true;
             let mut operation = Operation::from_history(id.clone(), entry, now);
             if operation.state.is_pending() && self.is_local(&operation.origin) {
-                // Ours, and we do not know it: it was begun by a fencer of this node that is gone.
+                // An earlier fencer process on this node began the operation.
                 let text = format!(
                     "Failing pending operation {} originated by us but known only from peer history",
                     operation.short_id()

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One thing to be done with a device of this node.
+//! Jobs: actions to run on this node's fence devices.
 
 use messages::core::ClientId;
 use messages::fencer::{Command, Request};
 use model::{Instant, Now};
 use std::collections::VecDeque;
 
-/// Who is to be answered.
+/// The sender of a request, and recipient of its reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Asker {
     Client(ClientId),
@@ -14,51 +14,51 @@ pub(super) enum Asker {
     Peer(String),
 }
 
-/// What a job is for.
+/// The purpose of a job.
 #[derive(Clone, Debug)]
 pub(super) enum JobFor {
-    /// Somebody's request.
+    /// A request from a client or a peer.
     Request { asker: Asker, command: Box<Command> },
-    /// A search wants to know.
+    /// A host check for a device search.
     Search {
-        /// Which.
+        /// The search's number.
         number: u64,
-        /// How long it can wait.
+        /// The search's timeout.
         timeout_s: u32,
     },
 }
 
-/// Something to be done with a device.
+/// An action to run on a device.
 #[derive(Debug)]
 pub(super) struct Job {
     pub purpose: JobFor,
     pub action: String,
     pub target: Option<String>,
-    /// The device it is for now.
+    /// The current device.
     pub device: String,
-    /// Those that come next if it fails.
+    /// The devices to try next.
     pub others: VecDeque<String>,
-    /// How long it may take, unless the device says.
+    /// The timeout, unless the device configures one.
     pub default_timeout_s: u32,
     pub timeout_s: u32,
-    /// Wait so long before; below zero: and ignore the device's own delays.
+    /// The requested delay. A negative value also disables the device's own delays.
     pub delay_s: i32,
     pub state: JobState,
     pub tries: u32,
     pub began: Instant,
-    /// The target is back, though this goes on. Jobs with greater numbers came after that.
+    /// Set if the target has rejoined during this job. Jobs with greater numbers were created after that.
     pub returned: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum JobState {
-    /// In the device's queue, but not before its timer is over.
+    /// Queued, but not runnable until its timer expires.
     Delayed,
     /// In the device's queue.
     Queued,
-    /// Its agent runs.
+    /// The agent is running.
     Running,
-    /// Its agent has failed, and will be tried again; the device is kept meanwhile.
+    /// Waiting to retry a failed agent. The job still counts against the device's action limit.
     BetweenTries,
 }
 
@@ -94,7 +94,7 @@ impl Job {
         matches!(self.state, JobState::Running | JobState::BetweenTries)
     }
 
-    /// Whether some search wants that of the device.
+    /// Whether this job runs that action for a search.
     pub fn is_search_for(&self, action: &str) -> bool {
         self.action == action && matches!(self.purpose, JobFor::Search { .. })
     }
@@ -103,7 +103,7 @@ impl Job {
         self.target.as_ref().map(|target| format!(" targeting {target}")).unwrap_or_default()
     }
 
-    /// For whom, in the log.
+    /// Returns the client's name, for the log.
     pub fn client(&self) -> &str {
         match &self.purpose {
             JobFor::Request { command, .. } => command.client.name.as_deref().unwrap_or("unknown"),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is to be done with the devices of this node, and with the next one if one fails.
+//! Creates jobs for local devices, and falls back to the next device after a failure.
 
 use super::Fencer;
 use super::job::{Asker, Job, JobFor};
@@ -11,7 +11,7 @@ use model::{ExecStatus, Now};
 use std::collections::VecDeque;
 
 impl Fencer {
-    /// A client (the executor) wants something of one device that is not fencing.
+    /// Handles a request to run an action on one device, typically the executor's monitor.
     pub(super) fn execute(
         &mut self,
         asker: Asker,
@@ -44,7 +44,7 @@ impl Fencer {
         self.schedule(job, device.to_owned(), now);
     }
 
-    /// A peer (perhaps this one) asks this node to fence: with a certain device, or with any that can.
+    /// Handles a fencer's request to fence from this node, with the named device or any capable one.
     pub(super) fn fence_here(&mut self, asker: Asker, command: Command, fence: Fence, now: Now) {
         let purpose = JobFor::Request { asker, command: Box::new(command) };
         let job = Job::new(purpose, fence.action.clone(), Some(fence.target.clone()), now);
@@ -61,7 +61,7 @@ impl Fencer {
         }
     }
 
-    /// The search for devices that can do a job has ended.
+    /// Schedules a job on the devices that its search has found.
     pub(super) fn fence_with(&mut self, mut job: Job, mut devices: VecDeque<String>, now: Now) {
         let target = job.target.clone().unwrap_or_default();
         let count = devices.len();
@@ -84,11 +84,11 @@ impl Fencer {
         self.job_ended(number, None, result, now);
     }
 
-    /// A job is over, or goes on with the next device.
+    /// Completes a job, or continues it with the next device.
     pub(super) fn job_ended(&mut self, number: u64, pid: Option<u32>, result: ActionResult, now: Now) {
         if let Some(next) = self.next_device(number, &result) {
             self.log_end(number, pid, &result, Some(&next), false);
-            // The requested delay was for the first.
+            // The requested delay applies only to the first device.
             if let Some(job) = self.jobs.get_mut(&number) {
                 job.delay_s = job.delay_s.min(0);
             }
@@ -114,7 +114,7 @@ impl Fencer {
         }
     }
 
-    /// After a failure the next device that can do it; after a success the next that must, too (unfencing).
+    /// Returns the next capable device after a failure, or the next required one (unfencing) after a success.
     fn next_device(&mut self, number: u64, result: &ActionResult) -> Option<String> {
         let job = self.jobs.get_mut(&number)?;
         let is_required =

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The fencer's decisions.
+//! The fencer's state machine.
 //!
-//! [`Fencer`] hears `clients` and `peers`. What follows is in files of their own: the devices of this node (`device`,
-//! `parameters`, `devices`, their `agent`s) from the CIB (`configuration`, `cib`) and from clients; what is done with them here (`jobs`,
-//! `queue`, `replies`), which of them can fence somebody (`search`, `probing`); operations of the whole cluster, from the
-//! request to the broadcast of their outcome (`operation`, `fencing`, `relay`, `asking`, `progress`, `outcome`, `returned` targets), with levels
-//! (`fencing_topology::Topology`), peers (`peer`) and `timeouts`; what was fenced (`history`). Requests pass `admission` first; `watchdog`
-//! fences without a device.
+//! [`Fencer`] receives requests from `clients` and `peers`, which pass `admission` first. Local devices (`device`,
+//! `parameters`, `devices`, `agent`) come from the CIB (`configuration`, `cib`) and from clients. `search` and
+//! `probing` find those that can fence a target; `jobs`, `queue` and `replies` run their actions.
 //!
-//! Everything between fencers goes through the cluster's messages, to this node itself, too: so all nodes record the same.
+//! A cluster-wide `operation` goes through `fencing`, `relay`, `delegation`, `progress` and `outcome` into the
+//! `history`, using `peer`, `timeouts` and `fencing_topology::Topology`. `returned` handles targets that rejoin
+//! meanwhile, and `watchdog` fences without a device.
+//!
+//! All messages between fencers go through the cluster layer, even those to this node, so all nodes record the same.
 
 mod admission;
 mod agent;
@@ -58,62 +59,53 @@ use std::sync::Arc;
 use timers::{Timer, Timers};
 use xml::Element;
 
-/// What the fencer is told at its start.
+/// The start-up parameters.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// Its process, for those who read of operations it has relayed.
+    /// The fencer's PID, for the client name of relayed operations.
     pub pid: u32,
 }
 
-/// What the fencer wants done.
+/// The I/O that only the fencer requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// Run a fence agent. Exactly one [`Event::Exited`] follows: at the latest when the timeout is over (and the agent
-    /// with all it has started killed).
+    /// Run a fence agent. Exactly one [`Event::Exited`] follows, at the latest when the agent and its children are
+    /// killed at the timeout.
     Run(Run),
-    /// Ask an agent what it can do. One [`Event::Described`] follows.
-    Describe {
-        /// Which.
-        agent: String,
-    },
+    /// Fetch an agent's metadata. One [`Event::Described`] follows.
+    Describe { agent: String },
     /// Read the state of the local SBD. One [`Event::SbdInspected`] follows.
     InspectSbd,
     /// Replace the saved watchdog announcements, durably. One [`Event::WatchdogsSaved`] follows.
     SaveWatchdogs(Element),
 }
 
-/// What is to be run.
+/// An invocation of a fence agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Run {
-    /// With which device.
+    /// The device's ID.
     pub device: String,
     /// `fence_…`.
     pub agent: String,
     /// `off`, `reboot`, `monitor`, `list`, …
     pub action: String,
-    /// Which node.
+    /// The target node; `None` for an action without one.
     pub target: Option<String>,
-    /// What the device calls it.
+    /// The target's plug from `pcmk_host_map`.
     pub alias: Option<String>,
     /// The device's parameters, the fencer's own included.
     pub parameters: Parameters,
-    /// How the agent wants to be told its target.
+    /// The parameter that passes the target to the agent.
     pub host_argument: Option<String>,
-    /// How long it may take.
     pub timeout_s: u32,
 }
 
-/// What became of an effect.
+/// The result of an [`Effect`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The agent has ended.
-    Exited {
-        /// Its process.
-        pid: Option<u32>,
-        /// How it ended.
-        result: ActionResult,
-    },
-    /// The agent has said what it can do, or why it cannot be asked.
+    /// The agent has exited, or could not be run.
+    Exited { pid: Option<u32>, result: ActionResult },
+    /// The agent's capabilities, or the error from fetching its metadata.
     Described(Result<Capabilities, String>),
     /// The state of the local SBD.
     SbdInspected(SbdState),
@@ -131,7 +123,7 @@ pub struct Fencer {
     peers: BTreeSet<String>,
     /// Lowercase names of the cluster layer's members that have no fencer.
     members_without_fencer: BTreeSet<String>,
-    /// Names of nodes that the cluster layer has seen, by number, and of those in the CIB.
+    /// Node names by ID: from the cluster layer, and (below) from the CIB.
     names: BTreeMap<u32, String>,
     configured_names: BTreeMap<u32, String>,
     is_quorate: bool,
@@ -146,9 +138,9 @@ pub struct Fencer {
     jobs: BTreeMap<u64, Job>,
     searches: BTreeMap<u64, Search>,
     operations: BTreeMap<String, Operation>,
-    /// Wishes of this node to be fenced itself, by their operations.
+    /// Relayed requests to fence this node, by operation ID.
     relays: BTreeMap<String, relay::Relay>,
-    /// What clients wait to hear from other fencers, by its id.
+    /// Rehearsals that await a fencer's reply, by ID.
     rehearsals: BTreeMap<String, rehearsal::Rehearsal>,
     effects: BTreeMap<EffectId, Purpose>,
     timers: Timers,
@@ -159,7 +151,7 @@ pub struct Fencer {
     outputs: VecDeque<Output<Effect>>,
 }
 
-/// What an effect is for.
+/// The purpose of a pending effect.
 #[derive(Debug)]
 enum Purpose {
     Job(u64),
@@ -167,11 +159,11 @@ enum Purpose {
     Watchdog,
 }
 
-/// "node" of whatever must not end up there before the cluster has told.
+/// The local node name until the cluster layer provides it.
 const NOBODY: &str = "";
 
 impl Fencer {
-    /// With no cluster, devices or clients yet.
+    /// Creates a fencer without a cluster connection, devices or clients.
     pub fn new(config: Config, now: Now) -> Fencer {
         Fencer {
             config,
@@ -231,7 +223,7 @@ impl Fencer {
         id
     }
 
-    /// To one peer, or to all (this one included).
+    /// Sends a message to one peer, or to all fencers including this one.
     fn send(&mut self, to: Option<&str>, message: Element) {
         self.outputs.push_back(Output::Send { to: to.map(Arc::from), message });
     }
@@ -270,7 +262,7 @@ impl Fencer {
     }
 }
 
-/// Why nothing can be done before the cluster has been joined.
+/// Returns the error for requests that arrive before the cluster is joined.
 fn not_joined() -> ActionResult {
     ActionResult::not_done(ExecStatus::NotConnected, "Fencer has not joined the cluster")
 }
@@ -287,7 +279,7 @@ impl Core for Fencer {
             Input::ClientMessage { client, request, wants_response, message } => {
                 self.client_message(client, request, wants_response, &message, now);
             }
-            // Its operations go on: who is to be fenced does not depend on who asked.
+            // The client's operations continue, because their targets still need fencing.
             Input::ClientGone { client } => {
                 self.clients.remove(&client);
             }
@@ -339,7 +331,7 @@ impl Core for Fencer {
     }
 
     fn states(&self) -> Vec<MachineState> {
-        // Those that have ended stay in the history: only the last one is a state.
+        // Completed operations stay in the history, so only the last one counts as a state.
         let operations = self.operations.values();
         let (pending, ended): (Vec<_>, Vec<_>) =
             operations.partition(|operation| operation.state.is_pending());

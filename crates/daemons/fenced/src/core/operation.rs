@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One fencing operation of the cluster: who asked, who can do it, how far it is.
+//! A cluster-wide fencing operation: its request, its capable peers and its progress.
 
 use super::peer::Peer;
 use fencing_topology::Topology;
@@ -10,8 +10,7 @@ use model::{Instant, MachineState, Now, WallTime};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-/// Usually an operation is what was requested. A reboot by several devices at once becomes `off` with all of them, then
-/// `on` with all of them.
+/// The phase of remapping. A reboot with several devices becomes `off` with all of them, then `on` with all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
     Requested,
@@ -27,7 +26,7 @@ pub(super) struct Operation {
     pub target: String,
     /// The node whose fencer drives it.
     pub origin: String,
-    /// That is this one.
+    /// Whether this fencer drives the operation.
     pub is_owner: bool,
     pub client: ClientStamp,
     pub call_id: i32,
@@ -40,41 +39,42 @@ pub(super) struct Operation {
     pub state: OpState,
     pub delegate: Option<String>,
     created: Instant,
-    /// How long it has lasted, says its owner: it may have begun before this node heard of it.
+    /// The duration that the owner reported. The operation may have begun before this node learned of it.
     pub lasted: Duration,
     pub completed: WallTime,
     pub result: ActionResult,
-    /// Who was there to answer the query, and who has answered.
+    /// The peers that were active when the query was sent.
     pub expected: BTreeSet<String>,
     pub replied: BTreeSet<String>,
     pub peers: Vec<Peer>,
-    /// Who was asked to do it.
+    /// The peer to which the latest step was delegated.
     pub asked: Option<String>,
-    /// Nobody does it now: who could have not all answered yet.
+    /// Whether the next step waits for more query replies.
     pub awaits_answers: bool,
-    /// Who was asked for this very step, and has not answered in time.
+    /// Peers that have timed out on the current step.
     pub overdue: Vec<String>,
     pub level: u32,
-    /// The devices of the level, and those of them that are not done.
+    /// All devices of the current level; `devices` has the remaining ones.
     pub level_devices: Vec<String>,
     pub devices: VecDeque<String>,
     /// Devices that unfence nodes when they join.
     pub automatic: Vec<String>,
-    /// Operations that end with this one.
+    /// IDs of the operations merged into this one.
     pub duplicates: Vec<String>,
-    /// The target is back, though this goes on.
+    /// Whether the target has rejoined during the operation.
     pub has_returned: bool,
-    /// The target has been a member without a fencer since the wait for its watchdog began, so it was not reset (rule F4).
+    /// The target has been a member without a fencer since the wait for its watchdog began, so it was not reset (rule
+    /// F4).
     pub is_target_lingering: bool,
     pub total_timeout_s: u32,
-    /// Its end has been broadcast, and will come back.
+    /// Whether the result has been broadcast.
     pub is_ending: bool,
-    /// Its end has been told to local clients.
+    /// Whether local clients have been notified of the result.
     pub is_told: bool,
 }
 
 impl Operation {
-    /// As a request describes it.
+    /// Creates an operation from a request.
     pub fn new(
         id: String,
         command: &Command,
@@ -123,7 +123,7 @@ impl Operation {
         }
     }
 
-    /// As the history of another node has it.
+    /// Creates an operation from a peer's history entry.
     pub fn from_history(id: String, entry: HistoryEntry, now: Now) -> Operation {
         let client = ClientStamp { id: None, name: entry.client_name, node: None };
         let none = Command { client, ..Command::new(messages::fencer::Request::TimeoutUpdate, 0, 0, 0) };
@@ -153,7 +153,7 @@ impl Operation {
         }
     }
 
-    /// What is told of it now.
+    /// Builds the notification of the current state.
     pub fn notice(&self, now: Now) -> FenceNotice {
         FenceNotice {
             remote_op: self.id.clone(),
@@ -169,7 +169,7 @@ impl Operation {
         }
     }
 
-    /// What is to be done now.
+    /// Returns the action of the current phase.
     pub fn action(&self) -> &str {
         match self.phase {
             Phase::Requested => &self.requested,
@@ -178,7 +178,7 @@ impl Operation {
         }
     }
 
-    /// How far it is, by name.
+    /// Returns the states for the simulator's coverage.
     pub fn states(&self) -> Vec<MachineState> {
         let state = match self.state {
             OpState::Done => return vec![MachineState::Fenced],
@@ -199,17 +199,17 @@ impl Operation {
         self.client.name.as_deref().unwrap_or("unknown")
     }
 
-    /// Enough of the id to recognise it.
+    /// Returns the abbreviated ID for the log.
     pub fn short_id(&self) -> &str {
         self.id.get(..8).unwrap_or(&self.id)
     }
 
-    /// Levels apply.
+    /// Whether the operation uses a fencing topology.
     pub fn has_levels(&self) -> bool {
         self.options & options::TOPOLOGY != 0
     }
 
-    /// Everybody has answered who was there at the beginning and still is.
+    /// Whether all queried peers that are still active have replied.
     pub fn all_have_replied(&self, active: &BTreeSet<String>) -> bool {
         self.expected.intersection(active).all(|peer| self.replied.contains(peer))
     }
@@ -218,8 +218,8 @@ impl Operation {
         self.replied.iter().any(|peer| peer.eq_ignore_ascii_case(&self.target))
     }
 
-    /// Whether this is an unfencing that lacks the reply of its active target. Only the target reports the devices that have to
-    /// run there.
+    /// Whether this is an unfencing that lacks the reply of its active target. Only the target reports the devices that
+    /// have to run there.
     pub fn awaits_target(&self, active: &BTreeSet<String>) -> bool {
         let mut expected = self.expected.intersection(active);
         self.requested == "on"
@@ -242,12 +242,12 @@ impl Operation {
         now.instant.since(self.created)
     }
 
-    /// The same in whole seconds.
+    /// Returns the age in whole seconds.
     pub fn age_s(&self, now: Now) -> u64 {
         self.age(now).as_secs()
     }
 
-    /// Goes to the next level; whether there is one. In a cluster without levels for the target, there is none.
+    /// Advances to the target's next fencing level. Returns false if there is none.
     pub fn next_level(&mut self, topology: &Topology) -> bool {
         self.phase = Phase::Requested;
         self.overdue.clear();
@@ -256,7 +256,7 @@ impl Operation {
         self.level = level;
         self.devices = devices.iter().cloned().collect();
         self.level_devices = devices;
-        // The requested delay was for the first try.
+        // The requested delay applies only to the first level.
         if level > 1 {
             self.delay_s = self.delay_s.min(0);
         }
@@ -266,7 +266,7 @@ impl Operation {
         true
     }
 
-    /// The device at the front has done its part. Whether there is more to do.
+    /// Marks the current device as done, and returns whether another remains.
     pub fn next_device(&mut self) -> bool {
         self.overdue.clear();
         if let Some(done) = self.devices.pop_front()

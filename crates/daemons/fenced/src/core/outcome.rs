@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How a fencing operation ends: its owner tells all, and all take note.
-//!
-//! Also what becomes of operations when fencers leave in their midst.
+//! The end of a fencing operation: the owner broadcasts the result, and every fencer records it. Also handles fencers
+//! that leave during an operation.
 
 use super::Fencer;
 use super::job::Asker;
@@ -18,7 +17,7 @@ use std::time::Duration;
 use xml::Element;
 
 impl Fencer {
-    /// Ends an operation of this node: by telling all, this one included.
+    /// Ends an operation that this node owns, by broadcasting its result.
     pub(super) fn end(&mut self, id: &str, result: ActionResult, now: Now) {
         let result = if flaw::has(Flaw::FailedFencingIsSuccess) { ActionResult::ok() } else { result };
         self.clear_timers(id);
@@ -48,12 +47,12 @@ impl Fencer {
         }
     }
 
-    /// All are told how an operation has ended; by its owner, or by who has fenced the owner.
+    /// Handles a broadcast result, from the owner or from the peer that has fenced the owner.
     pub(super) fn outcome_told(&mut self, from: &str, reply: &FenceReply, message: &Element, now: Now) {
         let id = reply.remote_op.clone();
         let notice = FenceNotice::from_xml(message);
         if !self.operations.contains_key(&id) {
-            // It began before this fencer did.
+            // The operation began before this fencer started.
             let Some(notice) = &notice else { return };
             let mut command = Command::new(Request::TimeoutUpdate, 0, 0, 0);
             command.client.id.clone_from(&notice.client_id);
@@ -74,7 +73,7 @@ impl Fencer {
         operation.state = if reply.result.is_ok() { OpState::Done } else { OpState::Failed };
         let told_delegate = notice.as_ref().and_then(|notice| notice.delegate.clone());
         let own = message.attr("st_delegate").map(str::to_owned);
-        // C fencers leave it out where it is their own node.
+        // Pacemaker's fencer omits the delegate if that is its own node.
         let fallback = || {
             let was_asked = !matches!(reply.result.status, ExecStatus::NoFenceDevice | ExecStatus::Invalid);
             was_asked.then(|| from.to_owned())
@@ -83,7 +82,7 @@ impl Fencer {
         self.conclude(&id, reply.merged, now);
     }
 
-    /// Takes note of an end: log, clients, history, and what was merged with it.
+    /// Records and logs a result, notifies clients, and completes merged operations.
     fn conclude(&mut self, id: &str, merged: bool, now: Now) {
         self.clear_timers(id);
         let Some(operation) = self.operations.get_mut(id) else { return };
@@ -129,7 +128,7 @@ impl Fencer {
         }
     }
 
-    /// The answer to the client that asked, if it is one of this node.
+    /// Builds the reply to the requesting client; `None` if that is not connected to this node.
     fn reply_of(&self, id: &str) -> Option<(ClientId, Command, Element)> {
         let operation = self.operations.get(id)?;
         let client = self.client_of(operation.client.id.as_deref())?;
@@ -156,7 +155,7 @@ impl Fencer {
         Some((client, command, message))
     }
 
-    /// Fencers have gone: nobody waits for them any more.
+    /// Stops waiting for fencers that have left.
     pub(super) fn peers_left(&mut self, before: &BTreeSet<String>, now: Now) {
         let left: Vec<String> = before.iter().filter(|peer| !self.is_active(peer)).cloned().collect();
         if left.is_empty() {
@@ -169,7 +168,7 @@ impl Fencer {
             let Some(operation) = self.operations.get_mut(&id) else { continue };
             let is_gone = |name: &str| left.iter().any(|peer| peer.eq_ignore_ascii_case(name));
             if self.timers.is_set(&Timer::SelfFencing(id.clone())) {
-                // That it leaves is what it was told to.
+                // A self-fencing target is expected to leave.
                 continue;
             }
             if operation.is_owner {
@@ -191,7 +190,7 @@ impl Fencer {
         }
     }
 
-    /// The owner of an operation has gone. What was merged with it goes on by itself.
+    /// Fails an operation whose owner has left. Operations merged into it continue on their own.
     fn orphaned(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.state = OpState::Failed;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a fence device is told that is for the fencer alone, not for its agent: parameters that begin with `pcmk_`.
+//! Parses and validates the `pcmk_*` parameters of a fence device, which configure the fencer and not the agent.
 //!
-//! Decides: what they mean, and what in them makes no sense. Leaves to others: what follows from them. The rules are those
-//! of "Special Instance Attributes for Fencing Resources" in Pacemaker Explained.
+//! The rules are those of "Special Instance Attributes for Fencing Resources" in Pacemaker Explained.
 
 use super::device::Device;
 use messages::execd::Parameters;
@@ -10,21 +9,21 @@ use messages::fencer::{SupportFlags, is_fencing_action};
 use model::Interval;
 use std::collections::BTreeMap;
 
-/// How often an action is tried if nobody says.
+/// The default number of attempts for an action.
 const TRIES: u32 = 2;
 
-/// How a device knows which nodes it can fence.
+/// `pcmk_host_check`: the way to determine which nodes a device can fence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum HostCheck {
-    /// All.
+    /// Any node.
     None,
-    /// Those that are configured.
+    /// The nodes in `pcmk_host_list` and `pcmk_host_map`.
     Static,
-    /// Those that it lists.
+    /// The nodes that the `list` action returns.
     Dynamic,
-    /// Those whose status it knows.
+    /// The nodes for which the `status` action reports on or off.
     Status,
-    /// The configuration says something else.
+    /// An unknown value.
     Invalid(String),
 }
 
@@ -56,20 +55,20 @@ impl Device {
         }
     }
 
-    /// How long an action may take, if the device says.
+    /// Returns `pcmk_ACTION_timeout`; `None` if it is unset or invalid.
     pub fn timeout_s(&self, action: &str) -> Option<u32> {
         let text = self.own(&format!("pcmk_{}_timeout", self.real_action(action)))?;
         let timeout: Interval = text.parse().ok()?;
         u32::try_from(timeout.as_ms().div_ceil(1000)).ok()
     }
 
-    /// How often an action is tried.
+    /// Returns the number of attempts (`pcmk_ACTION_retries`).
     pub fn tries(&self, action: &str) -> u32 {
         let text = self.own(&format!("pcmk_{}_retries", self.real_action(action)));
         text.and_then(|text| text.trim().parse().ok()).unwrap_or(TRIES).max(1)
     }
 
-    /// How many actions may run at the same time; `None` for any number.
+    /// Returns the limit on concurrent actions; `None` for unlimited.
     pub fn limit(&self) -> Option<usize> {
         match self.own("pcmk_action_limit").and_then(|text| text.trim().parse::<i64>().ok()) {
             Some(limit) if limit < 0 => None,
@@ -82,7 +81,7 @@ impl Device {
         self.own("pcmk_delay_max").filter(|_| is_fencing_action(action)).map(span_s).unwrap_or_default()
     }
 
-    /// Either one span, or one for each node: `n1:5s;n2:0`.
+    /// Returns `pcmk_delay_base`, which is one duration or one for each node: `n1:5s;n2:0`.
     pub fn delay_base_s(&self, action: &str, target: Option<&str>) -> u32 {
         let Some(text) = self.own("pcmk_delay_base").filter(|_| is_fencing_action(action)) else { return 0 };
         let of_target = |target: &str| {
@@ -98,8 +97,8 @@ fn span_s(text: &str) -> u32 {
     u32::try_from(span.as_secs()).unwrap_or(u32::MAX)
 }
 
-/// The pairs of a `pcmk_host_map`, `n1:1;n2:2`: also with blanks between and equals signs within. What separates pairs
-/// belongs to a plug's name after a backslash.
+/// Splits a `pcmk_host_map` such as `n1:1;n2=2` into pairs at semicolons and whitespace. A backslash escapes a
+/// separator.
 fn host_pairs(text: &str) -> Vec<String> {
     let (mut pairs, mut pair) = (Vec::new(), String::new());
     let is_separator = |c: char| matches!(c, ';' | ' ' | '\t' | '\n');
@@ -120,15 +119,15 @@ fn host_and_plug(pair: &str) -> Option<(&str, &str)> {
     pair.split_once([':', '=']).filter(|(node, plug)| !node.is_empty() && !plug.is_empty())
 }
 
-/// Node to plug.
+/// Parses a `pcmk_host_map` into plugs by node name.
 pub(super) fn host_map(text: &str) -> BTreeMap<String, String> {
     let pairs = host_pairs(text);
     let named = pairs.iter().filter_map(|pair| host_and_plug(pair));
     named.map(|(node, plug)| (node.to_owned(), plug.to_owned())).collect()
 }
 
-/// What makes no sense: the parameter, what was expected, and what is done instead. A typing error here shows otherwise only
-/// when a node has to be fenced.
+/// Returns a warning for each invalid parameter, with the expected form and the fallback. A typo would otherwise show
+/// only when a node has to be fenced.
 pub(super) fn complaints(parameters: &Parameters) -> Vec<String> {
     let mut complaints = Vec::new();
     let mut complain = |name: &str, value: &str, expected: &str| {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What peers can do for an operation, and which of them is asked.
+//! The peers' query results for an operation, and the choice of the peer that executes it.
 
 use super::operation::{Operation, Phase};
 use fencing_topology::Topology;
@@ -9,11 +9,11 @@ use messages::fencer::{ActionLimits, PeerDevice, SupportFlags};
 #[derive(Clone, Debug)]
 pub(super) struct Usable {
     pub device: PeerDevice,
-    /// It has been asked for already, by phase.
+    /// Whether the device has been tried, by phase.
     executed: [bool; 3],
 }
 
-/// What a peer has answered.
+/// A peer's query result.
 #[derive(Clone, Debug)]
 pub(super) struct Peer {
     pub host: String,
@@ -21,14 +21,13 @@ pub(super) struct Peer {
     pub devices: Vec<Usable>,
 }
 
-/// Who is to be asked.
+/// The result of choosing a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Choice {
-    /// This one.
     Peer(String),
-    /// Nobody yet: somebody better may answer.
+    /// A better peer may still reply.
     Wait,
-    /// Nobody is left.
+    /// No capable peer remains.
     Nobody,
 }
 
@@ -76,13 +75,13 @@ impl Operation {
         }
         let devices: Vec<Usable> =
             devices.into_iter().map(|device| Usable { device, executed: [false; 3] }).collect();
-        // Whoever has more devices is asked first; of equals who has answered first.
+        // Peers are ordered by descending number of devices, then by arrival of their replies.
         let at = self.peers.iter().position(|peer| peer.devices.len() < devices.len());
         let peer = Peer { host: host.to_owned(), tried: false, devices };
         self.peers.insert(at.unwrap_or(self.peers.len()), peer);
     }
 
-    /// What a device must support to be of use now.
+    /// Whether a device is capable, allowed and untried in the current phase.
     pub fn is_of_use(&self, usable: &Usable) -> bool {
         let can = self.action() != "on" || usable.device.flags.has(SupportFlags::ON);
         can && !usable.is_executed(self.phase) && !usable.limits(self.phase).disallowed
@@ -92,13 +91,13 @@ impl Operation {
         peer.host.eq_ignore_ascii_case(&self.target)
     }
 
-    /// A peer has a device that has been seen to work.
+    /// Whether this peer is not the target, and has a usable, verified device.
     pub fn has_verified_device(&self, host: &str) -> bool {
         let of_host = self.peers.iter().filter(|peer| peer.host == host && !self.is_target(peer));
         of_host.flat_map(|peer| &peer.devices).any(|usable| usable.is_verified() && self.is_of_use(usable))
     }
 
-    /// Every device of every level is known to be usable by somebody other than the target.
+    /// Whether every device of every level is usable by a peer other than the target.
     pub fn all_level_devices_found(&self, topology: &Topology) -> bool {
         let Some(levels) = topology.levels_for(&self.target) else { return false };
         let is_found = |id: &String| {
@@ -110,9 +109,9 @@ impl Operation {
         levels.values().flatten().all(is_found)
     }
 
-    /// The best peer to ask: one that is not the target and whose device has been seen to work; then any that is not the
-    /// target; then the target itself (but nobody turns itself on again). `Choice::Wait`: better ones may answer
-    /// yet. With levels, the device is taken from further consideration.
+    /// Chooses a peer: first another node with a verified device, then any other node, then the target itself (except
+    /// for a remapped `on`). With `may_wait`, waits for more replies if there is none of the first kind. With levels,
+    /// marks the chosen device as tried.
     pub fn choose_peer(&mut self, may_wait: bool) -> Choice {
         let device = self.devices.front().cloned();
         if device.is_none() && self.has_levels() {

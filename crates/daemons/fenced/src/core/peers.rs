@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What other fencers say, and that they come and go.
+//! Messages from other fencers, and membership changes.
 
 use super::Fencer;
 use super::job::Asker;
@@ -48,7 +48,7 @@ impl Fencer {
                 self.history_from_peer(is_self, &command, target.as_deref(), known.as_ref(), now);
             }
             Request::TimeoutUpdate => self.pass_on_timeout(&command),
-            // Others ask only so that they are heard.
+            // Other requests, such as a poke, only announce their sender.
             _ => {}
         }
     }

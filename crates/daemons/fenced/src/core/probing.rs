@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether one device of this node can do something to somebody: by its configuration, or because it says so.
+//! Host checks: whether a local device can fence a target, by its configuration or its `list` or `status` action.
 
 use super::Fencer;
 use super::job::{Job, JobFor};
@@ -10,7 +10,7 @@ use messages::fencer::{ActionResult, SupportFlags};
 use model::{ExecStatus, Now};
 
 impl Fencer {
-    /// Whether a device can; if it has to be asked, it is.
+    /// Checks a device for a search, and runs its agent if needed.
     pub(super) fn consider(&mut self, number: u64, id: &str, now: Now) -> Finding {
         let (Some(search), Some(device)) = (self.searches.get(&number), self.devices.get(id)) else {
             return Finding::Cannot;
@@ -68,9 +68,9 @@ impl Fencer {
             );
         }
         let finding = if action == "list" { Finding::AwaitsList } else { Finding::AwaitsStatus };
-        // Marked before it is asked: it may answer at once.
+        // Recorded first, because the job may complete at once.
         self.found(number, id, finding);
-        // One list is enough for all who wait for it.
+        // Concurrent searches share one `list`.
         if action != "list" || !self.jobs.values().any(|job| job.device == id && job.is_search_for("list")) {
             let job = Job::new(JobFor::Search { number, timeout_s }, action.to_owned(), target, now);
             self.schedule(job, id.to_owned(), now);
@@ -79,7 +79,7 @@ impl Fencer {
         search.and_then(|search| search.devices.get(id)).copied().unwrap_or(Finding::Cannot)
     }
 
-    /// A device has been asked for its targets, or for the target's status.
+    /// Handles the result of a host check's `list` or `status`.
     pub(super) fn device_probed(
         &mut self,
         number: u64,
@@ -126,8 +126,8 @@ impl Fencer {
         }
     }
 
-    /// Believes a list. Says whether the device should be asked for its targets' status instead, from now on: if it has never
-    /// listed anything, unless lists were asked for expressly.
+    /// Caches the result of `list`, and returns whether to retry with `status`. A device falls back to that if `list`
+    /// has never succeeded and `pcmk_host_check` is unset.
     fn take_list(&mut self, id: &str, result: &ActionResult, now: Now) -> bool {
         let Some(device) = self.devices.get_mut(id) else { return false };
         if result.is_ok() {
@@ -155,7 +155,7 @@ impl Fencer {
             let text = format!("Assuming {id} cannot fence any node because list failed ({why})");
             self.log(Level::Warning, text);
         }
-        // Who does not answer in time would not answer that either.
+        // After a timeout, `status` would time out too.
         may_know_status && result.status != ExecStatus::Timeout
     }
 }

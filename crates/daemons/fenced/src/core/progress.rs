@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What follows from the answer of a fencer that was asked to do it: the next device, the next level, or the end.
+//! Advances an operation after a peer's result: to the next device, to the next level, or to its end.
 
 use super::Fencer;
 use super::operation::{Operation, Phase};
@@ -10,7 +10,7 @@ use model::{ExecStatus, Now};
 use xml::Element;
 
 impl Fencer {
-    /// A peer that was asked has answered, or the end of an operation is told to all.
+    /// Handles a peer's result for one step, or the broadcast result of an operation.
     pub(super) fn fence_answered(&mut self, from: &str, reply: &FenceReply, message: &Element, now: Now) {
         if reply.is_broadcast {
             self.outcome_told(from, reply, message, now);
@@ -25,7 +25,7 @@ impl Fencer {
             self.log(Level::Info, text);
             return;
         };
-        // Success is success, also if another one has been asked since.
+        // A late success counts even if the step has been delegated again.
         let is_late_success = reply.result.is_ok() && operation.overdue.iter().any(|peer| peer == from);
         if operation.is_ending || !(operation.asked.as_deref() == Some(from) || is_late_success) {
             let text = format!("Result of {from} for operation {} arrived too late", operation.short_id());
@@ -65,14 +65,14 @@ impl Fencer {
                 self.end(id, result, now);
             }
         } else if ok || operation.result.status == ExecStatus::Timeout {
-            // Who has used up the time leaves none for others.
+            // A timeout leaves no time for other peers.
             self.end(id, result, now);
         } else {
             self.ask_a_peer(id, now);
         }
     }
 
-    /// The device of a level has done its part. Whether another is to be asked for; if not, the operation has succeeded.
+    /// Completes a device of the level. Returns whether another remains; otherwise ends the operation with success.
     pub(super) fn device_done(&mut self, id: &str, now: Now) -> bool {
         let Some(operation) = self.operations.get_mut(id) else { return false };
         let before = operation.phase;
@@ -94,7 +94,7 @@ impl Fencer {
         more
     }
 
-    /// Goes to the next level, if there is one. What was made of a reboot in this one is no matter there.
+    /// Undoes any remapping and advances to the next level. Returns false if there is none.
     pub(super) fn advance_level(&mut self, id: &str) -> bool {
         self.undo_remapping(id);
         let Some(operation) = self.operations.get_mut(id) else { return false };
@@ -107,7 +107,7 @@ impl Fencer {
         advanced
     }
 
-    /// From here on it is the reboot again that was asked for.
+    /// Restores the requested action of a remapped reboot.
     pub(super) fn undo_remapping(&mut self, id: &str) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         if std::mem::replace(&mut operation.phase, Phase::Requested) != Phase::Requested {
@@ -117,7 +117,7 @@ impl Fencer {
         }
     }
 
-    /// A device that must not, or cannot, turn the node on again, as far as this node knows it.
+    /// Whether the current device must not or cannot turn the target back on, according to its local definition.
     pub(super) fn stays_off(&mut self, id: &str) -> bool {
         let Some(operation) = self.operations.get(id) else { return false };
         let (Some(device_id), target) = (operation.devices.front().cloned(), operation.target.clone()) else {
@@ -138,7 +138,7 @@ impl Fencer {
     }
 }
 
-/// What came of one step, for the log.
+/// Returns the log message for a step's result.
 fn step_text(operation: &Operation, reply: &FenceReply) -> (Level, String) {
     let (target, status) = (&operation.target, status_text(&reply.result));
     let reason = reply.result.reason.as_deref();

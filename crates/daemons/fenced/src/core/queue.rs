@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How devices of this node come to their work: delays, turns, agents, tries.
+//! The job queues of local devices: delays, concurrency limits, agent runs and retries.
 
 use super::job::{Job, JobFor, JobState};
 use super::timers::Timer;
@@ -9,7 +9,7 @@ use messages::fencer::{ActionResult, SupportFlags, WATCHDOG_ID, is_fencing_actio
 use model::{ExecStatus, Now};
 use std::time::Duration;
 
-/// Between two tries of one action.
+/// The delay before a failed action is retried.
 const BETWEEN_TRIES: Duration = Duration::from_secs(1);
 
 impl Fencer {
@@ -36,7 +36,7 @@ impl Fencer {
         let max_s = if own_max_s == 0 { own_base_s } else { own_max_s };
         let base_s = own_base_s.min(max_s);
         let mut delay_s = u32::try_from(requested_s).unwrap_or(0);
-        // Below zero: the devices' own delays are not wanted.
+        // A negative delay disables the device's own delays.
         if requested_s >= 0 {
             let is_first = job.target.as_deref().is_some_and(|target| here.as_str() < target);
             let own_s = base_s + spread(max_s - base_s, &job.purpose, &device_id, is_first);
@@ -74,7 +74,7 @@ impl Fencer {
         }
     }
 
-    /// Starts whatever a device may start.
+    /// Starts a device's runnable jobs, up to its action limit.
     pub(super) fn run_device(&mut self, id: &str, now: Now) {
         loop {
             let Some(device) = self.devices.get_mut(id) else { return };
@@ -148,7 +148,7 @@ impl Fencer {
 
     pub(super) fn job_exited(&mut self, number: u64, pid: Option<u32>, result: ActionResult, now: Now) {
         let Some(job) = self.jobs.get_mut(&number) else { return };
-        // Worth another try: not if it has used up its time, or too little of it is left.
+        // No retry after a timeout, or if too little time is left.
         let spent = now.instant.since(job.began);
         let tries = self.devices.get(&job.device).map_or(1, |device| device.tries(&job.action));
         let is_worth_it = !result.is_ok()
@@ -180,12 +180,12 @@ impl Fencer {
     }
 }
 
-/// A `status` that says "off" has done its work.
+/// Whether the result is a valid `status`: on (0) or off (2).
 fn is_answer(action: &str, result: &ActionResult) -> bool {
     action == "status" && result.status == ExecStatus::Done && matches!(result.exit.value(), 0 | 2)
 }
 
-/// Some number of seconds up to a limit that differs from node to node and from operation to operation.
+/// Returns a pseudo-random delay of at most `limit_s`, which varies by node and operation.
 fn spread(limit_s: u32, purpose: &JobFor, device: &str, is_first: bool) -> u32 {
     let JobFor::Request { command, .. } = purpose else { return 0 };
     let operation = command.remote_op.as_deref().unwrap_or_default();
@@ -195,8 +195,8 @@ fn spread(limit_s: u32, purpose: &JobFor, device: &str, is_first: bool) -> u32 {
     apart((hash ^ (hash >> 15)) % limit_s.saturating_add(1), limit_s, is_first)
 }
 
-/// Two nodes that want to fence each other must not shoot at the same moment, and chance alone has them do so now and then:
-/// so one of them waits for an even number of seconds, the other for an odd one. Who is which, both know by their names.
+/// Makes a delay odd or even, by the order of the node names. Two nodes that fence each other must not act at the same
+/// time, and random delays alone sometimes coincide.
 fn apart(chosen_s: u32, limit_s: u32, is_first: bool) -> u32 {
     match chosen_s {
         _ if chosen_s % 2 == u32::from(is_first) => chosen_s,

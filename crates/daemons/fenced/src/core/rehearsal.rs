@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether the fencer of a certain node can use a device: a client wants to know before it matters.
+//! Rehearsals: tests of whether a given node's fencer can use a device.
 //!
-//! That fencer is asked as if it was to fence, only for something that does not, so C's fencers answer, too.
+//! The peer receives an ordinary fencing request with a read-only action, so Pacemaker's fencers answer too.
 
 use super::Fencer;
 use super::job::Asker;
@@ -11,14 +11,14 @@ use messages::fencer::{ActionResult, Command, Fence, Request};
 use model::{ExecStatus, Now};
 use std::time::Duration;
 
-/// What only looks.
+/// The read-only actions.
 pub(super) const HARMLESS: [&str; 3] = ["status", "monitor", "list"];
-/// How long a client waits that does not say, in seconds.
+/// The timeout for requests that specify none.
 const TIMEOUT_S: u32 = 60;
-/// The answer has to travel.
+/// Added to the timeout for message delivery.
 const SLACK: Duration = Duration::from_secs(5);
 
-/// Somebody who waits.
+/// A request that awaits the peer's result.
 #[derive(Debug)]
 pub(super) struct Rehearsal {
     asker: Asker,
@@ -26,7 +26,7 @@ pub(super) struct Rehearsal {
 }
 
 impl Fencer {
-    /// A client wants the fencer of a node to try a device.
+    /// Handles a client's request to test a device on `host`.
     pub(super) fn rehearse(&mut self, asker: Asker, command: Command, host: &str, fence: Fence, now: Now) {
         let problem = if self.local.is_none() {
             Some(super::not_joined())
@@ -53,7 +53,7 @@ impl Fencer {
         self.send(Some(host), asked.to_peer_xml());
     }
 
-    /// A fencer has answered: whether it was about something that was only tried.
+    /// Forwards a result to the client. Returns false if the ID is not that of a rehearsal.
     pub(super) fn rehearsed(&mut self, id: &str, result: &ActionResult) -> bool {
         let Some(Rehearsal { asker, command }) = self.rehearsals.remove(id) else { return false };
         self.timers.clear(&Timer::Rehearsal(id.to_owned()));

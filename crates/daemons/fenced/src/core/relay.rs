@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A node that is to be fenced by its own wish has somebody else see to it: it may not live to tell.
+//! Relays a request to fence the local node to a peer, because this node may not survive to report the result.
 //!
-//! Whoever takes that on tells all fencers at once, by asking them who can do it. Who has not after a while does not work, and
-//! the next one is asked; if nobody is left, the node does it itself.
+//! The peer's query broadcast acknowledges the relay. After a timeout the next peer is tried; if none is left, this
+//! node owns the operation itself.
 
 use super::Fencer;
 use super::timers::Timer;
@@ -11,27 +11,27 @@ use messages::fencer::{Command, Fence, Request, options};
 use model::Now;
 use std::time::Duration;
 
-/// Longer than messages take.
+/// The wait for a peer's query. Well above message latency.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// A wish of this node that nobody has taken on yet.
+/// A relayed request that no peer has acknowledged yet.
 #[derive(Debug)]
 pub(super) struct Relay {
     command: Command,
     fence: Fence,
-    /// Who was asked.
+    /// The peers tried so far.
     asked: Vec<String>,
 }
 
 impl Fencer {
-    /// A client wants this node itself fenced.
+    /// Handles a client's request to fence the local node.
     pub(super) fn fence_self(&mut self, command: Command, fence: Fence, now: Now) {
         let id = self.create(&command, &fence, now);
         self.relays.insert(id.clone(), Relay { command, fence, asked: Vec::new() });
         self.pass_on(&id, now);
     }
 
-    /// Asks somebody, or the next one.
+    /// Relays the request to the next untried peer.
     pub(super) fn pass_on(&mut self, id: &str, now: Now) {
         let Some(mut relay) = self.relays.remove(id) else { return };
         if let Some(last) = relay.asked.last() {
@@ -53,7 +53,7 @@ impl Fencer {
         self.timers.set(Timer::Relay(id.to_owned()), now.instant, PATIENCE);
     }
 
-    /// Another operation is there for what this node had passed on.
+    /// Removes a relayed operation that another one replaces.
     pub(super) fn forget_relayed(&mut self, id: &str) {
         self.relays.remove(id);
         self.timers.clear(&Timer::Relay(id.to_owned()));
@@ -63,7 +63,7 @@ impl Fencer {
         }
     }
 
-    /// Another node asks this one to see to its own fencing.
+    /// Handles a peer's relayed request to fence that peer.
     pub(super) fn relayed(&mut self, from: &str, mut command: Command, mut fence: Fence, now: Now) {
         if command.options & options::TARGET_IS_NODE_ID != 0 {
             fence.target = self.name_of(&fence.target);

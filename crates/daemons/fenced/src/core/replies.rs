@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is told what became of a job: whoever asked, and those who have asked for the same.
+//! Reports a job's result to its requester, and to the requesters of identical jobs.
 
 use super::Fencer;
 use super::job::{Asker, Job, JobFor};
@@ -47,8 +47,9 @@ impl Fencer {
         self.answer(asker, command, reply.to_xml(command));
     }
 
-    /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the fencing, and
-    /// only the owner can go on (rule F1). A request does not name its level, so all levels count: at worst the DC fences again.
+    /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the
+    /// fencing, and only the owner can go on (rule F1). A request does not name its level, so all levels count: at
+    /// worst the DC fences again.
     fn needs_further_device(&self, job: &Job) -> bool {
         let target = job.target.as_deref().unwrap_or_default();
         let first = self.topology.next_level(target, 0);
@@ -78,7 +79,7 @@ impl Fencer {
         }
     }
 
-    /// Others have asked for the very same that has just been done, and still wait: it is done for them, too.
+    /// Answers other clients' identical queued jobs with this job's result.
     pub(super) fn answer_equal_jobs(
         &mut self,
         job: &Job,

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Targets that are back while their fencing still goes on, because their device says late what it has done.
+//! Targets that rejoin while their fencing is pending, because the device reports late.
 //!
-//! They were cut off before, and may have started something since. Who asks for their fencing now wants them cut off again, and is
-//! not served by the end of what others have asked for earlier.
+//! Such a node may have started resources since the device acted. A new request must fence it again, and is not merged
+//! into the earlier operation (rule F2).
 
 use super::Fencer;
 use model::Now;
 use std::collections::BTreeSet;
 
 impl Fencer {
-    /// Heeds the peers that were not there before.
+    /// Marks the jobs and operations whose targets have just joined.
     pub(super) fn targets_returned(&mut self, before: &BTreeSet<String>, now: Now) {
         let new: Vec<String> = self.peers.difference(before).cloned().collect();
         if new.is_empty() {
@@ -29,7 +29,7 @@ impl Fencer {
                 merged.append(&mut operation.duplicates);
             }
         }
-        // Whether they were asked for before or after the return is not known: this node may have heard of it late.
+        // Merged requests restart. They may date from after the rejoin, which this node may have seen late.
         for id in merged {
             if self.operations.get(&id).is_some_and(|operation| operation.is_owner) {
                 self.ask_everybody(&id, now);

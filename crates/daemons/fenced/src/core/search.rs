@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which devices of this node can do something to somebody. Some have to be asked first, so an answer may take a while.
+//! Searches for the local devices that can run an action on a target. A search is asynchronous, because it may run
+//! agents.
 
 use super::Fencer;
 use super::job::{Asker, Job};
@@ -10,15 +11,15 @@ use model::Now;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// How long a search takes at most if nobody says, in seconds.
+/// The timeout for requests that specify none.
 pub(super) const TIMEOUT_S: u32 = 60;
 
-/// What is done with the result.
+/// The use of a search's result.
 #[derive(Debug)]
 pub(super) enum Wanted {
-    /// It is told.
+    /// Reply to a query.
     Answer { asker: Asker, command: Box<Command> },
-    /// The first is used, the others if that fails.
+    /// Fence with the first device, and fall back to the others.
     Fence(Box<Job>),
 }
 
@@ -29,33 +30,33 @@ pub(super) struct Search {
     pub action: String,
     pub allow_self: bool,
     pub timeout_s: u32,
-    /// The devices, and what is known of them: whether they can, or that they have not been heard yet.
+    /// The state of each device's host check.
     pub devices: BTreeMap<String, Finding>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
-    /// Its agent has not described itself yet.
+    /// Waiting for the agent's metadata.
     AgentUnknown,
-    /// It is asked for its targets.
+    /// Waiting for `list`.
     AwaitsList,
-    /// It is asked for the target's status.
+    /// Waiting for `status`.
     AwaitsStatus,
-    /// It has not answered others just now, and is asked only if no other device can.
+    /// The device timed out recently, and is checked only if no other is capable.
     Spared,
     Can,
     Cannot,
 }
 
 impl Finding {
-    /// It may still turn out otherwise.
+    /// Whether the check is pending.
     fn is_open(self) -> bool {
         matches!(self, Finding::AgentUnknown | Finding::AwaitsList | Finding::AwaitsStatus)
     }
 }
 
 impl Fencer {
-    /// A client or a peer wants to know.
+    /// Handles a device query from a client or a peer.
     pub(super) fn query(
         &mut self,
         asker: Asker,
@@ -89,7 +90,7 @@ impl Fencer {
         self.continue_search(number, now);
     }
 
-    /// One device that hangs must not keep the others from being used.
+    /// Treats pending devices as incapable, so that a hung device does not block the others.
     pub(super) fn search_timed_out(&mut self, number: u64, now: Now) {
         let Some(search) = self.searches.get_mut(&number) else { return };
         let is_open = |(_, finding): &(&String, &mut Finding)| finding.is_open();

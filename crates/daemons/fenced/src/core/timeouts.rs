@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How long an operation may take, and each step of it.
+//! The timeouts of a fencing operation and of its steps.
 
 use super::operation::Operation;
 use super::peer::Peer;
 use fencing_topology::Topology;
 
-/// Everything takes a bit longer than the agent: the answers have to travel.
+/// The factor on agent timeouts that allows for message delivery.
 const MARGIN: f64 = 1.2;
 
-/// A span with the margin, in whole seconds.
+/// Applies the margin to a timeout.
 pub(super) fn with_margin(seconds: u32) -> u32 {
-    // Saturates, and cuts off.
+    // The cast saturates and truncates.
     (f64::from(seconds) * MARGIN) as u32
 }
 
-/// Users may write what they like.
+/// Sums with saturation, because configured timeouts are unbounded.
 fn sum(seconds: impl Iterator<Item = u32>) -> u32 {
     seconds.fold(0, u32::saturating_add)
 }
 
 impl Operation {
-    /// How long a peer's device may take.
+    /// Returns the timeout of one device on a peer.
     pub fn device_timeout_s(&self, host: Option<&str>, device: Option<&str>, with_delay: bool) -> u32 {
         let peer = self.peers.iter().find(|peer| Some(peer.host.as_str()) == host);
         let usable = peer.and_then(|peer| peer.devices.iter().find(|u| Some(u.device.id.as_str()) == device));
@@ -30,7 +30,7 @@ impl Operation {
         limits.timeout_s.unwrap_or(self.base_timeout_s).saturating_add(delay_s)
     }
 
-    /// How long a peer may take that tries all its devices.
+    /// Returns the timeout of a peer that tries all its remaining devices.
     pub fn peer_timeout_s(&self, host: &str) -> u32 {
         let peer = self.peers.iter().find(|peer| peer.host == host);
         let devices = peer
@@ -41,7 +41,7 @@ impl Operation {
         if sum == 0 { self.base_timeout_s } else { sum }
     }
 
-    /// How long all of it may take, without margin.
+    /// Returns the operation's total timeout, without margin.
     pub fn whole_timeout_s(&self, host: Option<&str>, topology: &Topology) -> u32 {
         let levels = topology.levels_for(&self.target).filter(|_| self.has_levels());
         let sum = match (levels, host) {
@@ -53,7 +53,7 @@ impl Operation {
                     let peer = self.peers.iter().find(has_it)?;
                     Some(self.device_timeout_s(Some(&peer.host), Some(id), true))
                 };
-                // Who is unfenced needs all devices that do so by themselves, be they in a level or not.
+                // Unfencing needs all automatic devices, including those in no level.
                 let in_levels = || levels.values().flatten();
                 let others = self
                     .automatic

@@ -1,32 +1,31 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! All moments this core waits for, in one table.
+//! The fencer's timers and their table of deadlines.
 
 use model::Instant;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What is waited for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Timer {
-    /// The CIB has changed; it is read when it has been quiet for a moment.
+    /// The delay before the configuration is read, after a change or a failed read.
     ReadCib,
-    /// The CIB has not changed, but rules in it may say something else at this time.
+    /// Date rules in the configuration need another evaluation.
     Recheck,
-    /// An agent could not describe itself; ask it again.
+    /// The backoff after a failed metadata request.
     Describe(String),
     /// A job's delay, before its first or next try.
     Job(u64),
-    /// A search has to tell what it knows by now.
+    /// A device search has timed out.
     Search(u64),
     /// Not all peers have answered an operation's query.
     Query(String),
     /// The peer that was asked has not answered.
     OnePeer(String),
-    /// Nobody has taken on this node's own fencing.
+    /// No peer has acknowledged a relayed request to fence this node.
     Relay(String),
     /// The fencer that was to try a device has not answered.
     Rehearsal(String),
-    /// The target must have ended by itself.
+    /// The target's watchdog must have fired.
     SelfFencing(String),
     /// The operation has taken too long.
     Total(String),
@@ -64,7 +63,7 @@ impl Timers {
         self.0.values().min().copied()
     }
 
-    /// Takes out the one that is due first.
+    /// Removes and returns the earliest expired timer.
     pub fn pop_due(&mut self, now: Instant) -> Option<Timer> {
         let due = self.0.iter().filter(|(_, at)| **at <= now).min_by_key(|(_, at)| **at)?;
         let timer = due.0.clone();

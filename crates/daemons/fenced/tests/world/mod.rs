@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencers of several nodes in one process and in virtual time: messages in one order for all, agents and the CIB played
-//! by the test.
+//! The test harness: several fencers in virtual time, with totally ordered messages, mock agents and a mock CIB
+//! manager.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, dead_code)] // helpers of several test programs
 
 use fenced::core::{Capabilities, Config, Effect, Event, Fencer, Run};
@@ -15,18 +15,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
-/// What the agents do: by node and run, how long it takes and how it ends.
+/// The mock agents: maps a node and a run to a duration and a result.
 pub type AgentsPlay = Box<dyn FnMut(&str, &Run) -> (u64, ActionResult)>;
 
 pub struct Node {
     pub core: Fencer,
     pub up: bool,
-    /// Answers and news to clients, as they came.
+    /// Replies and notifications to clients, in order.
     pub told: Vec<(ClientId, News)>,
     responses: BTreeMap<i32, Element>,
 }
 
-/// What survives the restart of a node's fencer.
+/// The state that survives a restart of a node's fencer.
 #[derive(Default)]
 pub struct Machine {
     /// The state of its SBD, if that runs. `SBD_WATCHDOG_TIMEOUT` is five seconds.
@@ -34,9 +34,9 @@ pub struct Machine {
     saved_watchdogs: Vec<Announcement>,
     /// The configuration and epoch at which its CIB manager is stuck.
     pub stale_cib: Option<(Element, u32)>,
-    /// It runs a release that ignores watchdog announcements and sends none.
+    /// Whether the node runs a release that ignores watchdog announcements and sends none.
     pub is_legacy: bool,
-    /// Its network is cut.
+    /// Whether the node's network is cut.
     is_cut: bool,
 }
 
@@ -50,13 +50,13 @@ pub struct World {
     /// Users whose ACLs allow changes of the status.
     pub writers: Vec<&'static str>,
     pub agents: AgentsPlay,
-    /// Nodes and what their agents were told to do, in order.
+    /// Time, node and invocation of each agent run, in order.
     pub runs: Vec<(u64, String, Run)>,
     pub capabilities: Result<Capabilities, String>,
-    /// How long an agent needs to describe itself.
+    /// The duration of a metadata request.
     pub describe_ms: u64,
     pub log: Vec<String>,
-    /// Fencers that have ended, and how.
+    /// Fencers that have exited, with their codes.
     pub ends: Vec<(String, ExitCode)>,
     later: Vec<(Instant, u64, String, Input<Event>)>,
     sequence: u64,
@@ -223,14 +223,14 @@ impl World {
         self.pass(0);
     }
 
-    /// A node dies; the others are told.
+    /// Kills a node, and updates the others' membership.
     pub fn kill(&mut self, name: &str) {
         self.nodes.get_mut(name).unwrap().up = false;
         self.later.retain(|(_, _, node, _)| node != name);
         self.members_changed();
     }
 
-    /// A node comes (back), knowing nothing.
+    /// Joins a node with a new fencer process.
     pub fn join(&mut self, name: &str) {
         let core = self.new_fencer(name);
         let fresh = Node { core, up: true, told: Vec::new(), responses: BTreeMap::new() };
@@ -268,7 +268,7 @@ impl World {
                 self.nodes.get_mut(name).unwrap().told.push((client, news));
             }
             Output::Send { to, message, .. } => {
-                // Through the wire, so that nothing is relied on but what is written.
+                // Serialized, as on the wire.
                 let message = xml::parse(&message.to_string()).unwrap();
                 for other in self.names() {
                     let is_legacy = self.machine(name).is_legacy || self.machine(&other).is_legacy;
@@ -333,7 +333,7 @@ impl World {
         self.soon(0, name, Input::ServiceResponse { service: Service::Based, call, message: answer });
     }
 
-    /// The configuration changes, and everybody is told.
+    /// Changes the configuration, and notifies all fencers.
     pub fn change_cib(&mut self, cib: Element) {
         self.begin_cib_change(cib);
         self.pass(1_000);
@@ -419,7 +419,7 @@ impl World {
         client
     }
 
-    /// Says something; the response, if it is there at once.
+    /// Sends a request. Returns the response if it is immediate.
     pub fn call(&mut self, name: &str, client: ClientId, command: Command) -> Option<Element> {
         self.request += 1;
         let (request, wants_response) = (self.request, command.is_sync());
@@ -428,7 +428,7 @@ impl World {
         self.nodes.get_mut(name).unwrap().responses.remove(&request)
     }
 
-    /// What was answered to a request on n1.
+    /// Returns the response to a request on n1.
     pub fn response(&mut self, request: i32) -> Option<Element> {
         self.nodes.get_mut("n1").unwrap().responses.remove(&request)
     }
@@ -446,7 +446,7 @@ impl World {
         Reply::from_xml(&answer).unwrap()
     }
 
-    /// Asks for a fencing without waiting; the number of the call.
+    /// Requests fencing asynchronously, and returns the call ID.
     pub fn fence(&mut self, name: &str, client: ClientId, target: &str, action: &str) -> i32 {
         let call_id = self.request + 1;
         let fence = Fence { target: target.into(), action: action.into(), ..Fence::default() };
@@ -454,7 +454,7 @@ impl World {
         call_id
     }
 
-    /// The answer to a call that was not waited for.
+    /// Returns the result of an asynchronous call.
     pub fn answer(&self, name: &str, client: ClientId, call_id: i32) -> Option<ActionResult> {
         let told = self.nodes[name].told.iter();
         told.filter(|(to, _)| *to == client).find_map(|(_, news)| match news {
@@ -463,7 +463,7 @@ impl World {
         })
     }
 
-    /// What a client was told of outcomes.
+    /// Returns the fencing notifications that a client has received.
     pub fn notices(&self, name: &str, client: ClientId) -> Vec<FenceNotice> {
         let told = self.nodes[name].told.iter();
         let notices = told.filter(|(to, _)| *to == client).filter_map(|(_, news)| match news {
@@ -478,7 +478,7 @@ impl World {
         history_from_xml(&reply.data.unwrap()).0
     }
 
-    /// Who did what to whom with which agent, in order: `n1 off n3 fence_a`.
+    /// Returns node, action, target and agent of each run, in order: `n1 off n3 fence_a`.
     pub fn deeds(&self) -> Vec<String> {
         let text = |(_, node, run): &(u64, String, Run)| {
             format!("{node} {} {} {}", run.action, run.target.as_deref().unwrap_or("-"), run.agent)
