@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The attribute manager: keeps node attributes that live as long as their node is up (fail counts, what agents report
-//! about the node's surroundings), the same on all nodes, and has one node write them to the CIB.
+//! The attribute manager: replicates transient node attributes, such as fail counts and values that agents report, and
+//! elects one node to write them to the CIB.
 //!
-//! Everything it decides is in [`core`]; the rest runs that.
+//! [`core`] is the state machine; the other modules do its I/O.
 
 pub mod core;
 mod journal_file;

@@ -8,7 +8,7 @@ use model::ExitCode;
 use runtime::{Daemon, Environment, command_line, flag};
 use std::ffi::OsString;
 
-/// The program; `args[0]` is the name it was called by.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-attrd");
     let own = [flag('s', "stand-alone", "Never write attributes to the CIB")];

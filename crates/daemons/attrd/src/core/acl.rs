@@ -38,8 +38,8 @@ impl AclChecks {
 }
 
 impl Attrd {
-    /// Returns the user whose ACLs apply to a client's message; `None` if it is unrestricted. A privileged client may act
-    /// for another user, as the controller does for clients on remote nodes.
+    /// Returns the user whose ACLs apply to a client's message; `None` if it is unrestricted. A privileged client may
+    /// act for another user, as the controller does for clients on remote nodes.
     pub(super) fn restricted_user(&self, client: ClientId, message: &Element) -> Option<String> {
         match self.clients.get(&client) {
             _ if self.config.stand_alone => None,

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is told of changed attributes: alert agents, which the executor runs.
+//! Attribute alerts, configured in the CIB's `<alerts>`, built by the `alerts` crate and run by the executor.
 //!
-//! Given: the CIB's `<alerts>`. Leaves to others: what they mean and what agents are told (`alerts`). As in Pacemaker the writer
-//! tells, and of all values of an attribute that it writes.
+//! As in Pacemaker, the writer sends them, for all values of each attribute that it writes.
 
 use super::Attrd;
 use super::cib::Purpose;
@@ -13,7 +12,7 @@ use messages::execd;
 use model::{LegacyRc, Now};
 use xml::Element;
 
-/// What is known of alerts, and of the executor that sends them.
+/// The alert configuration, and the connection to the executor.
 #[derive(Debug, Default)]
 pub(super) struct AlertLink {
     pub local_time: LocalTime,
@@ -23,7 +22,7 @@ pub(super) struct AlertLink {
 }
 
 impl Attrd {
-    /// The same, in a place whose clocks are set so: alerts have the time as people there read it.
+    /// Sets the time zone for alert timestamps.
     #[must_use]
     pub fn with_local_time(mut self, local_time: LocalTime) -> Attrd {
         self.alerts.local_time = local_time;
@@ -50,7 +49,7 @@ impl Attrd {
         self.outputs.push_back(Output::Call { service: Service::Execd, call, respond: true, message });
     }
 
-    /// The executor has answered: only that it refuses says anything.
+    /// Logs an executor reply if it is an error.
     pub(super) fn executor_answered(&mut self, message: &Element) {
         if let Ok(reply) = execd::Reply::from_xml(message)
             && reply.rc < 0
@@ -60,7 +59,7 @@ impl Attrd {
         }
     }
 
-    /// Asks for what is configured.
+    /// Queries the alert configuration.
     pub(super) fn read_alerts(&mut self, now: Now) {
         let call = self.cib.next_call();
         let query = Command::new("cib_query", call, option::XPATH).section("/cib/configuration/alerts");
@@ -74,7 +73,7 @@ impl Attrd {
         }
     }
 
-    /// An attribute has been written.
+    /// Sends the alerts for an attribute that has been written.
     pub(super) fn tell_of_written(&mut self, now: Now, name: &str) {
         if self.alerts.configured.is_empty() || !self.alerts.executor_is_up {
             return;
@@ -82,7 +81,7 @@ impl Attrd {
         let Some(attribute) = self.attributes.get(name) else { return };
         let mut alerts = Vec::new();
         for value in attribute.values.values() {
-            // What has no id was not written.
+            // A value without a node ID was not written.
             let Some(id) = self.ids.of_value(value) else { continue };
             let id = id.parse().ok().filter(|_| !value.is_remote).unwrap_or(0);
             let what = What::Attribute { id, name, value: value.current.as_deref() };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The connection to the CIB manager: what is asked, and which answers are awaited.
+//! The connection to the CIB manager, and its pending calls.
 
 use super::Attrd;
 use super::write::Scope;
@@ -10,19 +10,19 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use xml::Element;
 
-/// How long the CIB manager may take to answer. It may have to wait for the election of a DC.
+/// Timeout of a CIB call, which may have to wait for a DC election.
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// What a call is for.
+/// The purpose of a CIB call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// Writes this attribute; the last of its calls.
+    /// The last call of a write of this attribute.
     Write(String),
-    /// Belongs to the writing of this attribute.
+    /// An earlier call of a write of this attribute.
     PartOfWrite(String),
     /// Erases this node's attributes.
     Erase(String),
-    /// Reads who wants to hear of attributes.
+    /// Reads the alert configuration.
     Alerts,
     /// Asks whether a user may make a change.
     AclCheck,
@@ -34,7 +34,7 @@ struct Call {
     deadline: Instant,
 }
 
-/// What is known of the connection.
+/// The state of the CIB connection.
 #[derive(Debug, Default)]
 pub(super) struct CibLink {
     is_up: bool,
@@ -54,7 +54,7 @@ impl CibLink {
         self.last_call
     }
 
-    /// What a call was for, when its answer has come. Nobody waits for it any more then.
+    /// Removes a pending call, and returns its purpose.
     pub fn take(&mut self, call: i32) -> Option<Purpose> {
         self.calls.remove(&call).map(|call| call.purpose)
     }
@@ -86,7 +86,7 @@ impl CibLink {
     }
 }
 
-/// A text as a string of an XPath; `None` if that cannot be written (it has quotes of both kinds).
+/// Quotes text as an XPath literal; `None` if it has quotes of both kinds.
 pub(super) fn xpath_string(text: &str) -> Option<String> {
     match (text.contains('\''), text.contains('"')) {
         (false, _) => Some(format!("'{text}'")),
@@ -96,7 +96,7 @@ pub(super) fn xpath_string(text: &str) -> Option<String> {
 }
 
 impl Attrd {
-    /// Sends a command; its answer will be known by the number.
+    /// Sends a command, and records it as pending under its call ID.
     pub(super) fn cib_call(&mut self, now: Now, call: i32, purpose: Purpose, message: Element) {
         self.cib.calls.insert(call, Call { purpose, deadline: now.instant + CALL_TIMEOUT });
         self.outputs.push_back(Output::Call { service: Service::Based, call, respond: false, message });
@@ -135,12 +135,12 @@ impl Attrd {
             }
         }
         if self.is_writer() {
-            // What was under way may or may not have arrived.
+            // Writes that were in flight may have been lost.
             self.write_all(now, Scope::All, false);
         }
     }
 
-    /// The CIB manager is gone; it comes back. What was under way is done again then.
+    /// Handles the loss of the CIB connection. Pending work is repeated after the reconnect.
     pub(super) fn cib_lost(&mut self, now: Now) {
         if !std::mem::replace(&mut self.cib.is_up, false) {
             return;
@@ -152,7 +152,7 @@ impl Attrd {
         for (_, call) in std::mem::take(&mut self.cib.calls) {
             match call.purpose {
                 Purpose::Erase(node) => self.cib.unsent_erasures.push(node),
-                // They are read again when it is back.
+                // Alerts are read again after the reconnect.
                 Purpose::Alerts => {}
                 Purpose::AclCheck => self.acl.cib_lost(),
                 Purpose::Write(name) | Purpose::PartOfWrite(name) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clients ask: made complete here, told to all attribute managers, and done when it comes back.
+//! Client requests. An update is expanded here, broadcast to all attribute managers, and applied on delivery.
 
 use super::session::SESSION_ATTRIBUTE;
 use super::table::{incremented, is_increment, key};
@@ -15,7 +15,7 @@ use rules::Pattern;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Why an update cannot be done; the client is told the exit code, the log the text.
+/// An invalid update. The client receives the exit code, and the text is logged.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum UpdateError {
     #[error("update request names neither an attribute nor a pattern")]
@@ -31,7 +31,7 @@ impl UpdateError {
         match self {
             UpdateError::NoName => ExitCode::DATAERR,
             UpdateError::BadPattern(_) => ExitCode::INVALID_PARAM,
-            // As Pacemaker has it: scripts set the delay of what may not be there yet.
+            // As in Pacemaker: scripts set the delay of attributes that may not exist yet.
             UpdateError::NoSuchAttribute(_) => ExitCode::INDETERMINATE,
         }
     }
@@ -113,7 +113,7 @@ impl Attrd {
         }
     }
 
-    /// Says that a client's request has been taken, or why not, if the client waits for that.
+    /// Acknowledges a request with this status, if the client waits for a response.
     pub(super) fn acknowledge(&mut self, answer: Option<Answer>, status: ExitCode) {
         if let Some(answer) = answer {
             self.respond(answer, status);
@@ -126,7 +126,7 @@ impl Attrd {
         self.outputs.push_back(Output::Respond { client, request, message });
     }
 
-    /// Tells a client that the sync point it waited for has been reached.
+    /// Notifies a client that its sync point has been reached.
     pub(super) fn reached(&mut self, answer: Option<Answer>, point: SyncPoint) {
         let Some(answer) = answer else { return };
         let name = self.client_name(answer.client, None);
@@ -166,7 +166,7 @@ impl Attrd {
             }
         }
         if complete.is_empty() {
-            // A pattern that matches nothing is done.
+            // A pattern without matches is no error.
             self.acknowledge(answer, ExitCode::INDETERMINATE);
             return;
         }
@@ -174,7 +174,7 @@ impl Attrd {
         let can_take_several =
             self.peers.values().all(|peer| peer.protocol.map_or(by_level, |v| v >= PROTOCOL_MULTIPLE));
         if complete.len() > 1 && !can_take_several {
-            // Peers of old take one at a time and know of no sync points over several.
+            // Older peers accept one update per message, and no sync point that spans several.
             self.acknowledge(answer, ExitCode::INDETERMINATE);
             for update in complete {
                 let update = Update { sync_point: None, ..update };
@@ -185,8 +185,7 @@ impl Attrd {
         self.broadcast(now, answer, src, Body::Update(complete));
     }
 
-    /// Adds to `complete` what an update of a client means: every attribute that a pattern matches, with a host, and
-    /// with a plain value.
+    /// Expands a client's update into `complete`: one for each matching attribute, with a host and a literal value.
     pub(super) fn complete(&self, update: Update, complete: &mut Vec<Update>) -> Result<(), UpdateError> {
         let names = match (&update.name, &update.pattern) {
             (Some(name), _) => vec![name.clone()],
@@ -215,7 +214,7 @@ impl Attrd {
         Ok(())
     }
 
-    /// Tells all, and answers the client: now, or when what it waits for has come.
+    /// Broadcasts a request, and answers the client at once or at its sync point.
     fn broadcast(&mut self, now: Now, answer: Option<Answer>, src: Option<String>, body: Body) {
         let point = body.sync_point();
         let call_id = match (answer, point) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node without a CIB manager is ineligible as the writer (rule E4).
 //!
-//! Pacemaker's attribute manager exits with its CIB manager. This one keeps its values and waits for the respawn. But if it
-//! stayed the writer for good, no node's failures would be counted, and no node could request shutdown.
+//! Pacemaker's attribute manager exits with its CIB manager. This one keeps its values and waits for the respawn. But
+//! if it stayed the writer for good, no node's failures would be counted, and no node could request shutdown.
 
 use super::Attrd;
 use election::ElectionState;

@@ -11,17 +11,17 @@ use xml::sanitized_id;
 pub(super) struct NodeIds(BTreeMap<String, String>);
 
 impl NodeIds {
-    /// What is known of a node.
+    /// Returns a node's ID, if known.
     pub fn of(&self, node: &str) -> Option<&String> {
         self.0.get(&key(node))
     }
 
-    /// The id of the node that has a value, if it is known: that of a remote node is its name.
+    /// Returns the ID of a value's node, if known. A remote node's ID is its name.
     pub fn of_value(&self, value: &Value) -> Option<String> {
         if value.is_remote { Some(value.node.clone()) } else { self.of(&value.node).cloned() }
     }
 
-    /// Remembers; true if that is news.
+    /// Records a node's ID, and returns whether it is new or changed.
     pub fn learn(&mut self, node: &str, id: &str) -> bool {
         self.0.insert(key(node), id.to_owned()).as_deref() != Some(id)
     }

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The decisions of the attribute manager.
+//! The attribute manager's state machine.
 //!
-//! Decides: what becomes of an update, who writes attributes to the CIB and when, what new and lost nodes mean, when a
-//! waiting client is answered. Given: what clients, peers and the CIB manager say, who is there, moments. Leaves to
-//! others: everything that does something (the shell).
-//!
-//! Every change goes through the cluster first: a client's update is told to all attribute managers (its own included)
-//! and done by each when it arrives, in the same order on all. One of them, the elected writer, keeps the CIB in step.
-//! So every node knows every value, and a writer that is lost loses nothing. Nor does a manager that is
-//! respawned (`session`, `journal`).
+//! A client's update is broadcast to all attribute managers, including its own, and each applies it on delivery, in the
+//! same order. The elected writer writes the values to the CIB. Every node knows every value, so none is lost with the
+//! writer, or when a manager is respawned (`session`, `journal`).
 
 mod acl;
 mod alerts;
@@ -44,19 +39,19 @@ use table::Attribute;
 use waiting::Waiting;
 use xml::Element;
 
-/// Clients that speak before the cluster has been joined wait; no more of their requests than this.
+/// Limit on the client requests that wait for the cluster connection.
 const HELD_MAX: usize = 1000;
 
-/// How long a candidate for writer waits for no-votes. An unresponsive member never answers, and without a writer no failure
-/// is counted. Two writers do no harm: they write the same values.
+/// The time that a candidate for writer waits for no-votes. An unresponsive member never answers, and without a writer
+/// no failure is counted. Two writers do no harm: they write the same values.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What an attribute manager needs to know before it starts.
+/// The start-up parameters.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
     /// The compatibility level, which follows the CIB.
     pub compat: NodeCompat,
-    /// Without a CIB: nothing is ever written.
+    /// Whether to run without a CIB, writing nothing.
     pub stand_alone: bool,
 }
 
@@ -75,15 +70,15 @@ pub enum Effect {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {}
 
-/// An attribute manager elsewhere (or this one), as long as it is there.
+/// An active attribute manager, possibly this one.
 #[derive(Clone, Debug)]
 struct Peer {
     node: ClusterNode,
-    /// Its protocol version, once it has said so.
+    /// The protocol version; `None` until announced.
     protocol: Option<u32>,
 }
 
-/// A client's request that came too early.
+/// A client request that waits for start-up.
 #[derive(Debug)]
 struct Held {
     client: ClientId,
@@ -97,20 +92,20 @@ struct Held {
 pub struct Attrd {
     config: Config,
     local: Option<ClusterNode>,
-    /// Everything is there that clients and the CIB need: the protocol version has been announced.
+    /// Whether start-up is complete and the protocol version has been announced.
     is_started: bool,
     is_shutting_down: bool,
     attributes: BTreeMap<String, Attribute>,
     ids: NodeIds,
     peers: BTreeMap<String, Peer>,
-    /// The machines in the cluster, by [`table::key`], whether or not an attribute manager runs there.
+    /// The cluster members, by [`table::key`], with or without an attribute manager.
     machines: BTreeMap<String, Arc<str>>,
     election: Option<Election>,
-    /// Who writes to the CIB, as far as this node knows.
+    /// The node that writes to the CIB; `None` if unknown.
     writer: Option<String>,
     /// The deadline for an announcement, while `writer` is only the last node that this one conceded to.
     presumed_until: Option<Instant>,
-    /// Nodes whose attributes were dropped here and must be erased from the CIB by whoever becomes the writer.
+    /// Nodes whose attributes were dropped here, and which the next writer must erase from the CIB.
     removed: BTreeMap<String, String>,
     sessions: session::Sessions,
     journal: journal::Journal,
@@ -125,7 +120,7 @@ pub struct Attrd {
 }
 
 impl Attrd {
-    /// An attribute manager that knows nothing yet.
+    /// Creates an attribute manager without attributes.
     pub fn new(config: Config) -> Attrd {
         Attrd {
             config,
@@ -164,7 +159,7 @@ impl Attrd {
         self.attributes.get(attribute)?.value(node)
     }
 
-    /// Who writes to the CIB, as far as this node knows.
+    /// The node that writes to the CIB; `None` if unknown.
     pub fn writer(&self) -> Option<&str> {
         self.writer.as_deref()
     }
@@ -185,8 +180,8 @@ impl Attrd {
         self.start_if_ready(now);
     }
 
-    /// Starts in earnest once both cluster and CIB are there. In a new session no value of this node may be
-    /// left in the CIB from an earlier one: usually others have erased them, but not if they did not notice the end.
+    /// Completes start-up once the cluster layer and the CIB are connected. A new session must leave no earlier value
+    /// of this node in the CIB: peers usually erase those, but may have missed the end of the session.
     fn start_if_ready(&mut self, now: Now) {
         let Some(local) = self.local.clone() else { return };
         if self.is_started || self.is_shutting_down || !(self.config.stand_alone || self.cib.is_up()) {
@@ -241,7 +236,7 @@ impl Attrd {
         }
     }
 
-    /// Tells peers, with what every message to peers carries: our version and what we know of the writer.
+    /// Sends a message to one peer or all, adding the protocol version and the writer state.
     fn send(&mut self, to: Option<&str>, mut message: Message, origin: &'static str) {
         message.version = Some(messages::attrd::PROTOCOL);
         message.writer = Some(self.writer_state());
@@ -291,7 +286,7 @@ impl Core for Attrd {
             Input::ClusterLost => self.cluster_lost(),
             Input::Shutdown => self.shutdown(),
             Input::Tick => self.tick(now),
-            // Effects have no outcomes; and no client of any other daemon.
+            // Effects have no results, and no other daemon is connected.
             Input::Done { .. }
             | Input::ServiceUp { .. }
             | Input::ServiceDown { .. }

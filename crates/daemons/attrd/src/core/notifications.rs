@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the CIB manager says: answers to calls, and changes of the CIB that did not come from here.
+//! Replies from the CIB manager, and notifications of other clients' changes.
 
 use super::Attrd;
 use super::write::Scope;
@@ -13,7 +13,7 @@ impl Attrd {
         if message.attr("t") == Some("cib_notify") {
             return self.cib_notification(now, message);
         }
-        // Answers to introductions are no replies to commands.
+        // Responses to registration are not command replies.
         let Ok(reply) = Reply::from_xml(message) else { return };
         if let Some(purpose) = self.cib.take(reply.call_id) {
             self.cib_result(now, reply.call_id, purpose, reply.rc, reply.data.as_ref());
@@ -21,7 +21,7 @@ impl Attrd {
         }
     }
 
-    /// When somebody else has changed nodes or status, the attributes in the CIB may not be what they should be.
+    /// Handles a CIB change. Another client's change to the nodes or the status may require rewriting the attributes.
     fn cib_notification(&mut self, now: Now, message: &Element) {
         let notification = match Notification::from_xml(message) {
             Ok(notification) => notification,
@@ -56,21 +56,21 @@ impl Attrd {
     }
 
     fn is_trusted(&self, notification: &Notification) -> bool {
-        // The CIB that all are given in a join may be from a node that has missed some writes.
+        // The CIB synced in a join may come from a node that has missed some writes.
         if &*notification.op == "cib_replace" && changes_attributes(&notification.patch) {
             return false;
         }
         match &notification.client_name {
             Some(client) => SAFE_CLIENTS.contains(&client.as_str()),
             None if self.config.compat.level().names_client_in_notifications() => false,
-            // Older CIB managers do not say who it was: what replaces whole parts is suspicious then.
+            // Older CIB managers do not name the client, so any replacement or erasure is suspect.
             None => !matches!(&*notification.op, "cib_replace" | "cib_erase"),
         }
     }
 }
 
-/// Returns the IDs of the nodes whose transient attributes a patchset erases. A starting manager erases its node's, and that
-/// request can reach the CIB after the writer has written the node's first new values.
+/// Returns the IDs of the nodes whose transient attributes a patchset erases. A starting manager erases its node's, and
+/// that request can reach the CIB after the writer has written the node's first new values.
 fn erased_nodes(patchset: &Element) -> impl Iterator<Item = &str> {
     let deletions =
         patchset.elements_named("change").filter(|change| change.attr("operation") == Some("delete"));
@@ -80,7 +80,7 @@ fn erased_nodes(patchset: &Element) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Whether a patchset changes transient attributes, or takes away what may have had some.
+/// Whether a patchset changes transient attributes, or deletes an element that may contain some.
 fn changes_attributes(patchset: &Element) -> bool {
     patchset.elements_named("change").any(|change| {
         let Some(below) = change.attr("path").and_then(|path| path.strip_prefix("/cib/status")) else {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What peers say, and what new and lost peers mean.
+//! Messages from peers, and membership changes.
 
 use super::session::SESSION_ATTRIBUTE;
 use super::table::{Attribute, Value, key, readable};
@@ -83,7 +83,7 @@ impl Attrd {
         self.answer_sync_points(peer, &message);
     }
 
-    /// What travelled has been done here: tells the peer that asked for it, and the own client that waits for it.
+    /// Confirms an applied message to the peer that requested that, and answers a waiting local client.
     fn answer_sync_points(&mut self, peer: &str, message: &Message) {
         if message.confirm {
             let confirmation = Message { call_id: message.call_id, ..self.body(Body::Confirm) };
@@ -98,14 +98,14 @@ impl Attrd {
     pub(super) fn peer_updates(&mut self, now: Now, peer: &str, updates: &[Update], filter: bool) {
         for update in &self.check_sessions(now, peer, updates) {
             if let Some(host) = update.host.as_ref().filter(|_| update.is_remote) {
-                // Not everybody who sets a remote node's attributes knows that it is one, and its id is its name.
+                // Not every client marks a remote node as such. A remote node's ID is its name.
                 self.ids.learn(host, host);
             }
             self.peer_update(now, peer, update, filter);
         }
     }
 
-    /// Does one update. `filter`: a peer's view of this node's own values does not count.
+    /// Applies one update. With `filter`, this node's own values take priority over the peer's.
     fn peer_update(&mut self, now: Now, peer: &str, update: &Update, filter: bool) {
         let Some(name) = &update.name else {
             self.log(Level::Warning, "Could not update attribute: peer did not specify name".into());
@@ -132,7 +132,7 @@ impl Attrd {
         match &update.host {
             Some(host) => self.update_value(now, peer, name, host, update, filter),
             None => {
-                // For all nodes that have a value; an id would be that of one.
+                // The update applies to all nodes with a value, so a node ID in it is ignored.
                 let values = self.attributes.get(name).map(|attribute| &attribute.values);
                 let hosts: Vec<String> =
                     values.into_iter().flatten().map(|(_, value)| value.node.clone()).collect();
@@ -150,8 +150,8 @@ impl Attrd {
         }
     }
 
-    /// Sets the write delay. A changed one means writing at once: else changes of the delay could put off the writing
-    /// for ever. False if there is none to set.
+    /// Sets the dampening; returns false if it is missing or invalid. A change causes an immediate write, because
+    /// repeated changes could otherwise postpone the write indefinitely.
     fn update_delay(&mut self, now: Now, name: &str, dampening: Option<&str>) -> bool {
         let Some(text) = dampening else {
             let text = format!("Could not update {name}: peer did not specify value for delay");
@@ -193,7 +193,7 @@ impl Attrd {
         }
         value.is_remote |= update.is_remote;
         value.is_from_peer = true;
-        // Peers of all versions compare without regard to case; they and we must agree on what is a change.
+        // All peers must agree on what is a change, and every release compares case-insensitively.
         let is_same = match (&value.current, &update.value) {
             (Some(old), Some(new)) => old.eq_ignore_ascii_case(new),
             (old, new) => old.is_none() && new.is_none(),
@@ -241,7 +241,7 @@ impl Attrd {
         }
     }
 
-    /// Remembers a node's id. What could not be written for want of it can be now.
+    /// Records a node's ID, and writes the values that were waiting for it.
     fn learn_id(&mut self, now: Now, node: &str, id: &str) {
         if self.ids.learn(node, id) && self.is_writer() {
             self.write_all(now, Scope::Changed, false);
@@ -269,7 +269,7 @@ impl Attrd {
         if erases {
             self.erase(now, node);
         } else {
-            // The writer erases them. Should it be lost before, or there be none: whoever is next does.
+            // If the writer is lost before it erases them, or there is none, the next writer does.
             self.removed.insert(key(node), node.to_owned());
             self.elect_if_needed(now);
         }
@@ -278,8 +278,8 @@ impl Attrd {
         }
     }
 
-    /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our controllers
-    /// leave it to attribute managers.
+    /// Whether the writer is Pacemaker's, of a release that leaves the erasure of removed nodes to controllers. Our
+    /// controllers leave it to attribute managers.
     pub(super) fn writer_never_erases(&self) -> bool {
         let is_pacemaker = |writer: &String| self.value(SESSION_ATTRIBUTE, writer).is_none();
         !self.config.compat.level().writer_erases_removed_nodes()
@@ -293,7 +293,7 @@ impl Attrd {
         }
     }
 
-    /// What was said of a node while it had no attribute manager, its request to leave for instance, ends with the machine, too.
+    /// Removes the values of lost members that had no attribute manager, such as a shutdown request.
     fn forget_lost_machines(&mut self, now: Now, membership: &Membership) {
         let present = membership.nodes.iter().filter(|member| member.is_member());
         let present = present.map(|member| (key(&member.node.name), Arc::clone(&member.node.name))).collect();
@@ -341,7 +341,7 @@ impl Attrd {
                 self.sync_peers(Some(&node));
             }
             if !self.is_writer() {
-                // So that it learns our version.
+                // The new peer needs this node's protocol version.
                 self.announce_protocol(Some(&node));
             }
         }

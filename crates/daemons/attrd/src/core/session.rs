@@ -12,8 +12,8 @@
 //! 4. Restored values miss the updates made while no manager ran. They yield to the first complete sync, after which
 //!    the node broadcasts its own values for peers that did not keep them.
 //!
-//! Pacemaker and earlier releases treat the session as an ordinary private attribute, and drop a node's values as soon as
-//! its manager leaves. Rule 4 gives them back.
+//! Pacemaker and earlier releases treat the session as an ordinary private attribute, and drop a node's values as
+//! soon as its manager leaves. Rule 4 gives them back.
 
 use super::peers::Removal;
 use super::table::{Attribute, Value, key};
@@ -28,8 +28,8 @@ use std::time::Duration;
 /// The private attribute that identifies a node's session.
 pub(super) const SESSION_ATTRIBUTE: &str = "#attrd-session";
 
-/// How long the values of a node without an attribute manager are kept. Covers pacemakerd's respawn backoff, and a
-/// restart of pacemakerd itself.
+/// The time for which the values of a node without an attribute manager are kept. Covers pacemakerd's respawn backoff,
+/// and a restart of pacemakerd itself.
 pub(super) const RESPAWN_GRACE: Duration = Duration::from_secs(60);
 
 /// The local node's session.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Bringing attribute managers to the same values: new peers hear everything from the writer.
+//! Synchronization of values between attribute managers. The writer sends all values to new peers.
 
 use super::Attrd;
 use super::table::key;
@@ -9,7 +9,7 @@ use messages::core::Level;
 use model::Now;
 
 impl Attrd {
-    /// Tells one peer, or all, every value known here.
+    /// Sends all known values to one peer, or to all.
     pub(super) fn sync_peers(&mut self, to: Option<&str>) {
         self.log(Level::Debug, format!("Syncing values to {}", to.unwrap_or("all peers")));
         let mut values = Vec::new();
@@ -22,7 +22,7 @@ impl Attrd {
         self.send(to, message, "attrd_peer_sync");
     }
 
-    /// Takes a peer's values. They win over all but this node's own, of which the peer hears then.
+    /// Applies a peer's sync. This node's own values take priority, and are sent back if they differ.
     pub(super) fn sync_response(&mut self, now: Now, peer: &str, writer: Option<i32>, values: &[Update]) {
         let is_writer = writer == Some(WRITER);
         if is_writer {
@@ -49,7 +49,7 @@ impl Attrd {
         }
     }
 
-    /// Tells all the values of this node that the writer did not know.
+    /// Broadcasts this node's values that the writer's sync lacked.
     fn broadcast_unseen(&mut self) {
         let Some(local) = &self.local else { return };
         let own = key(&local.name);
@@ -58,7 +58,7 @@ impl Attrd {
             let Some(value) = attribute.values.get(&own).filter(|value| !value.is_from_peer) else {
                 continue;
             };
-            // What is being delayed here must be written by the writer at the delay's end even if it knows the value.
+            // The writer must write a dampened value even if it knows the value already.
             let force_write = !attribute.delay.is_zero();
             unseen.push(Update { force_write, ..attribute.update(value, self.ids.of(&value.node)) });
         }
@@ -69,7 +69,7 @@ impl Attrd {
         }
     }
 
-    /// Tells one peer, or all, which protocol this node speaks. It is an attribute like others, but never written.
+    /// Sends this node's protocol version, a private attribute, to one peer or to all.
     pub(super) fn announce_protocol(&mut self, to: Option<&str>) {
         let Some(local) = &self.local else { return };
         let update = Update {

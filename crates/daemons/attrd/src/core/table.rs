@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The attributes and their values: what is known, what changed since it was last written, when it will be written.
-//!
-//! Decides: what an update does to one attribute. Leaves to others: who is told, and the writing itself.
+//! The attribute table: each node's values, the dampening, and the state of writes.
 
 use messages::attrd::{INSTANCE_ATTRIBUTES, UTILIZATION, Update, UpdateKind};
 use model::{Instant, Interval, Score};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// How long to wait before a failed write of an attribute without a write delay is tried again.
+/// The delay before a failed write of an attribute without dampening is retried.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// The key of a node's name: names are compared without regard to case.
+/// Returns the lookup key of a node name. Names are case-insensitive.
 pub(super) fn key(node: &str) -> String {
     node.to_ascii_lowercase()
 }
@@ -19,7 +17,7 @@ pub(super) fn key(node: &str) -> String {
 /// One node's value.
 #[derive(Clone, Debug)]
 pub(super) struct Value {
-    /// The node's name as it was first said.
+    /// The node's name as first received.
     pub node: String,
     /// The value; `None` is unset.
     pub current: Option<String>,
@@ -27,7 +25,7 @@ pub(super) struct Value {
     pub requested: Option<String>,
     /// The node is a remote node.
     pub is_remote: bool,
-    /// A peer has said this value: what no peer has said, it may not know.
+    /// Whether the value was received from a peer. Otherwise peers may lack it.
     pub is_from_peer: bool,
     /// Restored from the journal and not confirmed since, so a peer's value takes priority.
     pub is_provisional: bool,
@@ -55,23 +53,23 @@ pub(super) struct Attribute {
     pub set: Option<String>,
     pub user: Option<String>,
     pub is_private: bool,
-    /// How long to wait for further changes before writing.
+    /// The dampening: the wait for further changes before a write.
     pub delay: Interval,
     pub values: BTreeMap<String, Value>,
     /// Some value has changed since the last write.
     pub is_changed: bool,
-    /// Some value could not be written for want of the node's id.
+    /// Whether a value could not be written because its node's ID is unknown.
     pub is_node_unknown: bool,
     /// To be written by the next writer without delay, even if unchanged.
     pub force_write: bool,
-    /// When the write delay ends.
+    /// The end of the write delay.
     pub write_at: Option<Instant>,
     /// The CIB call that writes it.
     pub write_call: Option<i32>,
 }
 
 impl Attribute {
-    /// From the first update of it; `Err` says why it is ignored.
+    /// Creates an attribute from its first update. Fails with a log message if the set type is invalid.
     pub fn new(update: &Update, name: &str) -> Result<Attribute, String> {
         let set_type = update.set_type.as_deref().unwrap_or(INSTANCE_ATTRIBUTES);
         if !update.is_private && ![INSTANCE_ATTRIBUTES, UTILIZATION].contains(&set_type) {
@@ -98,7 +96,7 @@ impl Attribute {
         self.values.get(&key(node))?.current.as_deref()
     }
 
-    /// A value as peers are told it.
+    /// Builds the update that sends a value to peers.
     pub fn update(&self, value: &Value, host_id: Option<&String>) -> Update {
         Update {
             kind: UpdateKind::Value,
@@ -118,19 +116,19 @@ impl Attribute {
         }
     }
 
-    /// Starts the write delay over; without a delay, that of a failed write.
+    /// Restarts the write timer with the dampening, or with the retry delay if there is none.
     pub fn delay_write(&mut self, now: Instant) {
         let delay = if self.delay.is_zero() { RETRY } else { self.delay.into() };
         self.write_at = Some(now + delay);
     }
 
-    /// For the log.
+    /// Returns the set's name for the log.
     pub fn set_name(&self) -> &str {
         self.set.as_deref().unwrap_or("unspecified")
     }
 }
 
-/// The delay in whole seconds where it is that, which peers of every age read.
+/// Formats a delay for peers: in whole seconds if possible, which all releases parse.
 fn peer_delay(delay: Interval) -> String {
     match delay.as_ms() % 1000 {
         0 => delay.as_secs().to_string(),
@@ -138,13 +136,12 @@ fn peer_delay(delay: Interval) -> String {
     }
 }
 
-/// Whether a value says how to change the old one: `value++` or `value+=N`. Only the place of the sign counts.
+/// Whether a value is an increment: `value++` or `value+=N`. Only the position of the operator is checked.
 pub(super) fn is_increment(value: &str) -> bool {
     matches!(value.as_bytes(), [_, _, _, _, _, b'+', b'+' | b'=', ..])
 }
 
-/// The value that an increment makes of the old one. An old value that is no number counts anew from 0; an increment
-/// that is none adds nothing.
+/// Applies an increment. A non-numeric old value or increment counts as 0.
 pub(super) fn incremented(value: &str, old: Option<&str>) -> i32 {
     let Ok(old) = old.map_or(Ok(Score::ZERO), str::parse::<Score>) else {
         return 0;
@@ -156,7 +153,7 @@ pub(super) fn incremented(value: &str, old: Option<&str>) -> i32 {
     Score::new(i64::from(old.value()) + i64::from(by)).value()
 }
 
-/// A span for people: `1m30s`, `2.500s`, `250ms`.
+/// Formats a duration for the log: `1m30s`, `2.500s`, `250ms`.
 pub(super) fn readable(delay: Interval) -> String {
     let mut ms = delay.as_ms();
     if ms == 0 {

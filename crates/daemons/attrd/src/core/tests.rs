@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Attribute managers of several nodes, wired together in virtual time: what one sends arrives at all in one order. The
-//! CIB manager is the test's: it records what it is asked, does it to a real CIB, and answers with the result or as told.
+//! Tests of several attribute managers in virtual time, with totally ordered messages.
+//!
+//! A mock CIB manager records requests, applies them to a real CIB, and returns the result or an injected error.
 
 mod acl;
 mod pacemaker;
@@ -24,19 +25,19 @@ struct World {
     journals: Vec<String>,
     elapsed: Duration,
     generation: u64,
-    /// What the CIB managers were asked (node, command), but for introductions.
+    /// CIB requests (node, command), except registrations.
     cib: Vec<(usize, Element)>,
     /// The CIB, the same for all.
     real: Element,
-    /// What they answer instead of what came out, if that is no success.
+    /// The error to inject into CIB replies, unless it is OK.
     rc: LegacyRc,
-    /// Whether they answer.
+    /// Whether the CIB managers reply.
     answers: bool,
-    /// What clients were answered: node, request number, message.
+    /// Responses to clients: node, request number, message.
     responses: Vec<(usize, i32, Element)>,
     logs: Vec<String>,
     in_flight: VecDeque<(usize, Option<Arc<str>>, Element)>,
-    /// What executors were asked to send: node, and what the agent is told.
+    /// Alerts sent to executors, with their nodes.
     alerts: Vec<(usize, messages::execd::Alert)>,
 }
 
@@ -92,7 +93,7 @@ impl World {
     }
 
     fn now(&self, index: usize) -> Now {
-        // The lower a node's number, the longer it has worked: node1 is the best writer.
+        // Lower-numbered nodes have more CPU time, so node1 wins elections.
         let cpu = Duration::from_secs(100 - index as u64);
         let wall = WallTime::from_secs(1_700_000_000 + self.elapsed.as_secs() as i64);
         Now { instant: Instant::since_origin(self.elapsed), wall, cpu }
@@ -216,7 +217,7 @@ impl World {
     fn run(&mut self) {
         for _ in 0..10_000 {
             let Some((from, to, message)) = self.in_flight.pop_front() else { return };
-            // Through text, as on the wire.
+            // Serialized, as on the wire.
             let message = xml::parse(&message.to_string()).unwrap();
             for index in 0..self.nodes.len() {
                 let meant = to.as_ref().is_none_or(|to| to.eq_ignore_ascii_case(&node(index).name));
@@ -261,7 +262,7 @@ impl World {
         up.map(|(attrd, _)| attrd.value(attribute, of)).collect()
     }
 
-    /// The commands of the CIB that name a text, each as a string; and forgets all.
+    /// Drains the CIB requests, and returns those that contain this text.
     fn cib_about(&mut self, what: &str) -> Vec<(usize, String)> {
         let all = std::mem::take(&mut self.cib);
         all.into_iter().map(|(i, m)| (i, m.to_string())).filter(|(_, text)| text.contains(what)).collect()
@@ -400,7 +401,7 @@ fn a_write_delay_waits_for_quiet() {
     let writes = world.cib_about("ping");
     assert_eq!(writes.len(), 1);
     assert!(writes[0].1.contains(r#"value="3""#));
-    // Changing the delay alone writes at once; a delay for nothing changes nothing.
+    // Changing only the delay writes at once, unless the attribute does not exist.
     world
         .update(1, Update { kind: UpdateKind::Delay, dampening: Some("10".into()), ..Update::unset("ping") });
     assert_eq!(world.cib_about("ping").len(), 1);
@@ -555,7 +556,8 @@ fn a_presumed_writer_that_never_wins_is_replaced() {
 #[test]
 fn the_loss_of_the_last_candidate_starts_an_election() {
     let mut world = World::new(3);
-    // Node1 concedes first to a vote that node2 has given up since, then to one of node3, which fails before it has won.
+    // Node1 concedes first to a vote that node2 has given up since, then to one of node3, which fails before it has
+    // won.
     for index in [1, 2] {
         let vote = messages::controller::Envelope::request("vote", "r".into(), "attrd", "attrd")
             .with_extra("election-owner", node(index).id)
@@ -707,7 +709,7 @@ fn clients_wait_for_their_sync_point() {
     assert_eq!(world.status(1), Some("112"));
     let message = Message::new("test", Body::Update(vec![with(SyncPoint::Cluster)])).to_xml("test");
     world.feed(0, Input::ClientMessage { client: CLIENT, request: 2, wants_response: true, message });
-    // The last node does not hear it: no answer, until the wait is over.
+    // The last node misses the update, so the client waits until the timeout.
     world.up[2] = false;
     world.run();
     assert_eq!(world.status(2), None);

@@ -14,9 +14,9 @@ use xml::Element;
 /// The value of `attr_writer` in the writer's messages: Pacemaker's `election_won`.
 pub(super) const WRITER: i32 = 3;
 
-/// How long the presumed writer may take to announce its win. Pacemaker waits two minutes for votes, and starts over at each
-/// call for an election (`ELECTION_TIMEOUT_MS` and `election_vote()` in `lib/cluster/election.c`), so calling sooner could keep
-/// it from winning.
+/// Time for the presumed writer to announce its win. Pacemaker waits two minutes for votes, and starts over at each
+/// call for an election (`ELECTION_TIMEOUT_MS` and `election_vote()` in `lib/cluster/election.c`), so calling sooner
+/// could keep it from winning.
 const ANNOUNCEMENT_TIMEOUT: Duration = election::DEFAULT_TIMEOUT.saturating_add(Duration::from_secs(15));
 
 impl Attrd {
@@ -58,7 +58,8 @@ impl Attrd {
         self.drain_election(now);
     }
 
-    /// Calls an election if the presumed writer has not announced itself: two Pacemaker nodes can each lose to the other.
+    /// Calls an election if the presumed writer has not announced itself: two Pacemaker nodes can each lose to the
+    /// other.
     pub(super) fn expire_presumed_writer(&mut self, now: Now) {
         let is_over = self.presumed_until.take_if(|until| *until <= now.instant).is_some();
         let has_lost = self.election.as_ref().is_some_and(|election| election.state() == ElectionState::Lost);
@@ -133,8 +134,8 @@ impl Attrd {
         }
     }
 
-    /// Handles a change of the peers. If the writer is lost, every node calls an election: a redundant one costs less than
-    /// unwritten updates.
+    /// Handles a change of the peers. If the writer is lost, every node calls an election: a redundant one costs less
+    /// than unwritten updates.
     pub(super) fn voters_changed(&mut self, now: Now, lost: &[Arc<str>]) {
         let members: Vec<ClusterNode> = self.peers.values().map(|peer| peer.node.clone()).collect();
         if let Some(election) = &mut self.election {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clients that wait for their update to be done: where their answer goes, and what it waits for.
+//! Clients that wait for an update to reach a sync point.
 
 use messages::attrd::SyncPoint;
 use messages::core::ClientId;
@@ -7,10 +7,10 @@ use model::Instant;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long to wait for confirmations of all peers.
+/// Timeout for the confirmations of all peers.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Where an answer goes.
+/// The recipient of a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Answer {
     pub client: ClientId,
@@ -21,12 +21,12 @@ pub(super) struct Answer {
 struct Waiter {
     answer: Answer,
     point: SyncPoint,
-    /// Who has not confirmed yet; for [`SyncPoint::Cluster`].
+    /// The nodes that have not confirmed yet, for [`SyncPoint::Cluster`].
     unconfirmed: BTreeSet<String>,
     deadline: Option<Instant>,
 }
 
-/// All that wait, by the number their message travels under.
+/// The waiting clients, by the call ID in their broadcast.
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     last_call: i32,
@@ -34,12 +34,12 @@ pub(super) struct Waiting {
 }
 
 impl Waiting {
-    /// Adds one that waits until this node knows its update.
+    /// Adds a client that waits for the local sync point, and returns the call ID.
     pub fn for_local(&mut self, answer: Answer) -> i32 {
         self.add(Waiter { answer, point: SyncPoint::Local, unconfirmed: BTreeSet::new(), deadline: None })
     }
 
-    /// Adds one that waits until all these nodes have confirmed.
+    /// Adds a client that waits for these nodes to confirm, and returns the call ID.
     pub fn for_cluster(&mut self, answer: Answer, nodes: BTreeSet<String>, now: Instant) -> i32 {
         let deadline = Some(now + CONFIRMATION_TIMEOUT);
         self.add(Waiter { answer, point: SyncPoint::Cluster, unconfirmed: nodes, deadline })
@@ -56,13 +56,13 @@ impl Waiting {
         self.last_call
     }
 
-    /// This node has done what travelled under that number. Whom to answer now.
+    /// Records that a call was applied locally. Returns the client to answer, if any.
     pub fn done_here(&mut self, call: i32) -> Option<Answer> {
         self.waiters.get(&call).filter(|waiter| waiter.point == SyncPoint::Local)?;
         self.waiters.remove(&call).map(|waiter| waiter.answer)
     }
 
-    /// A node (by its key) has confirmed. Whom to answer now.
+    /// Records a confirmation, by node key. Returns the client to answer, if any.
     pub fn confirmed(&mut self, call: i32, node: &str) -> Option<Answer> {
         let waiter = self.waiters.get_mut(&call).filter(|waiter| waiter.point == SyncPoint::Cluster)?;
         waiter.unconfirmed.remove(node);
@@ -70,18 +70,18 @@ impl Waiting {
         self.waiters.remove(&call).map(|waiter| waiter.answer)
     }
 
-    /// A node (by its key) has gone and will not confirm anything. Whom to answer now.
+    /// Stops waiting for a lost node, by its key. Returns the clients to answer.
     pub fn gone(&mut self, node: &str) -> Vec<Answer> {
         let calls: Vec<i32> = self.waiters.keys().copied().collect();
         calls.into_iter().filter_map(|call| self.confirmed(call, node)).collect()
     }
 
-    /// A client has gone.
+    /// Removes a disconnected client.
     pub fn forget(&mut self, client: ClientId) {
         self.waiters.retain(|_, waiter| waiter.answer.client != client);
     }
 
-    /// Whom to tell that it took too long.
+    /// Removes and returns the clients that have timed out.
     pub fn expire(&mut self, now: Instant) -> Vec<Answer> {
         let late = |waiter: &Waiter| waiter.deadline.is_some_and(|deadline| deadline <= now);
         let answers =
@@ -90,7 +90,7 @@ impl Waiting {
         answers
     }
 
-    /// When the next waits too long.
+    /// Returns the earliest deadline.
     pub fn next_timeout(&self) -> Option<Instant> {
         self.waiters.values().filter_map(|waiter| waiter.deadline).min()
     }

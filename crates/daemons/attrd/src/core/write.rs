@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Writing attributes to the CIB, where the scheduler sees them.
+//! Writes attributes to the CIB, where the scheduler reads them.
 //!
-//! All values of an attribute are written together: each into the transient attributes of its node's state, unset ones
-//! removed from there. While one writing is under way the next waits for its end; one that failed is done again.
+//! All values of an attribute are written together, each to its node's transient attributes; unset values are deleted.
+//! An attribute has one write in flight at a time, and a failed write is retried.
 
 use super::Attrd;
 use super::cib::{Purpose, xpath_string};
@@ -13,12 +13,12 @@ use messages::core::Level;
 use model::{CompatLevel, LegacyRc, Now};
 use xml::Element;
 
-/// Which attributes to write.
+/// The attributes to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
-    /// All, so that the CIB has what is known here.
+    /// All attributes, changed or not.
     All,
-    /// Those that have not been written as they are.
+    /// Attributes with unwritten changes.
     Changed,
 }
 
@@ -62,7 +62,8 @@ fn change(attribute: &Attribute, value: Option<&str>, node_id: &str, ids: &Value
     command
 }
 
-/// The commands that write one value. A writer of another level may have written it under other IDs, which must not stay.
+/// The commands that write one value. A writer of another level may have written it under other IDs, which must not
+/// stay.
 fn value_changes(
     attribute: &Attribute,
     value: Option<&str>,
@@ -78,7 +79,7 @@ fn value_changes(
 }
 
 impl Attrd {
-    /// Writes an attribute if that is this node's to do, else sees to it that there is a writer.
+    /// Writes an attribute if this node is the writer, and otherwise calls an election if needed.
     pub(super) fn write_or_elect(&mut self, now: Now, name: &str) {
         if self.is_writer() {
             self.write(now, name, false);
@@ -87,7 +88,7 @@ impl Attrd {
         }
     }
 
-    /// Writes all that are in the scope. `no_delay`: without regard to write delays.
+    /// Writes all attributes in the scope. `no_delay` skips the dampening.
     pub(super) fn write_all(&mut self, now: Now, scope: Scope, no_delay: bool) {
         let names: Vec<String> = self.attributes.keys().cloned().collect();
         for name in names {
@@ -144,7 +145,7 @@ impl Attrd {
         }
     }
 
-    /// What writing an attribute means, and what is to be said about values that cannot be written yet.
+    /// Returns the commands that write an attribute, and log messages for the values that cannot be written yet.
     fn changes(&mut self, name: &str) -> (Vec<Command>, Vec<String>) {
         let (mut changes, mut unknown) = (Vec::new(), Vec::new());
         let level = self.config.compat.level();
@@ -182,7 +183,7 @@ impl Attrd {
             commit.data = Some(transaction(changes));
             changes = vec![commit];
         }
-        // Where there are no transactions, one goes after the other, and what the last one says counts as the end.
+        // Without transactions the commands are sent one by one, and the last reply completes the write.
         let call = changes.last().map_or(0, |last| last.call_id);
         for change in changes {
             let purpose = match change.call_id == call {
@@ -223,7 +224,7 @@ impl Attrd {
         self.cib_call(now, call, Purpose::Erase(node.to_owned()), command.to_xml());
     }
 
-    /// The CIB manager has answered, or has not in time.
+    /// Handles the result or the timeout of a CIB call.
     pub(super) fn cib_result(
         &mut self,
         now: Now,
@@ -259,7 +260,7 @@ impl Attrd {
             return self.log(Level::Info, format!("Attribute {name} no longer waits for CIB update {call}"));
         };
         attribute.write_call = None;
-        // These pass by themselves: the CIB is being synchronised, or a DC elected.
+        // These errors are transient: a CIB sync or a DC election is in progress.
         let passes = [LegacyRc::DIFF_FAILED, LegacyRc::ETIME, LegacyRc::ENXIO].contains(&rc);
         let level = match (rc.is_ok(), passes) {
             (true, _) => Level::Info,
@@ -278,7 +279,7 @@ impl Attrd {
         }
         if !rc.is_ok() {
             attribute.is_changed = true;
-            // Not at once, or a CIB that refuses would be asked a thousand times a second.
+            // Delay the retry, or a persistent error would cause a busy loop.
             if attribute.write_at.is_none() {
                 attribute.delay_write(now.instant);
             }

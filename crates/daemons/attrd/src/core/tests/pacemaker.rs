@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clusters with Pacemaker's attribute managers, whose messages are given as they travel.
+//! Clusters with Pacemaker's attribute managers, whose messages are given in wire format.
 
 use super::*;
 
-/// One of ours on node1; node2 and node3 are Pacemaker's and only say what the test makes them say.
+/// Runs Systole on node1. The test scripts the messages of Pacemaker on node2 and node3.
 fn mixed(level: CompatLevel) -> World {
     let mut world = World::with(1, Config { compat: level.into(), ..Config::default() });
     world.real = empty_cib(3);
