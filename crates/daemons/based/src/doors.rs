@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clients from other machines: where they may come in, and that they log in first.
+//! The listeners for remote CIB clients, on the ports that the CIB configures (none by default).
 //!
-//! Decides: at which ports is listened (those that the CIB names, and none without), who is let in, how long that may take, what of
-//! their messages only those on this machine may say. Given: CIBs, passwords. Leaves to others: whether a password is right (PAM),
-//! everything that is asked for (the core, to which they are clients like others).
+//! A client must log in through PAM within a timeout. It then becomes an unprivileged client of the core. Attributes
+//! that only local clients may set are removed from its messages.
 
 use ipc::ServerEvent;
 use messages::cib;
@@ -20,19 +19,19 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 use xml::Element;
 
-/// So long a stranger may take to introduce itself, and so long again to log in, as with Pacemaker.
+/// Timeout of the TLS handshake, and again of the login, as in Pacemaker.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Who has not logged in yet has nothing longer to say.
+/// Limit on the size of a message before login.
 const LOGIN_BYTES_MAX: usize = 16 << 10;
-/// Passwords that are looked at at the same time: PAM takes a thread for each, for seconds if it is wrong.
+/// Limit on concurrent password checks. PAM blocks a thread for each, for seconds if the password is wrong.
 const LOOKS_MAX: usize = 4;
-/// Numbers of those who come in clear text.
+/// The first client ID of unencrypted connections.
 const FIRST_IN_CLEAR: u64 = FIRST_GUEST + (1 << 60);
 
-/// Whether somebody may come in with this name and password; why not.
+/// Authenticates a user name and password, or returns the reason for the refusal.
 type Judge = fn(&str, &str) -> Result<login::User, String>;
 
-/// Both doors: the one for encrypted connections, and the one for others.
+/// The TLS listener and the clear-text listener.
 pub(crate) struct Doors {
     ports: [Option<u16>; 2],
     guests: [Guests; 2],
@@ -42,7 +41,7 @@ pub(crate) struct Doors {
     looks: Arc<Semaphore>,
 }
 
-/// Where a CIB wants them: encrypted, and in clear text.
+/// Returns the configured TLS and clear-text ports.
 fn ports(cib: &Element) -> [Option<u16>; 2] {
     ["remote-tls-port", "remote-clear-port"].map(|name| {
         let text = cib.attr(name).map(str::trim).filter(|text| !matches!(*text, "" | "0"))?;
@@ -55,7 +54,7 @@ fn ports(cib: &Element) -> [Option<u16>; 2] {
 }
 
 impl Doors {
-    /// `root`: the folder before all the others.
+    /// `root` is the prefix of all paths; empty on a real node.
     pub fn new(cib: &Element, root: &Path) -> Doors {
         let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
         Doors {
@@ -68,7 +67,7 @@ impl Doors {
         }
     }
 
-    /// Opens what is to be open.
+    /// Starts the configured listeners.
     pub fn begin(&mut self, events: mpsc::Sender<ServerEvent>) {
         self.events = Some(events);
         for door in 0..self.ports.len() {
@@ -76,7 +75,7 @@ impl Doors {
         }
     }
 
-    /// The CIB has changed. Who came by a door that it no longer has must go.
+    /// Applies changed ports, and disconnects the clients of the old ones.
     pub fn follow(&mut self, cib: &Element) {
         let wanted = ports(cib);
         for (door, port) in wanted.into_iter().enumerate() {
@@ -110,7 +109,8 @@ impl Doors {
         if guest.0 >= FIRST_IN_CLEAR { clear } else { encrypted }
     }
 
-    /// Says something to one of them. Acknowledgements are for clients on this machine: others take them for answers.
+    /// Sends a message to a client. IPC acknowledgements are dropped, because remote clients would treat them as
+    /// replies.
     pub fn tell(&self, guest: ClientId, message: Element) {
         if message.name() != "ack" {
             self.of(guest).send(guest.0, message);
@@ -122,7 +122,7 @@ impl Doors {
     }
 }
 
-/// One door, for whoever knocks.
+/// Authenticates the connections on one port, and passes their events to the core.
 struct Door {
     encrypted: bool,
     settings: Settings,
@@ -137,7 +137,7 @@ impl Door {
         if !self.encrypted {
             return Connection::in_clear_text(stream).map_err(|error| error.to_string());
         }
-        // Read for each, so that a new key needs no restart.
+        // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
         let agreed =
             Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, PATIENCE);
@@ -191,7 +191,7 @@ impl Host for Door {
 
     async fn connected(&self, link: u64, from: SocketAddr, user: login::User) {
         let name = format!("{}@{}", user.name, from.ip());
-        // Nobody speaks for others from afar, whoever it is.
+        // No remote client may act for another user.
         let credentials = Credentials {
             uid: user.uid.as_raw(),
             gid: user.gid.as_raw(),
@@ -200,18 +200,18 @@ impl Host for Door {
             privileged: false,
         };
         let client = ClientId(link);
-        // By the answer to this they learn that they were let in.
+        // The reply to this registration confirms the login to the client.
         let message = cib::register(&name, 0);
         let hello = ServerEvent::Message { client, request: 0, wants_response: true, message };
         for event in [ServerEvent::Connected { client, channel: "cib_rw", credentials }, hello] {
-            // If nobody hears it, the daemon ends.
+            // Sending fails only while the daemon exits.
             let _ = self.events.send(event).await;
         }
     }
 
     async fn said(&self, link: u64, mut message: Element) {
         if message.attr("cib_op") == Some("register") {
-            // Said again by older clients, who expect no answer.
+            // Older clients register again, and expect no reply.
             return;
         }
         for name in ["src", "cib_host"] {
@@ -228,7 +228,7 @@ impl Host for Door {
     }
 }
 
-/// By the rules of this machine. Who does not administer the cluster gets no try at a password.
+/// Authenticates through PAM. Users outside the administrators' group are refused without a password check.
 fn judge(name: &str, password: &str) -> Result<login::User, String> {
     let refused = |why: &str| Err(format!("{} {why}", name.escape_debug()));
     let user = match login::user(name) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who knocks, over real connections; the test plays the core.
+//! Tests of the remote listeners over real connections, with a mock core.
 
 use super::*;
 use remote::{LinkError, TlsSide};
@@ -16,7 +16,7 @@ fn cib(name: &'static str, port: u16) -> Element {
     Element::new("cib").with_attr(name, port)
 }
 
-/// A manager that knows nobody, with one password for all.
+/// Starts a listener with mock authentication: one password for all users.
 async fn open(door: &'static str) -> Home {
     let free = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = free.local_addr().unwrap().port();
@@ -59,7 +59,7 @@ async fn next<T>(waited: impl Future<Output = T>) -> T {
     timeout(PATIENCE, waited).await.expect("in time")
 }
 
-/// Goes through a login, and says the client's number.
+/// Logs in, and returns the client's ID.
 async fn let_in(home: &mut Home, connection: &mut Connection) -> ClientId {
     connection.send(&login("right")).unwrap();
     let answer = async {
@@ -103,7 +103,7 @@ async fn who_has_logged_in_is_a_client_like_others() {
         home.doors.tell(client, cib::ack(model::ExitCode::OK));
         home.doors.tell(client, Element::new("cib-reply"));
         assert_eq!(next(connection.next_message()).await.unwrap().name(), "cib-reply", "and no ack");
-        // The door is taken away.
+        // The port is removed from the CIB.
         home.doors.follow(&Element::new("cib"));
         assert!(next(connection.next_message()).await.is_err());
         assert!(

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB manager as a daemon: it answers whoever wants to read or change the CIB, and keeps it the same on all nodes.
+//! The CIB manager: serves queries and changes of the CIB, and replicates it to all nodes.
 //!
-//! What operations do is the `cib` crate's; which are done where and when, and who is told, is in [`core`]; the rest
-//! runs that.
+//! [`core`] routes requests and notifies clients, the `cib` crate executes operations, and the other modules do the
+//! I/O.
 
 pub mod core;
 mod doors;

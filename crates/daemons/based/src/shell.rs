@@ -19,7 +19,7 @@ use xml::Element;
 
 type Job = (EffectId, Effect, Outcomes<Event>);
 
-/// Writes one CIB after the other, beside the loop, and lets clients in from other machines where the CIB says so.
+/// Writes CIBs in order on a background thread, and runs the remote listeners.
 struct Writer {
     store: Store,
     jobs: Option<mpsc::UnboundedSender<Job>>,
@@ -29,7 +29,7 @@ struct Writer {
 impl Effects<Based> for Writer {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         let effect = match effect {
-            // Beside the loop as well: a directory service may take its time.
+            // Off the event loop, because a directory service may be slow.
             Effect::LookUpGroups(names) => {
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Groups(members(names))));
@@ -65,7 +65,7 @@ impl Effects<Based> for Writer {
     }
 }
 
-/// Of several that wait, the last holds what the others hold: one write does for all.
+/// Writes the queued CIBs. The newest includes all earlier changes, so one write completes them all.
 fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
     while let Some(first) = jobs.blocking_recv() {
         let mut waiting = vec![first];
@@ -80,7 +80,7 @@ fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
     }
 }
 
-/// Whom the system's group database names as members of groups. A group that does not exist has none.
+/// Looks up the members of groups in the system's database. An unknown group has none.
 fn members(groups: Vec<String>) -> Vec<(String, Vec<String>)> {
     let looked_up = groups.into_iter().map(|name| {
         let found = nix::unistd::Group::from_name(&name).ok().flatten();
@@ -95,7 +95,7 @@ struct Options {
     cib_root: Option<PathBuf>,
 }
 
-/// The program; `args[0]` is the name it was called by.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-based");
     let metadata = || option_list::of_daemon(Reader::Manager, environment.level.release());

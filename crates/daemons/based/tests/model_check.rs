@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Exhaustive check of CIB replication on three nodes: real CIB managers, and the DC's real choice of the CIB.
 //!
-//! The model supplies Corosync (memberships, ring numbers, one message order per partition), disks, clients and the DC's join. It
-//! explores every interleaving of these with up to `SYSTOLE_MODEL_FAULTS` faults and `SYSTOLE_MODEL_CHANGES` client changes (by
-//! default one and two). Time does not pass, so no timer fires.
+//! The model supplies Corosync (memberships, ring numbers, one message order per partition), disks, clients and the
+//! DC's join. It explores every interleaving of these with up to `SYSTOLE_MODEL_FAULTS` faults and
+//! `SYSTOLE_MODEL_CHANGES` client changes (by default one and two). Time does not pass, so no timer fires.
 
 #![allow(
     clippy::unwrap_used,
@@ -217,8 +217,8 @@ impl Cluster {
 
     /// The changes in the CIB of each node whose partition is quorate and settled.
     ///
-    /// Changes that a sync overtook are not replayed to or from a Pacemaker node, and the digest check then spreads the best CIB.
-    /// Beside Pacemaker only that one counts.
+    /// Changes that a sync overtook are not replayed to or from a Pacemaker node, and the digest check then spreads the
+    /// best CIB. Beside Pacemaker only that one counts.
     fn settled_cibs(&self, state: &State) -> Vec<Changes> {
         let settled = state.running().filter(|&node| state.has_quorum(node) && state.is_settled(node));
         let settled =

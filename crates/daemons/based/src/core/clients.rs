@@ -78,7 +78,8 @@ impl Client {
         }
     }
 
-    /// Overwrites the identity in a request with the authenticated one. Only a privileged client may act for another user.
+    /// Overwrites the identity in a request with the authenticated one. Only a privileged client may act for another
+    /// user.
     pub fn stamp(&self, message: &mut Element) {
         message.set_attr("cib_clientid", &self.id);
         message.set_attr_opt("cib_clientname", self.name.as_ref());

@@ -228,7 +228,8 @@ impl Based {
         self.config.compat.follow(self.cib.attr("crm_feature_set"));
         self.validity = if outcome.is_valid { Validity::Valid } else { Validity::Unchecked };
 
-        // These are outside the configuration section, but the remote listener and starting daemons take them from the disk.
+        // These are outside the configuration section, but the remote listener and starting daemons take them from the
+        // disk.
         let differs = |name| old.attr(name) != self.cib.attr(name);
         let root_changed =
             ["remote-tls-port", "remote-clear-port", "crm_feature_set"].into_iter().any(differs);
@@ -271,10 +272,11 @@ impl Based {
     }
 }
 
-/// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes agree.
+/// Whether a node's controller is online without the attribute that ours set. The CIB decides, so that all our nodes
+/// agree.
 ///
-/// A Systole release without compatibility levels looks the same in the CIB, and counts every change. Its epoch can then be ahead by
-/// one, with the same configuration, until the next digest check.
+/// A Systole release without compatibility levels looks the same in the CIB, and counts every change. Its epoch can
+/// then be ahead by one, with the same configuration, until the next digest check.
 fn has_pacemaker_peers(cib: &Element) -> bool {
     let is_online = |state: &&Element| state.attr("crmd").is_some_and(|crmd| online_since(crmd) > 0);
     let is_ours = |state: &Element| {

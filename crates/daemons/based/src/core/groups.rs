@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Group membership for ACLs: when it is looked up, and which requests wait for the result.
 //!
-//! A user's groups are looked up on the node that receives the request, and the result travels with the request, so that all CIB
-//! managers apply the same ACLs whatever their own group database holds. Requests from Pacemaker nodes carry no groups; for those
-//! each manager uses its own last lookup.
+//! A user's groups are looked up on the node that receives the request, and the result travels with the request, so
+//! that all CIB managers apply the same ACLs whatever their own group database holds. Requests from Pacemaker nodes
+//! carry no groups; for those each manager uses its own last lookup.
 
 use super::outbox::Outbox;
 use super::{Effect, MAX_WAITING};
@@ -18,8 +18,8 @@ use xml::Element;
 /// Age at which a lookup is repeated when its result is used.
 const STALE_AFTER: Duration = Duration::from_secs(60);
 
-/// The attribute that lists the groups named in ACLs: with `+` if the user is a member, with `-` if not. Membership of an unlisted
-/// group is unknown.
+/// The attribute that lists the groups named in ACLs: with `+` if the user is a member, with `-` if not. Membership of
+/// an unlisted group is unknown.
 pub(super) const GROUPS: &str = "acl_groups";
 /// Separates the names in [`GROUPS`]. No group name contains it, see group(5).
 const SEPARATOR: char = ':';

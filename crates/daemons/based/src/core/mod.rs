@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The CIB manager's state machine.
 //!
-//! Queries are answered locally. A change is sent to all CIB managers, including this one, and each executes it on delivery, in
-//! the same order; the client's manager then replies. `replication` handles what that order does not: nodes that were apart.
-//! The `cib` crate executes operations, and the shell does all I/O.
+//! Queries are answered locally. A change is sent to all CIB managers, including this one, and each executes it on
+//! delivery, in the same order; the client's manager then replies. `replication` handles what that order does not:
+//! nodes that were apart. The `cib` crate executes operations, and the shell does all I/O.
 
 mod clients;
 mod execute;
@@ -193,7 +193,8 @@ impl Based {
         self.node_name().eq_ignore_ascii_case(node)
     }
 
-    /// Writes the CIB and its metadata, unless writes are disabled. `last_written` is `None` if the CIB itself is unchanged.
+    /// Writes the CIB and its metadata, unless writes are disabled. `last_written` is `None` if the CIB itself is
+    /// unchanged.
     fn persist(&mut self, last_written: Option<String>) -> Option<EffectId> {
         if !self.config.writes {
             return None;

@@ -31,7 +31,8 @@ impl Timer {
             Timer::WriteRetry => 60,
             // As in Pacemaker.
             Timer::Shutdown => 10,
-            // No other node may know which resources were left running, and `pacemakerd` kills a daemon after three minutes.
+            // No other node may know which resources were left running, and `pacemakerd` kills a daemon after three
+            // minutes.
             Timer::ShutdownWrite => 160,
         })
     }

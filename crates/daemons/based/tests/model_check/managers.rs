@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs CIB managers for the model. Processes, disks and messages are interned and transitions are memoized, so that a state of the
-//! cluster is a few numbers, and the real code runs once for each distinct input to each distinct process.
+//! Runs CIB managers for the model. Processes, disks and messages are interned and transitions are memoized, so that a
+//! state of the cluster is a few numbers, and the real code runs once for each distinct input to each distinct process.
 
 use based::core::{Based, Config, Effect, Event};
 use cib::acl::Groups;

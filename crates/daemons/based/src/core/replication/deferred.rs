@@ -69,7 +69,8 @@ impl DeferredReplies {
         self.0.extract_if(.., is_due).for_each(|deferred| deferred.send(out));
     }
 
-    /// Handles the replacement of the local CIB by the sender's. Changes that the sender did not witness fail with `EAGAIN`.
+    /// Handles the replacement of the local CIB by the sender's. Changes that the sender did not witness fail with
+    /// `EAGAIN`.
     pub fn sync_accepted(&mut self, sender: Option<Peer>, out: &mut Outbox) {
         for mut lost in self.0.extract_if(.., |deferred| !deferred.has_witness(sender)) {
             lost.reply.message.set_attr("cib_rc", LegacyRc::EAGAIN.value());
@@ -77,7 +78,8 @@ impl DeferredReplies {
         }
     }
 
-    /// Handles a sync that this node rejected. Peers may have accepted it, and lost the changes that its sender did not witness.
+    /// Handles a sync that this node rejected. Peers may have accepted it, and lost the changes that its sender did not
+    /// witness.
     pub fn sync_rejected(&mut self, sender: Option<Peer>, local: Option<u32>) {
         for deferred in self.0.iter_mut().filter(|deferred| !deferred.has_witness(sender)) {
             deferred.witnesses.retain(|(id, _)| Some(*id) == local);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The digest check: some time after the last change, the primary pings all CIB managers for their digests. Where one differs,
-//! the CIB with the higher rank is synced.
+//! The digest check: some time after the last change, the primary pings all CIB managers for their digests. Where one
+//! differs, the CIB with the higher rank is synced.
 
 use super::Replica;
 use crate::core::outbox::Outbox;
@@ -79,12 +79,14 @@ impl DigestCheck {
         });
         let (repair, source, target) =
             if is_theirs_better { (Repair::Pull, &remote, &local) } else { (Repair::Push, &local, &remote) };
-        // A manager that has just started must not erase a complete status section. The DC's join is about to merge them.
+        // A manager that has just started must not erase a complete status section. The DC's join is about to merge
+        // them.
         (!source.is_partial || target.is_partial).then_some(repair)
     }
 }
 
-/// Builds the data of a ping reply: the digest, the metadata, and the root element so that the log can show what differs.
+/// Builds the data of a ping reply: the digest, the metadata, and the root element so that the log can show what
+/// differs.
 pub fn pong(
     ping: &Element,
     cib: &Element,

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The history of resources that may run on nodes without a controller: nodes that were lost, or shut down in maintenance. Also
-//! covers the unmanaged resources of active nodes, because no peer may be present when those shut down.
+//! The history of resources that may run on nodes without a controller: nodes that were lost, or shut down in
+//! maintenance. Also covers the unmanaged resources of active nodes, because no peer may be present when those shut
+//! down.
 //!
-//! The status section has the same information, but is lost when all nodes restart. The resources would then be treated as stopped
-//! and started a second time.
+//! The status section has the same information, but is lost when all nodes restart. The resources would then be treated
+//! as stopped and started a second time.
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
@@ -147,7 +148,8 @@ fn left_by(state: &Element, unmanaged: &Unmanaged) -> Option<Element> {
     Some(state.with_child(lrm))
 }
 
-/// The values of `in_ccm` and `crmd` for an offline node, in the format of the given `crmd` value (timestamps since Pacemaker 2.1.7).
+/// The values of `in_ccm` and `crmd` for an offline node, in the format of the given `crmd` value (timestamps since
+/// Pacemaker 2.1.7).
 fn offline_values(crmd: &str) -> (&'static str, &'static str) {
     if crmd.bytes().all(|byte| byte.is_ascii_digit()) { ("0", "0") } else { ("false", "offline") }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIB replication: the metadata that ranks this node's CIB, the decision to accept or reject a sync, and the point at which a
-//! change may be acknowledged. The rules are C1 and following in `docs/protocol.md`.
+//! CIB replication: the metadata that ranks this node's CIB, the decision to accept or reject a sync, and the point at
+//! which a change may be acknowledged. The rules are C1 and following in `docs/protocol.md`.
 
 mod deferred;
 pub mod digest_check;
@@ -174,7 +174,8 @@ impl Replica {
     pub fn compare_sync(&self, cib: &Element, request: &Request, message: &Element) -> Ordering {
         let offered = request.input.as_ref().filter(|offered| request.keeps_version && !offered.ptr_eq(cib));
         let Some(offered) = offered else { return Ordering::Equal };
-        // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that as agreed.
+        // A rejection competes with the sync that it rejects. The rank has risen since only because this node took that
+        // as agreed.
         let last_sync = self.last_sync.filter(|_| Cause::of(message) == Cause::Rejection);
         let ours = last_sync.unwrap_or_else(|| CibSummary::new(cib, &self.metadata()));
         CibSummary::new(offered, &CibMetadata::of(message)).compare(&ours)
@@ -194,10 +195,11 @@ impl Replica {
         let Some(offered) = &request.input else { return false };
         let cause = Cause::of(message);
         let is_conflict = match cause {
-            // Equal epochs prove nothing, as both sides may have made as many changes. A differing status is a change in transit.
+            // Equal epochs prove nothing, as both sides may have made as many changes. A differing status is a change
+            // in transit.
             Cause::Request => offered.child("configuration") != cib.child("configuration"),
-            // A Pacemaker primary answers a differing digest with its own CIB, however old, and never requests ours. A difference
-            // of the epochs would stay until the next join.
+            // A Pacemaker primary answers a differing digest with its own CIB, however old, and never requests ours. A
+            // difference of the epochs would stay until the next join.
             Cause::DigestCheck => {
                 let epochs = |cib| (Version::of(cib).admin_epoch, Version::of(cib).epoch);
                 message.attr(LAST_CHANGE).is_none() && epochs(offered) < epochs(cib)
@@ -207,12 +209,13 @@ impl Replica {
         if !is_conflict {
             return false;
         }
-        // Peers may reject this sync too. Their CIBs must then outrank all changes made here since the last accepted one.
+        // Peers may reject this sync too. Their CIBs must then outrank all changes made here since the last accepted
+        // one.
         self.last_sync = None;
         let would_erase_status = !self.has_full_status && !CibMetadata::of(message).is_partial;
         let sender_catches_up = cause == Cause::Request && self.group.is_in_sync(sender(message));
-        // A sync from before a merge is outdated, and says nothing of the DC's choice. Pacemaker peers would accept the answer
-        // even after a better CIB, because they compare versions only.
+        // A sync from before a merge is outdated, and says nothing of the DC's choice. Pacemaker peers would accept the
+        // answer even after a better CIB, because they compare versions only.
         !would_erase_status && !sender_catches_up && self.group.reached_all(message)
     }
 

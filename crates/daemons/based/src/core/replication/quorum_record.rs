@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Maintains the [`QuorumRecord`]: the last quorate term, the term of the last configuration change, and the nodes that may have
-//! active resources.
+//! Maintains the [`QuorumRecord`]: the last quorate term, the term of the last configuration change, and the nodes that
+//! may have active resources.
 //!
-//! The status section lists those nodes too, but is lost when all nodes that had it restart. The best remaining status may then
-//! come from a partition without quorum, and show resources as stopped that others have started since.
+//! The status section lists those nodes too, but is lost when all nodes that had it restart. The best remaining status
+//! may then come from a partition without quorum, and show resources as stopped that others have started since.
 
 use super::left_running::is_down;
 use super::sync_group::SyncGroup;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The replay log: recent changes, which are applied again to a synced CIB that was sent before them.
 //!
-//! All CIB managers receive the same messages in the same order, but not at the same time. A manager may send its CIB before it
-//! receives a change that precedes the sync message in that order.
+//! All CIB managers receive the same messages in the same order, but not at the same time. A manager may send its CIB
+//! before it receives a change that precedes the sync message in that order.
 
 use model::Instant;
 use std::collections::{BTreeMap, VecDeque};
@@ -47,7 +47,8 @@ impl ReplayLog {
         self.last = Some(change_id(message));
     }
 
-    /// Records the arrival of peers. Earlier changes are not replayed on their CIBs: they were made in another partition.
+    /// Records the arrival of peers. Earlier changes are not replayed on their CIBs: they were made in another
+    /// partition.
     pub fn peers_arrived(&mut self, names: &[Arc<str>]) {
         self.arrivals += u64::from(!names.is_empty());
         self.arrived_at.extend(names.iter().map(|name| (Arc::clone(name), self.arrivals)));
@@ -58,7 +59,8 @@ impl ReplayLog {
         self.last.as_deref().unwrap_or_default()
     }
 
-    /// The changes that the CIB in a sync message lacks. None for a Pacemaker node's, which does not identify its last change.
+    /// The changes that the CIB in a sync message lacks. None for a Pacemaker node's, which does not identify its last
+    /// change.
     pub fn missing_from(&self, sync: &Element) -> Vec<Element> {
         let Some(last) = sync.attr(LAST_CHANGE) else { return Vec::new() };
         let sender = sync.attr("src").unwrap_or_default();

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The sync group: the peers that are known to have the same CIB as this node.
 //!
-//! After partitions merge, each node applies changes to its own CIB until the DC's join syncs one CIB to all. If the nodes part
-//! before that, a change may exist only in CIBs that later lose. A change is therefore safe only once the sync group has quorum.
+//! After partitions merge, each node applies changes to its own CIB until the DC's join syncs one CIB to all. If the
+//! nodes part before that, a change may exist only in CIBs that later lose. A change is therefore safe only once the
+//! sync group has quorum.
 
 use messages::core::{Incarnation, Member, Membership};
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,8 +77,8 @@ impl SyncGroup {
         self.has_quorum
     }
 
-    /// Whether the group's changes supersede all earlier ones. Quorum alone is not enough: Corosync also counts nodes on which
-    /// Pacemaker is stopped, and the first manager to start beside them may have an outdated CIB.
+    /// Whether the group's changes supersede all earlier ones. Quorum alone is not enough: Corosync also counts nodes
+    /// on which Pacemaker is stopped, and the first manager to start beside them may have an outdated CIB.
     pub const fn is_authoritative(&self) -> bool {
         self.has_quorum && self.has_daemon_majority
     }

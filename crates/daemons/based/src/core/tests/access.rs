@@ -53,7 +53,7 @@ fn an_unprivileged_client_cannot_act_for_others() {
     command.user = Some("root".into());
     assert!(cluster.call(0, command).rc.is_ok());
     assert_eq!(cluster.nodes[0].core.cib().attr("update-user"), Some("alice"));
-    // Nor can a client pass for a manager.
+    // Nor can a client impersonate a CIB manager.
     let forged =
         Command::new("cib_replace", 4, option::SYNC).data(::cib::empty(CompatLevel::NEWEST)).to_xml();
     cluster.send(0, forged.with_attr("cib_update", true), true);
@@ -67,7 +67,7 @@ fn a_user_under_acls_is_held_to_them_on_all_nodes() {
     let mut cluster = cluster_with_acls("olaf", false);
     let seen = cluster.call(0, Command::new("cib_query", 0, option::NONE));
     assert_eq!((seen.rc, seen.data.map(|cib| cib.name().to_owned())), (LegacyRc::OK, Some("cib".to_owned())));
-    // Claiming to be somebody else does not help an unprivileged client.
+    // An unprivileged client cannot act as another user.
     for user in [None, Some("root".to_owned()), Some("hacluster".to_owned())] {
         let refused = cluster.call(0, Command { user, ..new_node() });
         assert_eq!(refused.rc, LegacyRc::EACCES);
@@ -105,7 +105,7 @@ fn a_users_groups_are_judged_once_for_all_nodes() {
     assert_eq!(cluster.call(0, ada()).rc, LegacyRc::OK);
     assert!(cluster.agree());
     assert_eq!(cluster.call(1, Command { user: Some("ada".to_owned()), ..create("p") }).rc, LegacyRc::EACCES);
-    // Nor for longer than she is.
+    // Access ends with the group membership.
     cluster.nodes[0].members.clear();
     assert_eq!(cluster.call(0, Command { user: Some("ada".to_owned()), ..create("p") }).rc, LegacyRc::EACCES);
     assert!(cluster.agree());
@@ -122,7 +122,7 @@ fn a_request_without_groups_uses_a_recent_lookup() {
     let message = Command { user: Some("olaf".to_owned()), ..new_node() }.to_xml();
     cluster.feed(0, Input::ClusterMessage { from: from.clone(), message: message.clone() });
     assert_eq!(cluster.nodes[0].looked_up.len(), 1);
-    // They are not believed for ever.
+    // Cached lookups expire.
     cluster.pass(Duration::from_secs(61));
     cluster.feed(0, Input::ClusterMessage { from, message });
     assert_eq!(cluster.nodes[0].looked_up.len(), 2);

@@ -75,7 +75,7 @@ fn requests_that_make_no_sense_change_nothing_on_any_node() {
     let dangling = "<rsc_location id='l' rsc='ghost' node='n1' score='1'/>";
     let twice = "<tags><tag id='t'><obj_ref id='a'/></tag><tag id='t'><obj_ref id='a'/></tag></tags>";
     let taken = "<primitive id='b' class='lsb' type='x'><meta_attributes id='a'/></primitive>";
-    // As deep as can be read in its envelope, and too deep for where it is to go.
+    // Within the depth limit in the request, but beyond it at the destination.
     let deep = "<x>".repeat(245) + &"</x>".repeat(245);
     let steps = (0..300).map(|number| create(&format!("t{number}"))).chain([create("a")]);
     for (command, rc) in [
@@ -97,7 +97,7 @@ fn requests_that_make_no_sense_change_nothing_on_any_node() {
         assert_eq!(reply.rc, rc, "{shown}");
         assert_eq!(cluster.digests(), before, "{shown}");
     }
-    // And it goes on.
+    // Valid requests still succeed.
     assert!(cluster.call(1, create("b")).rc.is_ok());
     assert!(cluster.agree());
 }

@@ -18,7 +18,7 @@ fn a_client_registers_subscribes_and_reads() {
     assert_eq!(cluster.nodes[0].received.pop().unwrap().2.attr("status"), Some("2"));
     let reply = cluster.call(0, Command::new("cib_query", 5, option::NONE).section("nodes"));
     assert_eq!((reply.rc, reply.call_id, reply.data), (LegacyRc::OK, 5, Some(Element::new("nodes"))));
-    // Without waiting, the answer is an event.
+    // An asynchronous call is answered with an event.
     cluster.send(0, Command::new("cib_query", 6, option::NONE).to_xml(), false);
     let (_, request, answer) = cluster.nodes[0].received.pop().unwrap();
     assert_eq!((request, answer.attr("cib_callid")), (None, Some("6")));
@@ -48,7 +48,7 @@ fn a_change_is_done_by_all_and_answered_by_one() {
         (cib.attr("epoch"), cib.attr("update-origin"), cib.attr("update-user")),
         (Some("1"), Some("node1"), Some("root"))
     );
-    // The other node's subscriber can follow by the patch, and nobody else is answered.
+    // The other node's subscriber can apply the patch, and no other client gets a reply.
     let received = &cluster.nodes[1].received;
     assert_eq!(received.len(), 1);
     let notification = Notification::from_xml(&received[0].2).unwrap();

@@ -11,7 +11,7 @@ fn nothing_is_acknowledged_before_it_is_on_disk() {
     cluster.deliver();
     assert!(cluster.nodes[0].received.is_empty());
     assert!(cluster.nodes[0].written.last().unwrap().descendants().any(|e| e.id() == Some("p")));
-    // Status is not for the disk.
+    // Status changes are not written to disk.
     let status = Element::new("node_state").with_attr("id", 1);
     let update = Command::new("cib_modify", 8, option::CAN_CREATE).section("status").data(status);
     assert!(cluster.call(0, update).rc.is_ok());

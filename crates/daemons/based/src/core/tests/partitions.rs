@@ -3,8 +3,8 @@
 
 use super::*;
 
-/// Two nodes go on with quorum and make one change more; the third is written to five times without. Then it is back, and gets
-/// the CIB of the others, as the DC's join or the primary's comparison has it.
+/// Two nodes make one change with quorum, and the third makes five without. After the merge it gets their CIB, by the
+/// DC's join or by the digest check.
 #[test]
 fn changes_without_quorum_lose() {
     let mut cluster = Cluster::joined(3);
@@ -80,7 +80,7 @@ fn a_sync_to_one_node_does_not_advance_the_agreed_version() {
     assert_eq!(agreed(&cluster, 1), agreed(&cluster, 0));
 }
 
-/// Before the DC's join, each makes a change to the CIB that it has, and not all of those last.
+/// Before the DC's join, each node changes its own CIB, and only one of those CIBs survives.
 #[test]
 fn replies_wait_for_the_sync() {
     let change = || {
@@ -104,7 +104,7 @@ fn replies_wait_for_the_sync() {
     cluster.sync(1);
     assert_eq!(answer(&cluster), [LegacyRc::OK], "whose CIB is taken has made the change, too");
 
-    // Those who had made it are gone, and somebody has come whose CIB is newer.
+    // The witnesses of the change have left, and a node with a newer CIB has joined.
     let mut cluster = change();
     cluster.sees(0, &[0], false);
     assert_eq!(answer(&cluster), [LegacyRc::OK], "without quorum nobody can promise more");
@@ -116,7 +116,7 @@ fn replies_wait_for_the_sync() {
     cluster.sync(2);
     assert_eq!(answer(&cluster), [LegacyRc::EAGAIN]);
 
-    // One that had made it has taken the CIB of somebody who came later. That was refused here.
+    // A witness has accepted a newcomer's sync, which this node rejected.
     let mut cluster = change();
     cluster.sees(0, &[0, 1], true);
     cluster.sees(0, &[0, 1, 2], true);
@@ -150,12 +150,12 @@ fn a_minoritys_sync_is_rejected() {
         cluster.create_apart(&[2], name);
     }
     cluster.ring(12, &[0, 1, 2]);
-    // Nobody has asked the others, who have to speak for themselves.
+    // The other nodes' CIBs were not compared, so they have to reject the sync.
     cluster.sync(2);
     assert!(cluster.agree() && cluster.has(2, "agreed") && !cluster.has(2, "alone"));
 }
 
-/// Both sides refuse a CIB that comes late. That of the side without quorum counts more than the last one that all were given.
+/// Both sides reject a late sync. The CIB of the side without quorum outranks the last one synced to all.
 #[test]
 fn two_rejections_of_one_sync_revert_nothing() {
     let mut cluster = Cluster::joined(3);
@@ -175,7 +175,7 @@ fn two_rejections_of_one_sync_revert_nothing() {
     assert!(cluster.has(0, "agreed") && !cluster.has(0, "alone"));
 }
 
-/// The nodes that took the DC's choice go on at once, and the one that knows better is heard after that.
+/// The nodes that accepted the DC's choice continue at once, and the rejection arrives after that.
 #[test]
 fn a_winning_rejection_keeps_changes_acknowledged_meanwhile() {
     let mut cluster = Cluster::joined(3);

@@ -23,7 +23,7 @@ fn active_nodes_are_stored() {
         cluster.call(0, state(id, "member", "online"));
     }
     assert_eq!(noted(&cluster).as_deref(), Some("12/12 1 2 3"));
-    // One is lost: that it is, is no proof of what it does.
+    // A lost node may still have active resources.
     meet(&mut cluster, 16, &[0, 1], true);
     cluster.call(0, state(3, "member", "offline"));
     assert_eq!(noted(&cluster).as_deref(), Some("16/12 1 2 3"));
@@ -33,7 +33,7 @@ fn active_nodes_are_stored() {
     meet(&mut cluster, 20, &[0], false);
     cluster.call(0, state(2, "down", "offline"));
     assert_eq!(noted(&cluster).as_deref(), Some("16/12 1 2"));
-    // Nor does it count against those who had quorum: a copy of it from nodes that were apart does not make it forgotten.
+    // A sync from a partition without quorum does not erase the record.
     meet(&mut cluster, 24, &[0, 2], true);
     cluster.nodes[2].core.cib = ::cib::empty(CompatLevel::NEWEST).with_attr("epoch", 9);
     cluster.sync(2);
@@ -88,7 +88,7 @@ fn resources_left_running_are_stored() {
     write(&mut cluster, state(3, "down", ["monitor", "0"]));
     assert_eq!(noted(&cluster), "3 3 a start_9 monitor_10");
 
-    // The manager starts again, and knows the status no more.
+    // The manager restarts without a status section.
     let notes = cluster.nodes[1].notes_on_disk.clone();
     cluster.nodes[1].core =
         Based::new(Config { notes: notes.clone(), ..config(::cib::empty(CompatLevel::NEWEST)) });
@@ -122,7 +122,7 @@ fn a_restarted_manager_erases_no_stored_history() {
     let write = Command::new("cib_modify", 8, option::CAN_CREATE).section("status");
     cluster.call(0, write.data(xml::parse(state).unwrap()));
     cluster.sync(0);
-    // Only what is new would be done again when a CIB comes.
+    // Only recent changes are replayed after a sync.
     cluster.pass(Duration::from_secs(10));
     cluster.call(0, create("p"));
     let known = cluster.nodes[0].core.replica.metadata();

@@ -59,7 +59,7 @@ fn the_digest_check_repairs_a_diverged_cib() {
     assert!(cluster.agree());
     let notices = cluster.nodes[0].logged.iter().filter(|(_, text)| text.contains("differs from node3"));
     assert_eq!(notices.count(), 1);
-    // Equal ones are left alone, and one question is enough.
+    // Equal CIBs are not synced, and one ping is enough.
     let before = cluster.nodes[0].logged.len();
     cluster.pass(Duration::from_secs(60));
     assert!(cluster.nodes[0].logged[before..].iter().all(|(_, text)| !text.contains("differs")));
@@ -74,7 +74,7 @@ fn a_change_made_during_a_sync_is_replayed() {
         }
         cluster.send(2, create("old").to_xml(), true);
         cluster.deliver();
-        // The first node hears of the new one only when it has sent its CIB, the second before that comes.
+        // The first node receives the change after sending its CIB, the second before that sync arrives.
         let request = cluster.send(1, create("new").to_xml(), true);
         let asked = Element::new("cib_command").with_attr("cib_op", "cib_sync").with_attr("src", "node1");
         cluster.nodes[0].core.send_sync(&asked, to);
@@ -127,7 +127,7 @@ fn a_primary_that_is_behind_takes_the_newer_cib() {
     assert!(cluster.nodes[0].core.cib().to_string().contains("uname=\"x\""));
 }
 
-/// Changes go on while a copy is on its way.
+/// Changes continue while a sync is in transit.
 #[test]
 fn a_sync_to_all_reverts_nothing() {
     let mut cluster = Cluster::joined(3);
