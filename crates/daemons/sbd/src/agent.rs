@@ -5,7 +5,7 @@
 //! only a majority of the disks, as the nodes do.
 
 use crate::configured_disks;
-use crate::core::disk::Word;
+use crate::core::disk::MessageType;
 use crate::core::settings::disks;
 use model::ExitCode;
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ struct Agent {
 }
 
 /// A slot's node name and message; `None` for an undefined message.
-type Slot = (String, Option<Word>);
+type Slot = (String, Option<MessageType>);
 
 impl Agent {
     fn new(options: BTreeMap<String, String>) -> Result<Agent, String> {
@@ -72,9 +72,9 @@ impl Agent {
 
     fn perform(&self) -> Result<ExitCode, String> {
         match self.action.as_str() {
-            "off" => self.tell(Word::Off),
-            "reboot" => self.tell(Word::Reset),
-            "on" => self.tell(Word::Clear),
+            "off" => self.send_message(MessageType::Off),
+            "reboot" => self.send_message(MessageType::Reset),
+            "on" => self.send_message(MessageType::Clear),
             "status" => {
                 let node = self.node()?;
                 let slots = self.slots()?;
@@ -84,8 +84,9 @@ impl Agent {
                     return Err(format!("{node} has no slot: SBD has not run on that node yet"));
                 }
                 // A node clears its slot when it restarts.
-                let ends =
-                    |word: &Option<Word>| matches!(word, Some(Word::Off | Word::Reset | Word::Crashdump));
+                let ends = |word: &Option<MessageType>| {
+                    matches!(word, Some(MessageType::Off | MessageType::Reset | MessageType::Crashdump))
+                };
                 Ok(if own.iter().any(|(_, word)| ends(word)) { STATUS_OFF } else { ExitCode::OK })
             }
             "monitor" | "validate-all" => self.slots().map(|_| ExitCode::OK),
@@ -110,7 +111,7 @@ impl Agent {
         self.node.as_deref().ok_or_else(|| "no target node given: set parameter 'plug'".to_owned())
     }
 
-    fn tell(&self, word: Word) -> Result<ExitCode, String> {
+    fn send_message(&self, word: MessageType) -> Result<ExitCode, String> {
         let output = sbd(&self.disks, &["message", self.node()?, word.as_str()])?;
         if output.status.success() {
             return Ok(ExitCode::OK);
@@ -131,7 +132,7 @@ impl Agent {
             for line in String::from_utf8_lossy(&output.stdout).lines() {
                 let mut fields = line.split('\t').skip(1);
                 if let (Some(name), Some(word)) = (fields.next(), fields.next()) {
-                    slots.push((name.to_owned(), Word::parse(word)));
+                    slots.push((name.to_owned(), MessageType::parse(word)));
                 }
             }
         }

@@ -2,7 +2,7 @@
 //! The disk commands: runs each on all disks, prints the progress, and combines the results.
 
 use crate::Context;
-use crate::core::disk::Word;
+use crate::core::disk::MessageType;
 use crate::work::Task;
 use crate::workers::{self, Outcome};
 use std::io::{self, Write as _};
@@ -28,9 +28,10 @@ pub fn task(context: &Context) -> Result<Option<Task>, Problem> {
         "allocate" => Task::Allocate(node()?),
         "ping" => Task::Ping(node()?),
         "message" => {
-            const WORDS: &str = "a message type: reset, off, crashdump, exit, test or clear";
-            let word = argument(1, WORDS)?;
-            let known = Word::parse(&word).ok_or_else(|| format!("message: '{word}' is not {WORDS}"))?;
+            const MESSAGE_TYPES: &str = "a message type: reset, off, crashdump, exit, test or clear";
+            let word = argument(1, MESSAGE_TYPES)?;
+            let known = MessageType::parse(&word)
+                .ok_or_else(|| format!("message: '{word}' is not {MESSAGE_TYPES}"))?;
             Task::Message(node()?, known)
         }
         _ => return Ok(None),
@@ -47,21 +48,21 @@ pub fn run(context: &Context, task: &Task) -> Result<(), Problem> {
         Task::Create if !context.settings.disks_are_asked_for => {
             Err("create: option -d is required, because the device will be overwritten".to_owned())
         }
-        Task::Create | Task::Allocate(_) => one_after_the_other(context, task),
+        Task::Create | Task::Allocate(_) => run_sequentially(context, task),
         Task::Dump | Task::List => show(context, task),
-        Task::Message(..) | Task::Ping(_) => most(context),
+        Task::Message(..) | Task::Ping(_) => run_on_majority(context),
         Task::Times => Ok(()),
     }
 }
 
-fn say(line: &str) {
+fn print_line(line: &str) {
     // The reader may have closed the pipe.
     let _ = writeln!(io::stdout(), "{line}");
 }
 
-fn on_one(context: &Context, disk: usize) -> bool {
+fn run_on_disk(context: &Context, disk: usize) -> bool {
     let mut is_good = false;
-    workers::work(&context.settings, &[disk], &mut say, &mut |outcome| {
+    workers::work(&context.settings, &[disk], &mut print_line, &mut |outcome| {
         is_good = outcome.is_good;
         false
     });
@@ -69,25 +70,29 @@ fn on_one(context: &Context, disk: usize) -> bool {
 }
 
 /// Runs a task on each disk in turn, and stops at the first failure.
-fn one_after_the_other(context: &Context, task: &Task) -> Result<(), Problem> {
+fn run_sequentially(context: &Context, task: &Task) -> Result<(), Problem> {
     for (disk, path) in context.settings.disks.iter().enumerate() {
         match task {
-            Task::Allocate(name) => say(&format!("Trying to allocate slot for {name} on device {path}.")),
-            _ => say(&format!("Initializing device {path}")),
+            Task::Allocate(name) => {
+                print_line(&format!("Trying to allocate slot for {name} on device {path}."))
+            }
+            _ => print_line(&format!("Initializing device {path}")),
         }
-        if !on_one(context, disk) {
+        if !run_on_disk(context, disk) {
             return Err(match task {
                 Task::Allocate(name) => format!("cannot allocate a slot for {name} on {path}"),
                 _ => format!("Failed to init device {path}"),
             });
         }
         match task {
-            Task::Allocate(name) => say(&format!("Slot for {name} has been allocated on {path}.")),
-            _ => say(&format!("Device {path} is initialized.")),
+            Task::Allocate(name) => print_line(&format!("Slot for {name} has been allocated on {path}.")),
+            _ => print_line(&format!("Device {path} is initialized.")),
         }
     }
     if *task == Task::Create {
-        say("Did you check sbd service down on all nodes before? If not do so now and restart afterwards.");
+        print_line(
+            "Did you check sbd service down on all nodes before? If not do so now and restart afterwards.",
+        );
     }
     Ok(())
 }
@@ -97,12 +102,12 @@ fn show(context: &Context, task: &Task) -> Result<(), Problem> {
     let mut failed = Vec::new();
     for (disk, path) in context.settings.disks.iter().enumerate() {
         if *task == Task::Dump {
-            say(&format!("==Dumping header on disk {path}"));
+            print_line(&format!("==Dumping header on disk {path}"));
         }
-        let is_good = on_one(context, disk);
+        let is_good = run_on_disk(context, disk);
         // Fence agents match these exact messages.
         match (task, is_good) {
-            (Task::Dump, true) => say(&format!("==Header on disk {path} is dumped")),
+            (Task::Dump, true) => print_line(&format!("==Header on disk {path} is dumped")),
             (Task::Dump, false) => eprintln!("==Header on disk {path} NOT dumped"),
             (_, false) => eprintln!("== Slots on disk {path} NOT dumped"),
             _ => {}
@@ -116,10 +121,10 @@ fn show(context: &Context, task: &Task) -> Result<(), Problem> {
 
 /// Runs the task on all disks in parallel, until a majority has succeeded. A minority is not enough, because the target
 /// can survive without reading those.
-fn most(context: &Context) -> Result<(), Problem> {
+fn run_on_majority(context: &Context) -> Result<(), Problem> {
     let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
     let mut good = 0;
-    workers::work(&context.settings, &disks, &mut say, &mut |outcome: Outcome| {
+    workers::work(&context.settings, &disks, &mut print_line, &mut |outcome: Outcome| {
         good += usize::from(outcome.is_good);
         good <= disks.len() / 2
     });

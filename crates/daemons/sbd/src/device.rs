@@ -2,7 +2,8 @@
 //! Sector access to a shared disk. I/O is direct and synchronous, so that nodes see each other's writes.
 
 use crate::core::disk::{
-    self, FormatError, Header, SECTOR_BYTES_MAX, Word, mailbox_sector, read_mailbox, read_slot, slot_sector,
+    self, FormatError, Header, MessageType, SECTOR_BYTES_MAX, mailbox_sector, read_mailbox, read_slot,
+    slot_sector,
 };
 use nix::libc::{O_DIRECT, O_SYNC};
 use std::fs::{File, OpenOptions};
@@ -140,12 +141,12 @@ impl Disk {
     }
 
     /// Reads a slot's message and its sender.
-    pub fn mailbox(&mut self, slot: u8) -> Result<(Word, String), DiskError> {
+    pub fn mailbox(&mut self, slot: u8) -> Result<(MessageType, String), DiskError> {
         self.read(mailbox_sector(slot)).map(|bytes| read_mailbox(&bytes))
     }
 
     /// Writes a message to a slot's mailbox, and verifies it by reading it back.
-    pub fn tell(&mut self, slot: u8, word: Word, from: &str) -> Result<(), DiskError> {
+    pub fn send_message(&mut self, slot: u8, word: MessageType, from: &str) -> Result<(), DiskError> {
         let sector = mailbox_sector(slot);
         let bytes = disk::write_mailbox(word, from, self.sector);
         // The node may clear its mailbox in between, to answer another sender. A disk that loses writes fails every
@@ -185,8 +186,8 @@ mod tests {
         let path = folder.path().join("disk");
         File::create(&path).unwrap().set_len(4096).unwrap();
         let mut disk = Disk::open(&path, true).unwrap();
-        disk.tell(1, Word::Test, "n1").unwrap();
-        assert_eq!(disk.mailbox(1).unwrap(), (Word::Test, "n1".into()));
+        disk.send_message(1, MessageType::Test, "n1").unwrap();
+        assert_eq!(disk.mailbox(1).unwrap(), (MessageType::Test, "n1".into()));
         let bytes = std::fs::read(&path).unwrap();
         assert!(bytes[2048..].starts_with(b"\x01n1\0") && bytes[..2048].iter().all(|byte| *byte == 0));
         assert!(disk.read(9).unwrap_err().to_string().contains("sector 9"));
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_disk_is_named() {
+    fn invalid_disks_are_reported() {
         assert!(matches!(Disk::open(Path::new("/dev/null"), false), Err(DiskError::Kind(_))));
         assert!(matches!(Disk::open(Path::new("/nowhere"), false), Err(DiskError::Open { .. })));
     }

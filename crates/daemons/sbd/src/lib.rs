@@ -56,15 +56,15 @@ impl Context {
     }
 
     /// Reports an error to the log, and to `sbd watch` if that still waits for start-up.
-    fn complain(&self, problem: &str) {
+    fn report_error(&self, problem: &str) {
         self.log.write("sbd", Level::Error, problem);
         let _ = writeln!(std::io::stderr(), "{problem}");
     }
 
     /// Adopts the timeouts from a disk's header.
-    fn know(&mut self, times: Timeouts) {
+    fn set_timeouts(&mut self, times: Timeouts) {
         self.settings.timeouts = times;
-        self.machine.know(times);
+        self.machine.set_timeouts(times);
     }
 }
 
@@ -155,10 +155,10 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
     match role {
         Role::Worker(path) => {
             let task = command::task(&context)?.unwrap_or(Task::Times);
-            let mut teller = workers::Teller::default();
+            let mut progress = workers::Progress::default();
             let is_good =
-                work::perform(&task, Path::new(&path), &context.node, &context.settings, &mut teller);
-            teller.end(is_good);
+                work::perform(&task, Path::new(&path), &context.node, &context.settings, &mut progress);
+            progress.end(is_good);
             return well(is_good);
         }
         Role::Inquisitor => {
@@ -167,15 +167,15 @@ fn perform(mut context: Context, role: Role) -> Result<(), String> {
             return well(watch::inquisitor::run(context));
         }
         Role::Servant { parent, times, subject, is_first, was_formed } => {
-            context.know(times);
+            context.set_timeouts(times);
             if !context.line.not_realtime {
-                machine::be_first(&context.settings, &context.log);
+                machine::make_realtime(&context.settings, &context.log);
             }
-            let voice = watch::voice::Voice::new(&context, parent);
+            let reporter = watch::reporter::Reporter::new(&context, parent);
             match subject.as_str() {
-                "pcmk" => watch::pacemaker::watch(&context, &voice, was_formed),
-                "cluster" => watch::cluster::watch(&context, &voice, was_formed),
-                disk => watch::disk::watch(&context, &voice, disk, is_first),
+                "pcmk" => watch::pacemaker::watch(&context, &reporter, was_formed),
+                "cluster" => watch::cluster::watch(&context, &reporter, was_formed),
+                disk => watch::disk::watch(&context, &reporter, disk, is_first),
             }
         }
         Role::Command => {}

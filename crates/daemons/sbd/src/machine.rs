@@ -42,7 +42,7 @@ impl Machine {
     }
 
     /// Adopts the watchdog timeout from a disk's header.
-    pub const fn know(&mut self, times: Timeouts) {
+    pub const fn set_timeouts(&mut self, times: Timeouts) {
         self.watchdog_s = times.watchdog;
     }
 
@@ -132,7 +132,7 @@ impl Machine {
 }
 
 /// Gives this process real-time priority and locks its memory: it cannot feed the watchdog while it waits for paging.
-pub fn be_first(settings: &Settings, log: &Log) {
+pub fn make_realtime(settings: &Settings, log: &Log) {
     leave_control_group(settings.leaves_control_group, log);
     for (step, error) in sys::process::maximize_priority() {
         log.write("sbd", Level::Warning, &format!("Cannot set {step}: {error}"));

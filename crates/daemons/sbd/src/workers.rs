@@ -13,27 +13,27 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 /// The first character of each line from a worker gives the line's type.
-const SAY: char = 'o';
-const COMPLAIN: char = 'e';
+const STDOUT: char = 'o';
+const STDERR: char = 'e';
 const BEAT: char = '.';
 const DONE: char = 'd';
 const FAILED: char = 'f';
 
 /// A worker's channel to its parent.
 #[derive(Debug, Default)]
-pub struct Teller {
+pub struct Progress {
     last_beat: Option<Instant>,
     /// Whether reports are discarded.
     is_silent: bool,
 }
 
-impl Teller {
+impl Progress {
     /// Creates a channel that discards reports, for callers that are not workers.
-    pub const fn silent() -> Teller {
-        Teller { last_beat: None, is_silent: true }
+    pub const fn silent() -> Progress {
+        Progress { last_beat: None, is_silent: true }
     }
 
-    fn tell(&mut self, kind: char, text: &str) {
+    fn send_line(&mut self, kind: char, text: &str) {
         if self.is_silent {
             return;
         }
@@ -44,19 +44,19 @@ impl Teller {
     }
 
     /// Sends a line for standard output.
-    pub fn say(&mut self, line: &str) {
-        self.tell(SAY, line);
+    pub fn print_line(&mut self, line: &str) {
+        self.send_line(STDOUT, line);
     }
 
     /// Sends a line for standard error.
-    pub fn complain(&mut self, line: &str) {
-        self.tell(COMPLAIN, line);
+    pub fn report_error(&mut self, line: &str) {
+        self.send_line(STDERR, line);
     }
 
     /// Sends a heartbeat, at most every 200 ms.
     pub fn beat(&mut self) {
         if self.last_beat.is_none_or(|at| at.elapsed() > Duration::from_millis(200)) {
-            self.tell(BEAT, "");
+            self.send_line(BEAT, "");
         }
     }
 
@@ -71,7 +71,7 @@ impl Teller {
 
     /// Sends the result.
     pub fn end(&mut self, is_good: bool) {
-        self.tell(if is_good { DONE } else { FAILED }, "");
+        self.send_line(if is_good { DONE } else { FAILED }, "");
     }
 }
 
@@ -89,15 +89,15 @@ pub struct Outcome {
 pub fn work(
     settings: &Settings,
     disks: &[usize],
-    said: &mut dyn FnMut(&str),
+    on_output: &mut dyn FnMut(&str),
     ended: &mut dyn FnMut(Outcome) -> bool,
 ) {
     let (sender, lines) = channel();
-    let patience = Duration::from_secs(u64::from(settings.io_s) + 1);
-    let mut last_word: Vec<(usize, Instant)> = Vec::new();
+    let io_timeout = Duration::from_secs(u64::from(settings.io_s) + 1);
+    let mut last_report: Vec<(usize, Instant)> = Vec::new();
     for disk in disks.iter().copied() {
         match start(settings, disk, sender.clone()) {
-            Ok(()) => last_word.push((disk, Instant::now())),
+            Ok(()) => last_report.push((disk, Instant::now())),
             Err(error) => {
                 eprintln!("sbd: cannot start a process: {error}");
                 if !ended(Outcome { disk, is_good: false }) {
@@ -106,26 +106,26 @@ pub fn work(
             }
         }
     }
-    while !last_word.is_empty() {
-        let heard = next(&lines, &last_word, patience);
-        let outcome = match heard {
+    while !last_report.is_empty() {
+        let received = next(&lines, &last_report, io_timeout);
+        let outcome = match received {
             Some((disk, line)) => {
-                last_word
+                last_report
                     .iter_mut()
                     .filter(|(known, _)| *known == disk)
                     .for_each(|(_, at)| *at = Instant::now());
-                let Some(is_good) = hand_on(&line, said) else { continue };
+                let Some(is_good) = forward_line(&line, on_output) else { continue };
                 Outcome { disk, is_good }
             }
             None => {
-                let silent = last_word.iter().find(|(_, at)| at.elapsed() >= patience);
+                let silent = last_report.iter().find(|(_, at)| at.elapsed() >= io_timeout);
                 let Some(disk) = silent.map(|(disk, _)| *disk) else { continue };
                 let path = settings.disks.get(disk).map(String::as_str).unwrap_or_default();
-                eprintln!("{path}: I/O timed out after {}s", patience.as_secs());
+                eprintln!("{path}: I/O timed out after {}s", io_timeout.as_secs());
                 Outcome { disk, is_good: false }
             }
         };
-        last_word.retain(|(disk, _)| *disk != outcome.disk);
+        last_report.retain(|(disk, _)| *disk != outcome.disk);
         if !ended(outcome) {
             return;
         }
@@ -134,25 +134,25 @@ pub fn work(
 
 fn next(
     lines: &Receiver<(usize, String)>,
-    last_word: &[(usize, Instant)],
-    patience: Duration,
+    last_report: &[(usize, Instant)],
+    io_timeout: Duration,
 ) -> Option<(usize, String)> {
-    let oldest = last_word.iter().map(|(_, at)| at.elapsed()).max().unwrap_or_default();
-    match lines.recv_timeout(patience.saturating_sub(oldest).max(Duration::from_millis(1))) {
-        Ok((disk, line)) if last_word.iter().any(|(known, _)| *known == disk) => Some((disk, line)),
+    let oldest = last_report.iter().map(|(_, at)| at.elapsed()).max().unwrap_or_default();
+    match lines.recv_timeout(io_timeout.saturating_sub(oldest).max(Duration::from_millis(1))) {
+        Ok((disk, line)) if last_report.iter().any(|(known, _)| *known == disk) => Some((disk, line)),
         // A timeout, or a line from an abandoned worker.
         Ok(_) | Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => None,
     }
 }
 
 /// Forwards a worker's line. For the final line, returns whether the task succeeded.
-fn hand_on(line: &str, said: &mut dyn FnMut(&str)) -> Option<bool> {
+fn forward_line(line: &str, on_output: &mut dyn FnMut(&str)) -> Option<bool> {
     let mut letters = line.chars();
     let kind = letters.next().unwrap_or(FAILED);
     match kind {
-        SAY => said(letters.as_str()),
+        STDOUT => on_output(letters.as_str()),
         // The reader may have closed the pipe.
-        COMPLAIN => drop(writeln!(io::stderr(), "{}", letters.as_str())),
+        STDERR => drop(writeln!(io::stderr(), "{}", letters.as_str())),
         BEAT => {}
         DONE => return Some(true),
         _ => return Some(false),
@@ -164,9 +164,9 @@ fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io
     let path = settings.disks.get(disk).cloned().unwrap_or_default();
     let mut command = Role::Worker(path.clone()).command();
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-    let told = child.stdout.take();
+    let pipe = child.stdout.take();
     std::thread::spawn(move || {
-        for line in told.map(BufReader::new).into_iter().flat_map(|told| told.lines()) {
+        for line in pipe.map(BufReader::new).into_iter().flat_map(|pipe| pipe.lines()) {
             let Ok(line) = line else { break };
             let is_last = line.starts_with([DONE, FAILED]);
             if lines.send((disk, line)).is_err() || is_last {
@@ -175,7 +175,7 @@ fn start(settings: &Settings, disk: usize, lines: Sender<(usize, String)>) -> io
         }
         let how = child.wait().map_or_else(|error| error.to_string(), |status| status.to_string());
         // The receiver is dropped only when no more results are needed.
-        let _ = lines.send((disk, format!("{COMPLAIN}{path}: I/O worker exited unexpectedly ({how})")));
+        let _ = lines.send((disk, format!("{STDERR}{path}: I/O worker exited unexpectedly ({how})")));
         let _ = lines.send((disk, FAILED.to_string()));
     });
     Ok(())

@@ -180,7 +180,7 @@ pub const fn mailbox_sector(slot: u8) -> u64 {
 
 /// A message in a node's mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Word {
+pub enum MessageType {
     /// No message.
     Clear,
     /// A ping, which the node answers by clearing its mailbox.
@@ -197,40 +197,47 @@ pub enum Word {
     Undefined(u8),
 }
 
-impl Word {
-    const ALL: [Word; 6] = [Word::Clear, Word::Test, Word::Reset, Word::Off, Word::Exit, Word::Crashdump];
+impl MessageType {
+    const ALL: [MessageType; 6] = [
+        MessageType::Clear,
+        MessageType::Test,
+        MessageType::Reset,
+        MessageType::Off,
+        MessageType::Exit,
+        MessageType::Crashdump,
+    ];
 
     /// Returns the name used on the command line.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Word::Clear => "clear",
-            Word::Test => "test",
-            Word::Reset => "reset",
-            Word::Off => "off",
-            Word::Exit => "exit",
-            Word::Crashdump => "crashdump",
-            Word::Undefined(_) => "undefined",
+            MessageType::Clear => "clear",
+            MessageType::Test => "test",
+            MessageType::Reset => "reset",
+            MessageType::Off => "off",
+            MessageType::Exit => "exit",
+            MessageType::Crashdump => "crashdump",
+            MessageType::Undefined(_) => "undefined",
         }
     }
 
     /// Parses a command-line name; `None` if it is unknown.
-    pub fn parse(text: &str) -> Option<Word> {
-        Word::ALL.into_iter().find(|word| word.as_str() == text)
+    pub fn parse(text: &str) -> Option<MessageType> {
+        MessageType::ALL.into_iter().find(|word| word.as_str() == text)
     }
 
     fn byte(self) -> u8 {
-        if let Word::Undefined(byte) = self {
+        if let MessageType::Undefined(byte) = self {
             return byte;
         }
-        Word::ALL
+        MessageType::ALL
             .iter()
             .position(|word| *word == self)
             .and_then(|place| u8::try_from(place).ok())
             .unwrap_or(0)
     }
 
-    fn of(byte: u8) -> Word {
-        Word::ALL.get(usize::from(byte)).copied().unwrap_or(Word::Undefined(byte))
+    fn of(byte: u8) -> MessageType {
+        MessageType::ALL.get(usize::from(byte)).copied().unwrap_or(MessageType::Undefined(byte))
     }
 }
 
@@ -268,12 +275,12 @@ pub fn write_slot(name: &str, sector: usize) -> Vec<u8> {
 }
 
 /// Decodes a mailbox into the message and its sender.
-pub fn read_mailbox(sector: &[u8]) -> (Word, String) {
-    (Word::of(sector.first().copied().unwrap_or(0)), name_in(sector))
+pub fn read_mailbox(sector: &[u8]) -> (MessageType, String) {
+    (MessageType::of(sector.first().copied().unwrap_or(0)), name_in(sector))
 }
 
 /// Encodes a message and its sender as a mailbox.
-pub fn write_mailbox(word: Word, from: &str, sector: usize) -> Vec<u8> {
+pub fn write_mailbox(word: MessageType, from: &str, sector: usize) -> Vec<u8> {
     record(word.byte(), from, sector)
 }
 
@@ -316,11 +323,14 @@ mod tests {
         assert_eq!(read_slot(0, &write_slot(&long, 512)).unwrap().unwrap().len(), NAME_BYTES_MAX);
         assert_eq!(read_slot(0, &[0; 512]), Ok(None));
         assert_eq!(read_slot(3, &[9; 512]), Err(FormatError::Garbage(7)));
-        for word in Word::ALL.into_iter().chain([Word::Undefined(77)]) {
+        for word in MessageType::ALL.into_iter().chain([MessageType::Undefined(77)]) {
             assert_eq!(read_mailbox(&write_mailbox(word, "n2", 512)), (word, "n2".into()));
         }
-        assert_eq!(read_mailbox(b""), (Word::Clear, String::new()));
-        assert_eq!((Word::parse("off"), Word::parse("undefined")), (Some(Word::Off), None));
+        assert_eq!(read_mailbox(b""), (MessageType::Clear, String::new()));
+        assert_eq!(
+            (MessageType::parse("off"), MessageType::parse("undefined")),
+            (Some(MessageType::Off), None)
+        );
     }
 
     #[test]
@@ -349,6 +359,6 @@ mod tests {
             sector(CStruct::new("sector_node_s").int("in_use", 1).bytes("name", b"n1"))
         );
         let mailbox = CStruct::new("sector_mbox_s").int("cmd", 3).bytes("from", b"n2");
-        assert_eq!(write_mailbox(Word::Off, "n2", 512), sector(mailbox));
+        assert_eq!(write_mailbox(MessageType::Off, "n2", 512), sector(mailbox));
     }
 }

@@ -51,7 +51,7 @@ pub struct Terms {
     /// Time without feeding after which a warning is logged; zero for never.
     pub warn: Duration,
     /// Age at which a servant's healthy report expires.
-    pub patience: Duration,
+    pub report_timeout: Duration,
     /// Time since a servant's last start after which its restart count is reset.
     pub restart_interval: Duration,
     /// Limit on the restart count; zero for no limit.
@@ -71,7 +71,7 @@ impl Terms {
             has_watchdog: settings.watchdog.is_some(),
             watchdog: span(settings.timeouts.watchdog),
             warn: settings.warn_after(),
-            patience: span(settings.timeouts.every) + span(settings.io_s),
+            report_timeout: span(settings.timeouts.every) + span(settings.io_s),
             restart_interval: span(settings.restart_s),
             restarts_max: settings.restarts,
         }
@@ -159,8 +159,8 @@ pub enum Order {
 struct Servant {
     runs: bool,
     /// The time of the last healthy report.
-    well_at: Option<Instant>,
-    was_well: bool,
+    healthy_at: Option<Instant>,
+    was_healthy: bool,
     was_formed: bool,
     is_fresh: bool,
     started_at: Option<Instant>,
@@ -236,7 +236,7 @@ impl Inquisitor {
             self.is_armed = true;
             orders.push(Order::Arm);
         }
-        if let Some(order) = self.judge_hunger(now, &mut orders) {
+        if let Some(order) = self.check_watchdog_timeout(now, &mut orders) {
             self.is_over = true;
             orders.push(order);
             return orders;
@@ -254,7 +254,9 @@ impl Inquisitor {
             _ if !self.terms.has_watchdog => SbdState::NoWatchdog,
             _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
             None => SbdState::IgnoresPacemaker,
-            Some((servant, _)) if self.is_armed && servant.was_well && (self.has_cluster || !has_disks) => {
+            Some((servant, _))
+                if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) =>
+            {
                 SbdState::Armed {
                     timeout_s: u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX),
                 }
@@ -279,7 +281,9 @@ impl Inquisitor {
             return Err("the cluster was healthy, and the watchdog is not armed".to_owned());
         }
         for (servant, subject) in self.servants.iter().zip(&self.terms.subjects) {
-            if servant.is_fresh && servant.well_at.is_none_or(|at| now.since(at) >= self.terms.patience) {
+            if servant.is_fresh
+                && servant.healthy_at.is_none_or(|at| now.since(at) >= self.terms.report_timeout)
+            {
                 return Err(format!("servant {} counts as healthy without a recent report", subject.name()));
             }
             if servant.runs == servant.is_blocked {
@@ -301,9 +305,9 @@ impl Inquisitor {
     /// its executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
     fn must_watch_disks(&self) -> bool {
         let mut servants = self.servants.iter().zip(&self.terms.subjects);
-        // A clean stop of Pacemaker resets `was_well`.
+        // A clean stop of Pacemaker resets `was_healthy`.
         let is_in_cluster =
-            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_well);
+            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_healthy);
         self.is_remote_node && self.has_resources && is_in_cluster && self.state() == SbdState::UsesDisks
     }
 
@@ -336,7 +340,7 @@ impl Inquisitor {
             }
             Event::Well(index) => {
                 let servant = self.servants.get_mut(index)?;
-                (servant.well_at, servant.was_well) = (Some(now), true);
+                (servant.healthy_at, servant.was_healthy) = (Some(now), true);
             }
             Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
             Event::UnknownNode => self.is_unknown_node = true,
@@ -346,7 +350,7 @@ impl Inquisitor {
                 if servant.is_fresh {
                     orders.push(Order::Log(Level::Warning, format!("{name} health check: UNHEALTHY")));
                 }
-                servant.well_at = None;
+                servant.healthy_at = None;
             }
             Event::Ended(index, ending) => {
                 let name = self.name(index);
@@ -380,7 +384,7 @@ impl Inquisitor {
 
     fn note_freshness(&mut self, now: Instant, orders: &mut Vec<Order>) {
         for (servant, subject) in self.servants.iter_mut().zip(&self.terms.subjects) {
-            let is_fresh = servant.well_at.is_some_and(|at| now.since(at) < self.terms.patience);
+            let is_fresh = servant.healthy_at.is_some_and(|at| now.since(at) < self.terms.report_timeout);
             if is_fresh != servant.is_fresh {
                 let (level, word) =
                     if is_fresh { (Level::Notice, "healthy") } else { (Level::Warning, "outdated") };
@@ -398,18 +402,18 @@ impl Inquisitor {
                 (count + 1, fresh + usize::from(servant.is_fresh))
             })
         };
-        let (disks, disks_well) = of_kind(true);
-        let (others, others_well) = of_kind(false);
-        let most_disks = if disks > 2 { disks_well > disks / 2 } else { disks_well > 0 };
-        let cluster_is_well = others > 0 && others_well == others;
+        let (disks, healthy_disks) = of_kind(true);
+        let (others, healthy_others) = of_kind(false);
+        let most_disks = if disks > 2 { healthy_disks > disks / 2 } else { healthy_disks > 0 };
+        let cluster_is_healthy = others > 0 && healthy_others == others;
         if disks == 0 {
-            self.has_cluster |= cluster_is_well;
+            self.has_cluster |= cluster_is_healthy;
             // During start-up, one healthy servant arms the watchdog; from then on, at least one must be healthy.
-            let comes_up = !self.has_cluster && (others_well > 0 || !self.is_armed);
-            return Verdict { feed: cluster_is_well || comes_up, arm: others_well > 0 };
+            let comes_up = !self.has_cluster && (healthy_others > 0 || !self.is_armed);
+            return Verdict { feed: cluster_is_healthy || comes_up, arm: healthy_others > 0 };
         }
         if self.terms.disks_decide || others == 0 {
-            let survives = !most_disks && cluster_is_well;
+            let survives = !most_disks && cluster_is_healthy;
             if survives && !self.survives_on_cluster {
                 let text = "Majority of devices lost - surviving on pacemaker";
                 orders.push(Order::Log(Level::Warning, text.to_owned()));
@@ -417,14 +421,14 @@ impl Inquisitor {
             self.survives_on_cluster = survives;
             return Verdict { feed: most_disks || survives, arm: most_disks };
         }
-        self.has_cluster |= cluster_is_well && most_disks;
-        Verdict { feed: most_disks && (cluster_is_well || !self.has_cluster), arm: most_disks }
+        self.has_cluster |= cluster_is_healthy && most_disks;
+        Verdict { feed: most_disks && (cluster_is_healthy || !self.has_cluster), arm: most_disks }
     }
 
     /// Returns the final action if the watchdog timeout has passed without feeding.
-    fn judge_hunger(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
-        let hungry = now.since(self.fed_at);
-        if hungry > self.terms.watchdog {
+    fn check_watchdog_timeout(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
+        let since_fed = now.since(self.fed_at);
+        if since_fed > self.terms.watchdog {
             if self.is_armed {
                 return Some(Order::Panic(Fate::Timeout));
             }
@@ -432,9 +436,9 @@ impl Inquisitor {
             orders.push(Order::Log(Level::Error, text.to_owned()));
             return Some(Order::End { is_good: false });
         }
-        if !self.terms.warn.is_zero() && hungry > self.terms.warn && !self.has_warned {
+        if !self.terms.warn.is_zero() && since_fed > self.terms.warn && !self.has_warned {
             self.has_warned = true;
-            let (since, limit) = (hungry.as_secs(), self.terms.watchdog.as_secs());
+            let (since, limit) = (since_fed.as_secs(), self.terms.watchdog.as_secs());
             let text = format!("Unhealthy for {since}s: the watchdog resets this node after {limit}s");
             orders.push(Order::Log(Level::Warning, text));
         }
@@ -457,7 +461,7 @@ impl Inquisitor {
             (servant.runs, servant.started_at) = (true, Some(now));
             orders.push(Order::Start {
                 servant: index,
-                is_first: !servant.was_well,
+                is_first: !servant.was_healthy,
                 was_formed: servant.was_formed,
             });
         }

@@ -18,7 +18,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
         has_watchdog: true,
         watchdog: Duration::from_secs(5),
         warn: Duration::from_secs(3),
-        patience: Duration::from_secs(4),
+        report_timeout: Duration::from_secs(4),
         restart_interval: Duration::from_secs(5),
         restarts_max: 1,
     };
@@ -59,7 +59,7 @@ fn the_watchdog_is_armed_when_a_disk_can_be_read() {
 }
 
 #[test]
-fn who_never_comes_up_does_not_end_the_machine() {
+fn a_failed_startup_does_not_self_fence() {
     let mut one = inquisitor(1, false, true);
     assert_eq!(end(&pass(&mut one, 0, 60, &[])), Some((6, &Order::End { is_good: false })));
 }
@@ -87,7 +87,7 @@ fn without_disks_a_healthy_cluster_saves_the_node() {
 }
 
 #[test]
-fn the_cluster_can_have_a_say_beside_disks() {
+fn cluster_health_can_be_required_with_disks() {
     let mut one = inquisitor(1, true, false);
     assert!(end(&pass(&mut one, 0, 30, &[0])).is_none(), "the cluster is not up yet");
     assert!(end(&pass(&mut one, 30, 60, &[0, 1, 2])).is_none());

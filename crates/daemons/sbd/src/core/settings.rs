@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_says_what_the_command_line_does_not() {
+    fn options_fall_back_to_the_settings_file() {
         let file = "# SBD_DEVICE=/no\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_TIMEOUT=20\nSBD_STARTMODE=clean\n\
                     SBD_DELAY_START=35\nSBD_TIMEOUT_ACTION='noflush,off'\nSBD_PACEMAKER=no # because\nSBD_OPTS=\n";
         let both = settings("-3 2 watch", file).unwrap();
@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_named() {
+    fn invalid_settings_are_reported() {
         for (line, file, word) in [
             ("watch", "SBD_DEVICE=sda", "'sda' is no device"),
             ("-d /a -d /b -d /c -d /d list", "", "4 disks"),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster servant: monitors Corosync's membership, or `pacemaker-remoted` on a Pacemaker Remote node.
 
-use super::voice::Voice;
+use super::reporter::Reporter;
 use crate::Context;
 use crate::core::health::{Health, Layer};
 use crate::core::servants::{ClusterServant, REPLY_TIMEOUT};
@@ -19,27 +19,27 @@ const REMOTED: &str = "pacemaker-remot";
 const DEVICE_MS: u32 = 30_000;
 
 /// Runs the servant. `saw_both`: a predecessor has seen more than one member.
-pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
+pub fn watch(context: &Context, reporter: &Reporter<'_>, saw_both: bool) -> ! {
     let mut core = ClusterServant::new(saw_both);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let Ok(runtime) = runtime else { voice.end(crate::core::inquisitor::Ending::Failed) };
+    let Ok(runtime) = runtime else { reporter.end(crate::core::inquisitor::Ending::Failed) };
     loop {
         runtime.block_on(async {
             match cluster::join(&context.cluster, &context.node, GROUP).await {
                 Ok(group) => {
                     context.log.write("sbd", Level::Notice, "Monitoring the cluster layer");
-                    attend(context, voice, group, &mut core).await;
+                    monitor_membership(context, reporter, group, &mut core).await;
                     core.disconnected();
                     context.log.write("sbd", Level::Error, "Cluster connection terminated");
-                    voice.tell(Health::Unwell);
+                    reporter.report(Health::Unwell);
                 }
                 Err(error) => {
                     if let Some(pid) = remoted() {
-                        attend_remoted(context, voice, pid).await;
+                        monitor_remoted(context, reporter, pid).await;
                     } else if !error.is_temporary() {
                         context.log.write("sbd", Level::Error, &error.to_string());
                     }
-                    voice.tell(Health::Open);
+                    reporter.report(Health::Open);
                 }
             }
         });
@@ -48,9 +48,9 @@ pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
 }
 
 /// Reports the membership's health until the connection is lost.
-async fn attend(
+async fn monitor_membership(
     context: &Context,
-    voice: &Voice<'_>,
+    reporter: &Reporter<'_>,
     mut group: Box<dyn Cluster>,
     core: &mut ClusterServant,
 ) {
@@ -62,7 +62,7 @@ async fn attend(
             match event {
                 ClusterEvent::Membership(membership) => {
                     if core.membership(membership.peers().count()) {
-                        voice.formed();
+                        reporter.formed();
                     }
                 }
                 ClusterEvent::Lost { .. } | ClusterEvent::Misconfigured { .. } => return,
@@ -78,14 +78,14 @@ async fn attend(
         };
         // Leaving the group over a stall would make the other node of two believe that it is alone.
         let Some((members, (health, why))) = core.opinion(layer, times.watchdog) else {
-            voice.tell(Health::Open);
+            reporter.report(Health::Open);
             continue;
         };
         if std::mem::replace(&mut last, why) != why {
             let level = if health == Health::Unwell { Level::Warning } else { Level::Notice };
             context.log.write("sbd", level, &format!("Cluster layer ({members} members): {why}"));
         }
-        voice.tell(health);
+        reporter.report(health);
     }
 }
 
@@ -125,12 +125,12 @@ pub fn is_remoted(pid: u32) -> bool {
 }
 
 /// Reports health until `pacemaker-remoted` exits.
-async fn attend_remoted(context: &Context, voice: &Voice<'_>, pid: u32) {
+async fn monitor_remoted(context: &Context, reporter: &Reporter<'_>, pid: u32) {
     context.log.write("sbd", Level::Notice, &format!("Monitoring Pacemaker Remote {pid}"));
     while is_remoted(pid) {
-        voice.tell(Health::Well);
+        reporter.report(Health::Well);
         tokio::time::sleep(Duration::from_secs(context.settings.timeouts.every.into())).await;
     }
     context.log.write("sbd", Level::Warning, &format!("Connection to Pacemaker Remote {pid} lost"));
-    voice.tell(Health::Unwell);
+    reporter.report(Health::Unwell);
 }

@@ -1,35 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The disk servant: polls this node's slot on one disk for messages, and reports whether the disk is readable.
 
-use super::voice::Voice;
+use super::reporter::Reporter;
 use crate::Context;
-use crate::core::disk::{Header, Word};
+use crate::core::disk::{Header, MessageType};
 use crate::core::health::Health;
 use crate::core::inquisitor::{Ending, Fate};
 use crate::device::{Disk, DiskError};
 use crate::work::allocate;
-use crate::workers::Teller;
+use crate::workers::Progress;
 use model::Level;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// Runs the servant until it reads a fencing message or the disk fails.
-pub fn watch(context: &Context, voice: &Voice<'_>, path: &str, is_first: bool) -> ! {
+pub fn watch(context: &Context, reporter: &Reporter<'_>, path: &str, is_first: bool) -> ! {
     let ending = match Slot::open(context, path) {
         Ok(mut slot) => {
-            if is_first && !slot.begin(context, voice) {
+            if is_first && !slot.begin(context, reporter) {
                 // Wait to be killed by the inquisitor.
                 std::thread::sleep(Duration::from_secs(60));
             }
-            slot.keep_watching(context, voice)
+            slot.keep_watching(context, reporter)
         }
         Err(problem) => Err(problem),
     };
     match ending {
-        Ok(ending) => voice.end(ending),
+        Ok(ending) => reporter.end(ending),
         Err(problem) => {
-            context.complain(&problem);
-            voice.end(Ending::Failed)
+            context.report_error(&problem);
+            reporter.end(Ending::Failed)
         }
     }
 }
@@ -44,8 +44,8 @@ struct Slot {
 
 impl Slot {
     fn open(context: &Context, path: &str) -> Result<Slot, String> {
-        let mut disk = Disk::open(Path::new(path), false).map_err(words)?;
-        let header = disk.header().map_err(words)?;
+        let mut disk = Disk::open(Path::new(path), false).map_err(error_text)?;
+        let header = disk.header().map_err(error_text)?;
         let ours = context.settings.timeouts;
         if header.timeouts != ours {
             return Err(format!(
@@ -53,23 +53,23 @@ impl Slot {
                 header.timeouts
             ));
         }
-        let number = allocate(&mut disk, &header, &context.node, &mut Teller::silent())
+        let number = allocate(&mut disk, &header, &context.node, &mut Progress::silent())
             .map_err(|error| format!("{path}: {error}"))?;
-        let name = disk.slot(number).map_err(words)?;
+        let name = disk.slot(number).map_err(error_text)?;
         context.log.write("sbd", Level::Notice, &format!("Monitoring slot {number} on disk {path}"));
         Ok(Slot { disk, path: path.to_owned(), header, number, name })
     }
 
     /// Clears a message from before start-up. Returns false if the node was fenced and the start mode forbids starting.
-    fn begin(&mut self, context: &Context, voice: &Voice<'_>) -> bool {
+    fn begin(&mut self, context: &Context, reporter: &Reporter<'_>) -> bool {
         let word = self.disk.mailbox(self.number).map(|(word, _)| word);
-        if context.settings.starts_clean_only && !matches!(word, Ok(Word::Clear | Word::Exit)) {
+        if context.settings.starts_clean_only && !matches!(word, Ok(MessageType::Clear | MessageType::Exit)) {
             let text = format!(
                 "{}: this node was fenced: refusing to start (check the node, then run 'sbd message {} clear')",
                 self.path, context.node
             );
-            context.complain(&text);
-            voice.stop();
+            context.report_error(&text);
+            reporter.stop();
             return false;
         }
         // If this fails, so does the next access.
@@ -77,32 +77,34 @@ impl Slot {
         true
     }
 
-    fn keep_watching(&mut self, context: &Context, voice: &Voice<'_>) -> Result<Ending, String> {
+    fn keep_watching(&mut self, context: &Context, reporter: &Reporter<'_>) -> Result<Ending, String> {
         let warn = context.settings.warn_after();
         loop {
             let begin = Instant::now();
             std::thread::sleep(Duration::from_secs(self.header.timeouts.every.into()));
-            if self.disk.header().map_err(words)? != self.header {
+            if self.disk.header().map_err(error_text)? != self.header {
                 return Err(format!("{}: header has changed: the device was reinitialized", self.path));
             }
-            if self.disk.slot(self.number).map_err(words)? != self.name {
+            if self.disk.slot(self.number).map_err(error_text)? != self.name {
                 return Err(format!("{}: slot {} no longer belongs to this node", self.path, self.number));
             }
-            let (word, from) = self.disk.mailbox(self.number).map_err(words)?;
-            if word != Word::Clear {
+            let (word, from) = self.disk.mailbox(self.number).map_err(error_text)?;
+            if word != MessageType::Clear {
                 let text = format!("Received command {} from {from} on disk {}", word.as_str(), self.path);
                 context.log.write("sbd", Level::Notice, &text);
             }
             match word {
-                Word::Clear => {}
-                Word::Reset => return Ok(Ending::Told(Fate::Reset)),
-                Word::Off => return Ok(Ending::Told(Fate::Off)),
-                Word::Crashdump => return Ok(Ending::Told(Fate::Crashdump)),
-                Word::Exit => voice.stop(),
+                MessageType::Clear => {}
+                MessageType::Reset => return Ok(Ending::Told(Fate::Reset)),
+                MessageType::Off => return Ok(Ending::Told(Fate::Off)),
+                MessageType::Crashdump => return Ok(Ending::Told(Fate::Crashdump)),
+                MessageType::Exit => reporter.stop(),
                 // Clearing answers a test, and discards a partly written message.
-                Word::Test | Word::Undefined(_) => self.disk.clear(self.number).map_err(words)?,
+                MessageType::Test | MessageType::Undefined(_) => {
+                    self.disk.clear(self.number).map_err(error_text)?
+                }
             }
-            voice.tell(Health::Well);
+            reporter.report(Health::Well);
             if !warn.is_zero() && begin.elapsed() > warn {
                 let text = format!("{}: reading took {}s", self.path, begin.elapsed().as_secs());
                 context.log.write("sbd", Level::Warning, &text);
@@ -111,6 +113,6 @@ impl Slot {
     }
 }
 
-fn words(error: DiskError) -> String {
+fn error_text(error: DiskError) -> String {
     error.to_string()
 }

@@ -2,7 +2,7 @@
 //! The inquisitor's process: passes the servants' reports to the state machine, and performs its actions.
 
 use super::pid_file::{self, PidFile};
-use super::{DOWN, UP, voice};
+use super::{DOWN, UP, reporter};
 use crate::core::disk::Timeouts;
 use crate::core::inquisitor::{Event, Fate, Inquisitor, Order, Subject, Terms};
 use crate::role::Role;
@@ -21,7 +21,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 /// The wait for killed servants at exit. A servant in uninterruptible I/O is abandoned.
-const FAREWELL: Duration = Duration::from_secs(2);
+const SERVANT_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Process {
     context: Context,
@@ -43,10 +43,10 @@ pub fn run(mut context: Context) -> bool {
         return false;
     }
     if !context.line.not_realtime {
-        machine::be_first(&context.settings, &context.log);
+        machine::make_realtime(&context.settings, &context.log);
     }
     context.machine.prepare();
-    let begun = find_times(&mut context).and_then(|()| {
+    let begun = load_timeouts(&mut context).and_then(|()| {
         let path = context.settings.pid_file.as_deref().map(PathBuf::from);
         path.or_else(|| context.pid_file.clone()).map(|path| PidFile::take(&path)).transpose()
     });
@@ -83,14 +83,14 @@ fn listen(signals: SigSet, events: Sender<Event>) {
 }
 
 /// Reads the timeouts from the first readable disk, then waits for `SBD_DELAY_START`.
-fn find_times(context: &mut Context) -> Result<(), String> {
+fn load_timeouts(context: &mut Context) -> Result<(), String> {
     let end = Instant::now() + Duration::from_secs(context.settings.startup_s.into());
     let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
     let mut found = None;
     while found.is_none() && !disks.is_empty() {
-        let mut hear = |line: &str| found = found.or_else(|| Timeouts::read(line));
+        let mut parse_line = |line: &str| found = found.or_else(|| Timeouts::read(line));
         let mut enough = |outcome: Outcome| !outcome.is_good;
-        workers::work(&context.settings, &disks, &mut hear, &mut enough);
+        workers::work(&context.settings, &disks, &mut parse_line, &mut enough);
         if found.is_none() {
             if Instant::now() > end {
                 let waited = context.settings.startup_s;
@@ -100,7 +100,7 @@ fn find_times(context: &mut Context) -> Result<(), String> {
         }
     }
     if let Some(times) = found {
-        context.know(times);
+        context.set_timeouts(times);
     }
     if let Some(delay) = context.settings.delay {
         let times = context.settings.timeouts;
@@ -134,7 +134,7 @@ impl Process {
                     }
                     Order::Feed => self.feed(),
                     Order::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
-                    Order::Panic(fate) => self.end_machine(fate),
+                    Order::Panic(fate) => self.self_fence(fate),
                     Order::End { is_good } => return self.end(is_good),
                 }
             }
@@ -212,7 +212,7 @@ impl Process {
             Err(error) => {
                 self.log(Level::Error, &format!("Cannot start a servant for {}: {error}", subject.name()));
                 // The receiver is dropped only when no more results are needed.
-                let _ = events.send(Event::Ended(index, voice::ending(None)));
+                let _ = events.send(Event::Ended(index, reporter::ending(None)));
                 return;
             }
         };
@@ -221,15 +221,15 @@ impl Process {
         std::thread::spawn(move || {
             for letter in child.stdout.take().into_iter().flat_map(std::io::Read::bytes) {
                 let Ok(letter) = letter else { break };
-                if voice::understand(index, letter).is_some_and(|event| events.send(event).is_err()) {
+                if reporter::decode_report(index, letter).is_some_and(|event| events.send(event).is_err()) {
                     return;
                 }
             }
-            let _ = events.send(Event::Ended(index, voice::ending(child.wait().ok())));
+            let _ = events.send(Event::Ended(index, reporter::ending(child.wait().ok())));
         });
     }
 
-    fn end_machine(&mut self, fate: Fate) -> ! {
+    fn self_fence(&mut self, fate: Fate) -> ! {
         self.context.machine.end(fate, self.watchdog.take())
     }
 
@@ -240,7 +240,7 @@ impl Process {
             // The process may have exited already.
             let _ = kill(*pid, Signal::SIGKILL);
         }
-        let until = Instant::now() + FAREWELL;
+        let until = Instant::now() + SERVANT_EXIT_TIMEOUT;
         while self.servants.iter().flatten().any(|pid| kill(*pid, None).is_ok()) && Instant::now() < until {
             std::thread::sleep(Duration::from_millis(20));
         }

@@ -6,7 +6,7 @@ pub mod disk;
 pub mod inquisitor;
 pub mod pacemaker;
 pub mod pid_file;
-pub mod voice;
+pub mod reporter;
 
 use crate::Context;
 use crate::role::Role;

@@ -2,7 +2,7 @@
 //! The Pacemaker servant: monitors the daemons' liveness and this node's state in the CIB.
 
 use super::cluster::{is_remoted, remoted};
-use super::voice::Voice;
+use super::reporter::Reporter;
 use crate::Context;
 use crate::core::health::Health;
 use crate::core::inquisitor::Ending;
@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use xml::Element;
 
 /// Timeout of a query for the whole CIB.
-const WHOLE_CIB: Duration = Duration::from_secs(10);
+const CIB_QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The connection to the CIB manager, and the local copy of the CIB.
 struct Source {
@@ -38,7 +38,7 @@ struct Servant<'c> {
 }
 
 /// Runs the servant until Pacemaker shuts down cleanly. `had_quorum`: a predecessor has seen quorum.
-pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
+pub fn watch(context: &Context, reporter: &Reporter<'_>, had_quorum: bool) -> ! {
     context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
     let settings = &context.settings;
     let terms = PacemakerTerms {
@@ -60,18 +60,18 @@ pub fn watch(context: &Context, voice: &Voice<'_>, had_quorum: bool) -> ! {
     loop {
         let next = Instant::now() + every;
         if servant.ping().is_some_and(|reply| servant.core.pinged(servant.clock.now(), &reply)) {
-            voice.end(Ending::CleanStop);
+            reporter.end(Ending::CleanStop);
         }
-        servant.follow_cib(next, voice);
+        servant.follow_cib(next, reporter);
         let stack = servant.stack();
         if servant.source.is_none() && servant.core.disconnect_is_clean(stack) {
-            voice.end(Ending::CleanStop);
+            reporter.end(Ending::CleanStop);
         }
         let now = servant.clock.now().instant;
         // The query can block, so it is made only if its reply can change the report or the connection.
         let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Open;
         let has_replied = matters && servant.cib_answers(stack);
-        voice.tell(servant.core.health(now, stack, has_replied));
+        reporter.report(servant.core.health(now, stack, has_replied));
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
 }
@@ -131,7 +131,7 @@ impl Servant<'_> {
     }
 
     /// Applies the changes that arrive before the deadline, and evaluates the result.
-    fn follow_cib(&mut self, until: Instant, voice: &Voice<'_>) {
+    fn follow_cib(&mut self, until: Instant, reporter: &Reporter<'_>) {
         // A remote node's connection that has migrated is usable at once, and may be stopped within the second.
         for _attempt in 0..2 {
             let source = self.source.take().or_else(|| Source::open(&self.context.client_options));
@@ -139,7 +139,7 @@ impl Servant<'_> {
             let is_connected = source.follow(until);
             // The last changes before a disconnect tell whether it is a clean stop.
             if std::mem::take(&mut source.is_new) {
-                self.judge(&source.cib, voice);
+                self.judge(&source.cib, reporter);
             }
             if is_connected {
                 self.source = Some(source);
@@ -149,18 +149,18 @@ impl Servant<'_> {
         }
     }
 
-    fn judge(&mut self, cib: &Element, voice: &Voice<'_>) {
+    fn judge(&mut self, cib: &Element, reporter: &Reporter<'_>) {
         let findings = self.core.judge(cib, self.context.now().wall);
         if findings.is_formed {
-            voice.formed();
+            reporter.formed();
         }
         if findings.is_unknown_node {
-            voice.unknown_node();
+            reporter.unknown_node();
         }
         if findings.is_remote_node {
-            voice.remote_node();
+            reporter.remote_node();
         }
-        voice.active(findings.is_active);
+        reporter.active(findings.is_active);
         if let Some(opinion) = findings.new_opinion {
             let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
             self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
@@ -173,7 +173,7 @@ impl Source {
         let mut client = Client::connect("cib_ro", options).ok()?;
         client.request(&cib::register(CLIENT_NAME, 1), Some(REPLY_TIMEOUT)).ok()?;
         client.request(&cib::subscribe(DIFF_NOTIFY, true), Some(REPLY_TIMEOUT)).ok()?;
-        let cib = query(&mut client, option::NONE, WHOLE_CIB)?;
+        let cib = query(&mut client, option::NONE, CIB_QUERY_TIMEOUT)?;
         Some(Source { client, cib, is_new: true })
     }
 
@@ -192,7 +192,7 @@ impl Source {
                         Ok(applied) => self.cib = applied.cib,
                         // The queried CIB may include this change already.
                         Err(error) if error.is_old_news() => continue,
-                        Err(_) => match query(&mut self.client, option::NONE, WHOLE_CIB) {
+                        Err(_) => match query(&mut self.client, option::NONE, CIB_QUERY_TIMEOUT) {
                             Some(cib) => self.cib = cib,
                             None => return false,
                         },

@@ -13,7 +13,7 @@ impl PidFile {
     pub fn take(path: &Path) -> Result<PidFile, String> {
         let failed = |error: io::Error| format!("{}: {error}", path.display());
         let written = std::fs::read_to_string(path).unwrap_or_default();
-        if let Some(other) = written.trim().parse::<u32>().ok().filter(|pid| is_like_us(*pid)) {
+        if let Some(other) = written.trim().parse::<u32>().ok().filter(|pid| is_other_sbd(*pid)) {
             return Err(format!("{}: sbd is already running as process {other}", path.display()));
         }
         replace(path, &format!("{:>10}", std::process::id())).map_err(failed)?;
@@ -36,7 +36,7 @@ pub fn replace(path: &Path, line: &str) -> io::Result<()> {
     std::fs::rename(&new, path)
 }
 
-fn is_like_us(pid: u32) -> bool {
+fn is_other_sbd(pid: u32) -> bool {
     let program = |pid: &str| std::fs::read_link(format!("/proc/{pid}/exe")).ok();
     pid != std::process::id() && program(&pid.to_string()).is_some_and(|other| Some(other) == program("self"))
 }

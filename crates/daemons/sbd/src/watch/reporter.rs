@@ -7,8 +7,8 @@ use crate::core::inquisitor::{Ending, Event, Fate};
 use std::io::{self, Write as _};
 use std::process::ExitStatus;
 
-const WELL: u8 = b'w';
-const UNWELL: u8 = b'u';
+const HEALTHY: u8 = b'w';
+const UNHEALTHY: u8 = b'u';
 const STOP: u8 = b's';
 const FORMED: u8 = b'f';
 const UNKNOWN_NODE: u8 = b'n';
@@ -26,10 +26,10 @@ const CODES: [(i32, Ending); 4] = [
 const FAILED: i32 = 20;
 
 /// Decodes a servant's report; `None` for a byte that carries none.
-pub fn understand(servant: usize, letter: u8) -> Option<Event> {
+pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
     match letter {
-        WELL => Some(Event::Well(servant)),
-        UNWELL => Some(Event::Unwell(servant)),
+        HEALTHY => Some(Event::Well(servant)),
+        UNHEALTHY => Some(Event::Unwell(servant)),
         STOP => Some(Event::Stop),
         FORMED => Some(Event::Formed(servant)),
         UNKNOWN_NODE => Some(Event::UnknownNode),
@@ -47,60 +47,60 @@ pub fn ending(status: Option<ExitStatus>) -> Ending {
 
 /// A servant's channel to the inquisitor.
 #[derive(Clone, Debug)]
-pub struct Voice<'c> {
+pub struct Reporter<'c> {
     context: &'c Context,
     parent: i32,
 }
 
-impl<'c> Voice<'c> {
+impl<'c> Reporter<'c> {
     /// Creates the channel to the inquisitor with PID `parent`.
-    pub const fn new(context: &'c Context, parent: i32) -> Voice<'c> {
-        Voice { context, parent }
+    pub const fn new(context: &'c Context, parent: i32) -> Reporter<'c> {
+        Reporter { context, parent }
     }
 
-    fn say(&self, letter: u8) {
+    fn send(&self, letter: u8) {
         let mut out = io::stdout().lock();
-        let said = out.write_all(&[letter]).and_then(|()| out.flush());
+        let sent = out.write_all(&[letter]).and_then(|()| out.flush());
         // The inquisitor has died. Other nodes rely on this one being reset.
-        if said.is_err() || nix::unistd::getppid().as_raw() != self.parent {
+        if sent.is_err() || nix::unistd::getppid().as_raw() != self.parent {
             self.context.log.write("sbd", model::Level::Warning, "The inquisitor is dead");
             self.context.machine.end(Fate::Timeout, None);
         }
     }
 
     /// Reports the result of a health check.
-    pub fn tell(&self, health: Health) {
+    pub fn report(&self, health: Health) {
         match health {
-            Health::Well => self.say(WELL),
-            Health::Unwell => self.say(UNWELL),
+            Health::Well => self.send(HEALTHY),
+            Health::Unwell => self.send(UNHEALTHY),
             // Only checks that the inquisitor is alive.
-            Health::Open => self.say(b'-'),
+            Health::Open => self.send(b'-'),
         }
     }
 
     /// Reports that the cluster has formed, which the inquisitor passes on to a successor of this servant.
     pub fn formed(&self) {
-        self.say(FORMED);
+        self.send(FORMED);
     }
 
     /// Reports that the CIB has no node with the name that SBD uses.
     pub fn unknown_node(&self) {
-        self.say(UNKNOWN_NODE);
+        self.send(UNKNOWN_NODE);
     }
 
     /// Reports that this is a remote node.
     pub fn remote_node(&self) {
-        self.say(REMOTE_NODE);
+        self.send(REMOTE_NODE);
     }
 
     /// Reports whether resources are active on this node.
     pub fn active(&self, is_active: bool) {
-        self.say(if is_active { ACTIVE } else { IDLE });
+        self.send(if is_active { ACTIVE } else { IDLE });
     }
 
     /// Requests the daemon's exit.
     pub fn stop(&self) {
-        self.say(STOP);
+        self.send(STOP);
     }
 
     /// Exits with the code for this reason.
