@@ -8,28 +8,29 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 /// The delay between attempts to connect to Corosync.
-const PAUSE: Duration = Duration::from_millis(200);
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
 /// The interval at which an unchanged connection error is reported again.
 const REMINDER: Duration = Duration::from_secs(60);
 /// Timeout of a shutdown request to Corosync.
-const PATIENCE: Duration = Duration::from_secs(10);
+const COROSYNC_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reports the cluster layer's state until this daemon exits. Grants `group`, the GID of the non-root subdaemons,
 /// access to Corosync.
-pub async fn watch(address: Address, group: Option<u32>, tell: impl Fn(Event)) {
+pub async fn watch(address: Address, group: Option<u32>, report: impl Fn(Event)) {
     if address != Address::Corosync {
-        return tell(Event::ClusterUp);
+        return report(Event::ClusterUp);
     }
-    let mut told: Option<(String, Instant)> = None;
+    let mut last_error: Option<(String, Instant)> = None;
     loop {
-        let Err(error) = follow(group, &tell, &mut told).await;
+        let Err(error) = follow(group, &report, &mut last_error).await;
         let reason = error.to_string();
-        let is_news = told.as_ref().is_none_or(|(known, at)| *known != reason || at.elapsed() > REMINDER);
-        if is_news {
-            tell(Event::ClusterDown { reason: reason.clone() });
-            told = Some((reason, Instant::now()));
+        let should_report =
+            last_error.as_ref().is_none_or(|(known, at)| *known != reason || at.elapsed() > REMINDER);
+        if should_report {
+            report(Event::ClusterDown { reason: reason.clone() });
+            last_error = Some((reason, Instant::now()));
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RECONNECT_DELAY).await;
     }
 }
 
@@ -38,14 +39,14 @@ pub async fn leave(address: Address) -> Result<(), String> {
     if address != Address::Corosync {
         return Ok(());
     }
-    let ordered = tokio::time::timeout(PATIENCE, Shutdown::order()).await;
+    let ordered = tokio::time::timeout(COROSYNC_SHUTDOWN_TIMEOUT, Shutdown::order()).await;
     ordered.map_err(|_| "Corosync does not answer".to_owned())?.map_err(|error| error.to_string())
 }
 
 async fn follow(
     group: Option<u32>,
-    tell: &impl Fn(Event),
-    told: &mut Option<(String, Instant)>,
+    report: &impl Fn(Event),
+    last_error: &mut Option<(String, Instant)>,
 ) -> Result<Infallible, JoinError> {
     let mut shutdown = Shutdown::watch().await?;
     if let Some(group) = group {
@@ -56,11 +57,11 @@ async fn follow(
             return Err(JoinError::Corosync { reason });
         }
     }
-    *told = None;
-    tell(Event::ClusterUp);
+    *last_error = None;
+    report(Event::ClusterUp);
     loop {
         shutdown.asked().await?;
         shutdown.answer(false).await?;
-        tell(Event::ClusterWantsToStop);
+        report(Event::ClusterWantsToStop);
     }
 }

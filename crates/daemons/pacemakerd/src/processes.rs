@@ -248,7 +248,7 @@ fn send_signal(pid: u32, signal: StopSignal) -> Result<(), Errno> {
 async fn find_endpoint(service: Service, options: &ClientOptions, program: &Path) -> Endpoint {
     match ipc::probe(service.ipc_name(), options).await {
         Ok(server) => Endpoint::Trusted { pid: server.pid, is_program: runs(server.pid, program) },
-        Err(ConnectError::Untrusted { pid, uid, .. }) => Endpoint::Stranger { pid, uid },
+        Err(ConnectError::Untrusted { pid, uid, .. }) => Endpoint::Unauthorized { pid, uid },
         Err(_) => Endpoint::Nobody,
     }
 }
@@ -292,14 +292,14 @@ mod tests {
     }
 
     #[test]
-    fn nobody_else_is_signalled() {
+    fn init_and_process_groups_are_not_signalled() {
         for pid in [0, 1, u32::MAX] {
             assert_eq!(send_signal(pid, StopSignal::Kill), Err(Errno::ESRCH));
         }
     }
 
     #[test]
-    fn endings_are_told_apart() {
+    fn exits_and_signals_are_distinguished() {
         assert_eq!(ending(ExitStatus::from_raw(100 << 8)), Ending::Exited(ExitCode::FATAL));
         assert_eq!(ending(ExitStatus::from_raw(9)), Ending::Killed { signal: 9, dumped: false });
         assert_eq!(ending(ExitStatus::from_raw(11 | 0x80)), Ending::Killed { signal: 11, dumped: true });

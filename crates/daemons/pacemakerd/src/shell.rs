@@ -33,7 +33,7 @@ Start and supervise the other Pacemaker daemons of this node
 ";
 
 /// The time that `--shutdown` waits for the running instance to exit.
-const SHUTDOWN_PATIENCE: Duration = Duration::from_secs(30 * 60);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Debug, Default)]
 struct Arguments {
@@ -206,14 +206,14 @@ fn shut_down(options: &ClientOptions, compat: CompatLevel) -> ExitCode {
             return ExitCode::PROTOCOL;
         }
     }
-    let deadline = std::time::Instant::now() + SHUTDOWN_PATIENCE;
+    let deadline = std::time::Instant::now() + SHUTDOWN_TIMEOUT;
     // The connection closes when it exits.
     while std::time::Instant::now() < deadline {
         if client.next_event(Some(Duration::from_secs(10))).is_err() {
             return ExitCode::OK;
         }
     }
-    eprintln!("pacemakerd: shutdown did not complete within {} minutes", SHUTDOWN_PATIENCE.as_secs() / 60);
+    eprintln!("pacemakerd: shutdown did not complete within {} minutes", SHUTDOWN_TIMEOUT.as_secs() / 60);
     ExitCode::TIMEOUT
 }
 

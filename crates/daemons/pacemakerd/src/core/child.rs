@@ -7,11 +7,11 @@ use model::Instant;
 use std::time::Duration;
 
 /// An exit sooner than this after the start suggests a crash loop.
-const SHORT_LIFE: Duration = Duration::from_secs(2);
+const MIN_UPTIME: Duration = Duration::from_secs(2);
 /// Consecutive early exits that are respawned without delay.
-const BAD_LUCK: u32 = 3;
+const EARLY_EXITS_MAX: u32 = 3;
 /// The respawn delay in a crash loop. Each start is a membership change for the whole cluster.
-const PAUSE: Duration = Duration::from_secs(1);
+const RESPAWN_DELAY: Duration = Duration::from_secs(1);
 
 /// A daemon's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ pub enum Liveness {
     /// The process does not exist.
     Gone,
     /// An unauthorized process serves the IPC endpoint.
-    Stranger { pid: u32, uid: u32 },
+    Unauthorized { pid: u32, uid: u32 },
 }
 
 /// A subdaemon.
@@ -68,12 +68,12 @@ pub struct Child {
     /// Whether to respawn the subdaemon when it exits.
     pub may_respawn: bool,
     /// Whether it has been sent `SIGTERM`.
-    pub is_told_to_stop: bool,
+    pub is_stopping: bool,
     /// Consecutive failed liveness checks.
     pub checks_failed: u32,
     endings: u32,
     began_at: Instant,
-    short_lives: u32,
+    early_exits: u32,
     /// The time of a delayed respawn.
     pub respawn_at: Option<Instant>,
 }
@@ -85,11 +85,11 @@ impl Child {
             service,
             process: Process::None,
             may_respawn: true,
-            is_told_to_stop: false,
+            is_stopping: false,
             checks_failed: 0,
             endings: 0,
             began_at: Instant::default(),
-            short_lives: 0,
+            early_exits: 0,
             respawn_at: None,
         }
     }
@@ -106,9 +106,9 @@ impl Child {
 
     /// Applies the backoff after an exit. Returns the time of the respawn; `None` for at once.
     pub fn pause(&mut self, now: Instant) -> Option<Instant> {
-        let is_short = now.since(self.began_at) < SHORT_LIFE;
-        self.short_lives = if is_short { self.short_lives + 1 } else { 0 };
-        self.respawn_at = (self.short_lives > BAD_LUCK).then(|| now + PAUSE);
+        let is_short = now.since(self.began_at) < MIN_UPTIME;
+        self.early_exits = if is_short { self.early_exits + 1 } else { 0 };
+        self.respawn_at = (self.early_exits > EARLY_EXITS_MAX).then(|| now + RESPAWN_DELAY);
         self.respawn_at
     }
 

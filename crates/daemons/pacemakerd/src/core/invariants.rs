@@ -2,12 +2,13 @@
 //! Relations between pacemakerd's fields that hold after every input.
 
 use super::child::{Child, Process};
-use super::{Asked, CHECKS_MAX, Pacemakerd, Phase, Purpose};
+use super::{CHECKS_MAX, Pacemakerd, PendingEffect, Phase, Purpose};
 use model::{Flaw, flaw};
 
 impl Pacemakerd {
     pub(super) fn check_state(&self) -> Result<(), String> {
-        let is_check = |asked: &&Asked| matches!(asked, Asked::Look { purpose: Purpose::Check, .. });
+        let is_check =
+            |asked: &&PendingEffect| matches!(asked, PendingEffect::Look { purpose: Purpose::Check, .. });
         let checks = self.asked.values().filter(is_check).count();
         if checks != usize::from(self.is_checking) {
             return Err(format!("{checks} liveness checks are pending (is_checking: {})", self.is_checking));
@@ -19,7 +20,7 @@ impl Pacemakerd {
             Phase::Held { .. } => self.waits_for_sbd,
             Phase::Running => self.next_check.is_some() && !self.is_fatal,
             Phase::Stopping { .. } => self.next_check.is_some() && is_any_running,
-            Phase::Settling { .. } | Phase::Telling { .. } => self.waits_for_sbd,
+            Phase::Settling { .. } | Phase::ReportingShutdown { .. } => self.waits_for_sbd,
             Phase::Looking | Phase::Stopped => true,
         };
         if !is_consistent {
@@ -33,7 +34,7 @@ impl Pacemakerd {
         // Otherwise its exit would go unnoticed. The mutant that ignores exits is left for the simulator's liveness
         // checks to find.
         if let Process::Starting { by } | Process::Running { by: Some(by), .. } = child.process
-            && self.asked.get(&by) != Some(&Asked::Start { child: index })
+            && self.asked.get(&by) != Some(&PendingEffect::Start { child: index })
             && !flaw::has(Flaw::NoRespawn)
         {
             return Err(format!("no effect reports the exit of {name}"));
@@ -41,8 +42,7 @@ impl Pacemakerd {
         if child.checks_failed >= CHECKS_MAX {
             return Err(format!("{name} has failed {} checks, and was not killed", child.checks_failed));
         }
-        if child.is_told_to_stop && matches!(self.phase, Phase::Looking | Phase::Held { .. } | Phase::Running)
-        {
+        if child.is_stopping && matches!(self.phase, Phase::Looking | Phase::Held { .. } | Phase::Running) {
             return Err(format!("{name} was asked to stop in phase {:?}", self.phase));
         }
         Ok(())

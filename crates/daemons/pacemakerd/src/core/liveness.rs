@@ -8,7 +8,7 @@ use model::{ExitCode, Now};
 
 impl Pacemakerd {
     pub(super) fn looked(&mut self, now: Now, index: usize, purpose: Purpose, look: Look) {
-        let liveness = self.judge(index, look);
+        let liveness = self.interpret_check(index, look);
         match purpose {
             Purpose::Startup => self.found(now, index, liveness),
             Purpose::Check => {
@@ -17,17 +17,17 @@ impl Pacemakerd {
             }
             Purpose::Respawn => self.respawn(index, liveness),
         }
-        self.go_on_stopping(now);
+        self.continue_shutdown(now);
     }
 
     /// Interprets a check, and adopts a process that serves the endpoint in place of the known one.
-    fn judge(&mut self, index: usize, look: Look) -> Liveness {
+    fn interpret_check(&mut self, index: usize, look: Look) -> Liveness {
         let Some(child) = self.children.get_mut(index) else { return Liveness::Gone };
         let process = child.process;
         match (look.endpoint, process) {
             // The subdaemon is still being started, so any process found is another one.
             (_, Process::Starting { .. }) => Liveness::NotServing,
-            (Endpoint::Stranger { pid, uid }, _) => Liveness::Stranger { pid, uid },
+            (Endpoint::Unauthorized { pid, uid }, _) => Liveness::Unauthorized { pid, uid },
             (Endpoint::Trusted { pid, .. }, Process::None) => {
                 child.process = Process::Running { pid, by: None };
                 Liveness::Serving
@@ -54,7 +54,9 @@ impl Pacemakerd {
     fn found(&mut self, now: Now, index: usize, liveness: Liveness) {
         let (name, pid) = (self.name(index), self.children.get(index).and_then(|child| child.process.pid()));
         match (liveness, pid) {
-            (Liveness::Stranger { pid, uid }, _) => return self.refuse_stranger(index, pid, uid),
+            (Liveness::Unauthorized { pid, uid }, _) => {
+                return self.exit_on_untrusted_endpoint(index, pid, uid);
+            }
             (Liveness::Serving, Some(pid)) => {
                 self.log(Level::Notice, format!("Tracking existing {name} process (pid={pid})"));
             }
@@ -69,7 +71,7 @@ impl Pacemakerd {
         self.ready(now);
     }
 
-    fn refuse_stranger(&mut self, index: usize, pid: u32, uid: u32) {
+    fn exit_on_untrusted_endpoint(&mut self, index: usize, pid: u32, uid: u32) {
         let name = self.name(index);
         let text = format!(
             "Exiting because process {pid} of unauthorized user {uid} serves the IPC endpoint of {name} \
@@ -86,12 +88,12 @@ impl Pacemakerd {
         let (name, process) = (child.service.program(), child.process);
         let pid = process.pid().unwrap_or(0);
         match liveness {
-            Liveness::Stranger { pid, uid } => self.refuse_stranger(index, pid, uid),
+            Liveness::Unauthorized { pid, uid } => self.exit_on_untrusted_endpoint(index, pid, uid),
             Liveness::Serving => {
                 child.checks_failed = 0;
                 self.last_good = now.wall;
             }
-            Liveness::NotServing if child.is_told_to_stop => {
+            Liveness::NotServing if child.is_stopping => {
                 let text =
                     format!("Subdaemon {name}[{pid}] has stopped accepting IPC connections during shutdown");
                 self.log(Level::Notice, text);
@@ -106,7 +108,7 @@ impl Pacemakerd {
                 self.not_serving(index, pid, failed);
             }
             Liveness::Gone if process == (Process::Running { pid, by: None }) => {
-                let level = if child.is_told_to_stop { Level::Notice } else { Level::Error };
+                let level = if child.is_stopping { Level::Notice } else { Level::Error };
                 self.log(level, format!("Subdaemon {name}[{pid}] terminated"));
                 self.child_gone(now, index);
             }

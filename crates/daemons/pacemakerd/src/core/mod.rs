@@ -9,7 +9,7 @@
 
 mod child;
 mod invariants;
-mod looking;
+mod liveness;
 mod requests;
 mod sbd;
 mod stopping;
@@ -34,7 +34,7 @@ const CHECKS_MAX: u32 = 5;
 /// Limit on the respawns of each subdaemon.
 const RESPAWNS_MAX: u32 = 100;
 /// Time for a subdaemon to stop before it is killed.
-const STOP_PATIENCE: Duration = Duration::from_secs(180);
+const STOP_TIMEOUT: Duration = Duration::from_secs(180);
 /// The interval between "Still waiting" log messages.
 const STOP_REMINDER: Duration = Duration::from_secs(30);
 
@@ -141,7 +141,7 @@ pub enum Endpoint {
         is_program: bool,
     },
     /// An unauthorized process serves the IPC endpoint.
-    Stranger { pid: u32, uid: u32 },
+    Unauthorized { pid: u32, uid: u32 },
 }
 
 /// A process's exit status.
@@ -168,7 +168,7 @@ enum Purpose {
 
 /// An effect whose results are pending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Asked {
+enum PendingEffect {
     Watch,
     Leave,
     Look { child: usize, purpose: Purpose },
@@ -201,7 +201,7 @@ enum Phase {
         remind_at: Instant,
     },
     /// Waiting to report the complete shutdown to SBD.
-    Telling {
+    ReportingShutdown {
         remind_at: Instant,
     },
     Stopped,
@@ -221,13 +221,13 @@ pub struct Pacemakerd {
     /// SBD has pinged before the daemons could start. ClusterLabs' sbd sends that ping only once (`servant_pcmk()`).
     has_early_ping: bool,
     /// The SBD client to which the complete shutdown was reported.
-    told: Option<ClientId>,
+    notified_sbd: Option<ClientId>,
     next_check: Option<Instant>,
     check_turn: usize,
     is_checking: bool,
     last_good: WallTime,
     clients: BTreeMap<ClientId, Credentials>,
-    asked: BTreeMap<EffectId, Asked>,
+    asked: BTreeMap<EffectId, PendingEffect>,
     next_effect: u64,
     outputs: VecDeque<Output<Effect>>,
 }
@@ -243,7 +243,7 @@ impl Pacemakerd {
             is_fatal: false,
             waits_for_sbd: false,
             has_early_ping: false,
-            told: None,
+            notified_sbd: None,
             next_check: None,
             check_turn: 0,
             is_checking: false,
@@ -253,7 +253,7 @@ impl Pacemakerd {
             next_effect: 1,
             outputs: VecDeque::new(),
         };
-        pacemakerd.ask(Some(Asked::Watch), Effect::WatchCluster);
+        pacemakerd.ask(Some(PendingEffect::Watch), Effect::WatchCluster);
         pacemakerd
     }
 
@@ -265,7 +265,7 @@ impl Pacemakerd {
             Phase::Running => State::Running,
             Phase::Stopping { .. } => State::ShuttingDown,
             Phase::Settling { .. } => State::ShuttingDown,
-            Phase::Telling { .. } | Phase::Stopped => State::ShutdownComplete,
+            Phase::ReportingShutdown { .. } | Phase::Stopped => State::ShutdownComplete,
         }
     }
 
@@ -273,7 +273,7 @@ impl Pacemakerd {
         self.outputs.push_back(Output::Log { level, text });
     }
 
-    fn ask(&mut self, asked: Option<Asked>, effect: Effect) -> EffectId {
+    fn ask(&mut self, asked: Option<PendingEffect>, effect: Effect) -> EffectId {
         let id = EffectId(self.next_effect);
         self.next_effect += 1;
         if let Some(asked) = asked {
@@ -289,47 +289,49 @@ impl Pacemakerd {
             *respawn_at = None;
         }
         let effect = Effect::Look { service: *service, pid: process.pid() };
-        self.ask(Some(Asked::Look { child, purpose }), effect);
+        self.ask(Some(PendingEffect::Look { child, purpose }), effect);
     }
 
     fn start(&mut self, child: usize, respawned: bool) {
         let Some(service) = self.children.get(child).map(|child| child.service) else { return };
-        let id = self.ask(Some(Asked::Start { child }), Effect::Start { service, respawned });
+        let id = self.ask(Some(PendingEffect::Start { child }), Effect::Start { service, respawned });
         if let Some(child) = self.children.get_mut(child) {
             child.process = Process::Starting { by: id };
             child.checks_failed = 0;
-            child.is_told_to_stop = false;
+            child.is_stopping = false;
         }
     }
 
     fn signal(&mut self, child: usize, pid: u32, signal: StopSignal) {
         let Some(service) = self.children.get(child).map(|child| child.service) else { return };
         let effect = Effect::Signal { service, pid, signal };
-        self.ask(Some(Asked::Signal { child, signal, pid }), effect);
+        self.ask(Some(PendingEffect::Signal { child, signal, pid }), effect);
     }
 
     // --- results of effects ---
 
     fn done(&mut self, now: Now, id: EffectId, event: Event) {
         let Some(asked) = self.asked.get(&id).copied() else { return };
-        let has_more = matches!(event, Event::Started { .. }) || asked == Asked::Watch;
+        let has_more = matches!(event, Event::Started { .. }) || asked == PendingEffect::Watch;
         if !has_more {
             self.asked.remove(&id);
         }
         match (asked, event) {
-            (Asked::Leave, Event::Signalled(result)) => self.has_left(result),
-            (Asked::Watch, event) => self.cluster_changed(event),
-            (Asked::Look { child, purpose }, Event::Looked(look)) => self.looked(now, child, purpose, look),
-            (Asked::Start { child }, Event::Started { pid, uid, gid }) => {
+            (PendingEffect::Leave, Event::Signalled(result)) => self.has_left(result),
+            (PendingEffect::Watch, event) => self.cluster_changed(event),
+            (PendingEffect::Look { child, purpose }, Event::Looked(look)) => {
+                self.looked(now, child, purpose, look)
+            }
+            (PendingEffect::Start { child }, Event::Started { pid, uid, gid }) => {
                 self.started(now, child, id, pid, (uid, gid));
             }
-            (Asked::Start { child }, Event::NotStarted { reason }) => {
+            (PendingEffect::Start { child }, Event::NotStarted { reason }) => {
                 let name = self.name(child);
                 self.log(Level::Critical, format!("Could not execute subdaemon {name}: {reason}"));
                 self.ended(now, child, id, Ending::Exited(ExitCode::FATAL));
             }
-            (Asked::Start { child }, Event::Ended(ending)) => self.ended(now, child, id, ending),
-            (Asked::Signal { child, signal, pid }, Event::Signalled(result)) => {
+            (PendingEffect::Start { child }, Event::Ended(ending)) => self.ended(now, child, id, ending),
+            (PendingEffect::Signal { child, signal, pid }, Event::Signalled(result)) => {
                 self.signalled(child, signal, pid, result);
             }
             _ => {}
@@ -394,7 +396,7 @@ impl Pacemakerd {
             child.process = Process::Running { pid, by: Some(by) };
             child.begins(now.instant);
         }
-        self.go_on_stopping(now);
+        self.continue_shutdown(now);
     }
 
     fn ended(&mut self, now: Now, index: usize, by: EffectId, ending: Ending) {
@@ -458,11 +460,11 @@ impl Pacemakerd {
             self.log(Level::Error, format!("Subdaemon {name} exceeded maximum respawn count"));
         }
         match self.phase {
-            Phase::Stopping { .. } => self.go_on_stopping(now),
+            Phase::Stopping { .. } => self.continue_shutdown(now),
             Phase::Waiting
             | Phase::Held { .. }
             | Phase::Settling { .. }
-            | Phase::Telling { .. }
+            | Phase::ReportingShutdown { .. }
             | Phase::Stopped => {}
             Phase::Looking | Phase::Running if !may_respawn => {}
             Phase::Looking | Phase::Running if needs_cluster && !self.is_cluster_up => {
@@ -509,7 +511,7 @@ impl Core for Pacemakerd {
             }
             Input::ClientGone { client } => {
                 self.clients.remove(&client);
-                self.hung_up(client);
+                self.client_disconnected(client);
             }
             Input::Done { effect, event } => self.done(now, effect, event),
             Input::Shutdown => self.stop(now),
@@ -542,9 +544,9 @@ impl Core for Pacemakerd {
     fn next_timeout(&self) -> Option<Instant> {
         let (force_at, remind_at) = match self.phase {
             Phase::Stopping { force_at, remind_at } => (force_at, Some(remind_at)),
-            Phase::Held { remind_at } | Phase::Settling { remind_at } | Phase::Telling { remind_at } => {
-                (None, Some(remind_at))
-            }
+            Phase::Held { remind_at }
+            | Phase::Settling { remind_at }
+            | Phase::ReportingShutdown { remind_at } => (None, Some(remind_at)),
             Phase::Stopped => return None,
             Phase::Waiting | Phase::Looking | Phase::Running => (None, None),
         };

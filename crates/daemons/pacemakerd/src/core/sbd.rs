@@ -53,10 +53,10 @@ impl Pacemakerd {
                 self.log(Level::Notice, "Received startup-trigger from SBD".to_owned());
                 self.begin(now);
             }
-            Phase::Settling { remind_at } => self.phase = Phase::Telling { remind_at },
-            Phase::Telling { .. } => {
+            Phase::Settling { remind_at } => self.phase = Phase::ReportingShutdown { remind_at },
+            Phase::ReportingShutdown { .. } => {
                 self.log(Level::Notice, "Shutdown-complete-state passed to SBD".to_owned());
-                self.told = Some(client);
+                self.notified_sbd = Some(client);
             }
             _ => {}
         }
@@ -74,16 +74,17 @@ impl Pacemakerd {
     }
 
     /// Handles a disconnect, by which SBD acknowledges the complete shutdown.
-    pub(super) fn hung_up(&mut self, client: ClientId) {
-        if self.told == Some(client) && matches!(self.phase, Phase::Telling { .. }) {
+    pub(super) fn client_disconnected(&mut self, client: ClientId) {
+        if self.notified_sbd == Some(client) && matches!(self.phase, Phase::ReportingShutdown { .. }) {
             self.end();
         }
     }
 
     /// Logs periodically while waiting for SBD, so that the administrator sees why nothing happens.
-    pub(super) fn remind_of_sbd(&mut self, now: Now) {
-        let (Phase::Held { remind_at } | Phase::Settling { remind_at } | Phase::Telling { remind_at }) =
-            &mut self.phase
+    pub(super) fn log_sbd_wait(&mut self, now: Now) {
+        let (Phase::Held { remind_at }
+        | Phase::Settling { remind_at }
+        | Phase::ReportingShutdown { remind_at }) = &mut self.phase
         else {
             return;
         };

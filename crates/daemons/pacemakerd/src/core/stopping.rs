@@ -3,7 +3,8 @@
 
 use super::child::Process;
 use super::{
-    Asked, CHECK_INTERVAL, Effect, Pacemakerd, Phase, Purpose, STOP_PATIENCE, STOP_REMINDER, StopSignal,
+    CHECK_INTERVAL, Effect, Pacemakerd, PendingEffect, Phase, Purpose, STOP_REMINDER, STOP_TIMEOUT,
+    StopSignal,
 };
 use messages::core::{Level, Output, Service};
 use model::{ExitCode, Now};
@@ -16,7 +17,7 @@ impl Pacemakerd {
         self.log(Level::Notice, "Shutting down Pacemaker".to_owned());
         self.phase = Phase::Stopping { force_at: None, remind_at: now.instant + STOP_REMINDER };
         self.next_check = Some(now.instant + CHECK_INTERVAL);
-        self.go_on_stopping(now);
+        self.continue_shutdown(now);
     }
 
     /// Returns the last subdaemon in start order that has a process.
@@ -24,13 +25,13 @@ impl Pacemakerd {
         self.children.iter().rposition(|child| child.process != Process::None)
     }
 
-    pub(super) fn go_on_stopping(&mut self, now: Now) {
+    pub(super) fn continue_shutdown(&mut self, now: Now) {
         if !matches!(self.phase, Phase::Stopping { .. }) {
             return;
         }
         let Some(index) = self.last_running() else { return self.all_stopped(now) };
         let Some(child) = self.children.get_mut(index) else { return };
-        if child.is_told_to_stop {
+        if child.is_stopping {
             return;
         }
         let Some(pid) = child.process.pid() else {
@@ -40,9 +41,9 @@ impl Pacemakerd {
             }
             return;
         };
-        child.is_told_to_stop = true;
+        child.is_stopping = true;
         let is_forced_in_the_end = child.service != Service::Controld;
-        let force_at = is_forced_in_the_end.then(|| now.instant + STOP_PATIENCE);
+        let force_at = is_forced_in_the_end.then(|| now.instant + STOP_TIMEOUT);
         self.phase = Phase::Stopping { force_at, remind_at: now.instant + STOP_REMINDER };
         self.signal(index, pid, StopSignal::Term);
     }
@@ -58,7 +59,7 @@ impl Pacemakerd {
             return self.exit();
         }
         self.log(Level::Info, "Asking the cluster layer to shut down".to_owned());
-        self.ask(Some(Asked::Leave), Effect::LeaveCluster);
+        self.ask(Some(PendingEffect::Leave), Effect::LeaveCluster);
     }
 
     pub(super) fn has_left(&mut self, result: Result<(), String>) {
@@ -78,7 +79,7 @@ impl Pacemakerd {
             self.next_check = Some(now.instant + CHECK_INTERVAL);
             self.check_next();
         }
-        self.remind_of_sbd(now);
+        self.log_sbd_wait(now);
         let Phase::Stopping { force_at, remind_at } = self.phase else { return };
         let Some(index) = self.last_running() else { return };
         let (name, pid) = (self.name(index), self.children.get(index).and_then(|child| child.process.pid()));
@@ -107,7 +108,7 @@ impl Pacemakerd {
             | Phase::Looking
             | Phase::Held { .. }
             | Phase::Settling { .. }
-            | Phase::Telling { .. }
+            | Phase::ReportingShutdown { .. }
             | Phase::Stopped => {
                 return;
             }

@@ -258,7 +258,7 @@ fn a_daemon_that_ends_is_started_again_a_hundred_times() {
 }
 
 #[test]
-fn who_took_its_place_is_not_started_twice() {
+fn a_replaced_subdaemon_is_not_respawned() {
     let mut machine = Machine::booted();
     let (_, by) = machine.running[&Service::Based];
     machine.running.insert(Service::Based, (500, None));
@@ -322,12 +322,12 @@ fn one_that_cannot_be_started_is_fatal() {
 }
 
 #[test]
-fn a_stranger_at_a_daemons_name_is_fatal() {
+fn an_unauthorized_ipc_server_is_fatal() {
     let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::ClusterUp });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
-    let look = Look { endpoint: Endpoint::Stranger { pid: 9, uid: 1234 }, is_alive: false };
+    let look = Look { endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 }, is_alive: false };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::Looked(look) });
     assert!(matches!(core.poll(), Some(Output::Log { level: Level::Critical, .. })));
     assert!(matches!(core.poll(), Some(Output::Exit { code: ExitCode::FATAL })));
@@ -376,7 +376,7 @@ fn one_that_is_being_started_while_all_stop_is_waited_for() {
 }
 
 #[test]
-fn clients_are_told_how_it_is() {
+fn clients_receive_the_state() {
     let mut machine = Machine::booted();
     machine.wait(1);
     let said = machine.ask("ping", false);
@@ -444,7 +444,7 @@ fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
 }
 
 #[test]
-fn with_sbd_nothing_starts_before_it_pings_and_it_hears_of_the_end() {
+fn startup_and_shutdown_are_synchronized_with_sbd() {
     let mut machine = Machine::off();
     let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     machine.core = core.in_step_with_sbd();
