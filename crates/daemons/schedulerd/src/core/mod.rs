@@ -21,7 +21,7 @@ use xml::{Element, Escaping, digest_v1};
 pub const NOT_SAFE: &str = "is not safe, please report this";
 
 /// Limit on the remembered one-time messages. The set is cleared when it is full.
-const TOLD_MAX: usize = 1_000;
+const LOGGED_ONCE_MAX: usize = 1_000;
 
 /// The start-up parameters.
 #[derive(Clone, Debug, Default)]
@@ -69,7 +69,7 @@ pub struct Schedulerd {
     last_file: Option<String>,
     last_effect: u64,
     /// The one-time messages logged so far, mostly deprecations.
-    told: BTreeSet<String>,
+    logged_once: BTreeSet<String>,
     outputs: VecDeque<Output<Effect>>,
 }
 
@@ -91,7 +91,7 @@ impl Schedulerd {
             last_digest: None,
             last_file: None,
             last_effect: 0,
-            told: BTreeSet::new(),
+            logged_once: BTreeSet::new(),
             outputs: VecDeque::new(),
         }
     }
@@ -138,12 +138,12 @@ impl Schedulerd {
         let Some(cib) = request.payload.as_ref().filter(|payload| payload.name() == "cib") else {
             let found = request.payload.as_ref().map_or("nothing", Element::name);
             self.log(Level::Error, format!("Cannot schedule: the request holds {found}, expected a <cib>"));
-            return request.reply(Some(nothing_to_do())).to_xml("pcmk__new_reply", version);
+            return request.reply(Some(empty_graph())).to_xml("pcmk__new_reply", version);
         };
-        let outcome = match self.in_todays_schema(cib) {
+        let outcome = match self.upgrade_input(cib) {
             Some(usable) => self.plan(now, &usable, request.version.as_deref()),
             None => Outcome {
-                graph: nothing_to_do(),
+                graph: empty_graph(),
                 transition: 0,
                 series: Series::Error,
                 keep: Keep::from_option(None, Series::Error),
@@ -158,7 +158,7 @@ impl Schedulerd {
     }
 
     /// Upgrades the CIB to a schema that the scheduler reads; `None` if that fails.
-    fn in_todays_schema(&mut self, cib: &Element) -> Option<Element> {
+    fn upgrade_input(&mut self, cib: &Element) -> Option<Element> {
         // The scheduler reads only the newest schema, at every level.
         let compat = CompatLevel::NEWEST;
         let accepted = match upgrade::acceptable(cib, compat) {
@@ -204,7 +204,7 @@ impl Schedulerd {
         };
         let schedule = scheduler::schedule(&cluster, &options);
         issues.extend(schedule.issues.iter().cloned());
-        issues.retain(|issue| self.is_news(issue));
+        issues.retain(|issue| self.should_log(issue));
         issues.iter().for_each(|issue| self.log_issue(issue));
         self.log_summary(&Summary::new(&cluster, &schedule));
         for start in schedule.unsafe_actions(&cluster) {
@@ -272,16 +272,16 @@ impl Schedulerd {
     }
 
     /// Whether to log an issue. One-time messages are not repeated, and older levels report no deprecations.
-    fn is_news(&mut self, issue: &ConfigIssue) -> bool {
+    fn should_log(&mut self, issue: &ConfigIssue) -> bool {
         let is_deprecation = issue.about == About::Deprecation;
         if !issue.once && !is_deprecation {
             return true;
         }
-        if self.told.len() >= TOLD_MAX {
-            self.told.clear();
+        if self.logged_once.len() >= LOGGED_ONCE_MAX {
+            self.logged_once.clear();
         }
         let is_known = self.config.compat.level().reports_deprecations() || !is_deprecation;
-        is_known && self.told.insert(issue.message.clone())
+        is_known && self.logged_once.insert(issue.message.clone())
     }
 
     fn log_summary(&mut self, summary: &Summary<'_>) {
@@ -310,7 +310,7 @@ impl Schedulerd {
 }
 
 /// An empty graph, so that the controller does not wait for one.
-fn nothing_to_do() -> Element {
+fn empty_graph() -> Element {
     Element::new("transition_graph").with_attr("transition_id", 0).with_attr("cluster-delay", 0)
 }
 
@@ -351,8 +351,12 @@ impl Core for Schedulerd {
     }
 
     fn check_invariants(&self) -> Result<(), String> {
-        if self.transition < 0 || self.told.len() > TOLD_MAX {
-            return Err(format!("transition {}, {} one-time messages", self.transition, self.told.len()));
+        if self.transition < 0 || self.logged_once.len() > LOGGED_ONCE_MAX {
+            return Err(format!(
+                "transition {}, {} one-time messages",
+                self.transition,
+                self.logged_once.len()
+            ));
         }
         // A repeated input is answered with the last file, so that must be the latest of its series.
         let Some(file) = &self.last_file else { return Ok(()) };

@@ -153,7 +153,7 @@ fn an_older_level_counts_from_zero_and_has_its_own_words() {
 }
 
 #[test]
-fn what_is_deprecated_is_told_once_and_not_by_an_older_release() {
+fn deprecations_are_logged_once_and_not_at_older_levels() {
     let old = "<nvpair id='o' name='stonith-enabled' value='false'/>";
     let word = "legacy name 'stonith-enabled'";
     let mut core = daemon();
@@ -255,7 +255,7 @@ fn inputs_are_named_by_the_worst_that_was_found() {
 }
 
 #[test]
-fn what_is_no_request_is_answered_all_the_same() {
+fn invalid_requests_are_answered() {
     let mut core = daemon();
     assert_eq!(status(&ask(&mut core, request("hello", None))), Some("112"));
     assert_eq!(status(&ask(&mut core, request("dance", None))), Some("76"));
