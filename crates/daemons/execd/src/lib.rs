@@ -6,12 +6,12 @@
 
 mod agents;
 pub mod core;
-mod first_process;
 mod links;
 mod machine;
+mod metadata_errors;
+mod pid1;
 mod remoted;
 mod shell;
-mod unclear;
 
 pub use remoted::main as remoted;
 pub use shell::main;

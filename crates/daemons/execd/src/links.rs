@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use xml::Element;
 
 /// Timeout of the TLS handshake, as in Pacemaker.
-const PATIENCE: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The default of `SBD_WATCHDOG_TIMEOUT`.
 const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
@@ -25,7 +25,7 @@ impl Links {
     /// Starts accepting connections.
     pub fn listen(&mut self, id: EffectId, settings: Settings, paths: Paths, outcomes: &Outcomes<Event>) {
         let (address, port) = (settings.address.clone(), settings.port());
-        self.0.receive(address, port, 1, Door { id, settings, paths, outcomes: outcomes.clone() });
+        self.0.receive(address, port, 1, Listener { id, settings, paths, outcomes: outcomes.clone() });
     }
 
     pub fn stop_listening(&mut self) {
@@ -53,14 +53,14 @@ fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
 }
 
 /// Authenticates connections, and passes their events to the core.
-struct Door {
+struct Listener {
     id: EffectId,
     settings: Settings,
     paths: Paths,
     outcomes: Outcomes<Event>,
 }
 
-impl Host for Door {
+impl Host for Listener {
     type Guest = ();
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
@@ -84,7 +84,8 @@ impl Host for Door {
         }
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
-        let agreed = Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, PATIENCE).await;
+        let agreed =
+            Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT).await;
         let connection = agreed.map_err(|error| match error {
             LinkError::Tls(_) => format!("{error} (do both nodes have the same /etc/pacemaker/authkey?)"),
             error => error.to_string(),

@@ -2,7 +2,7 @@
 //! Prepares agent invocations for the `agents` crate: adds the environment and CIB secrets, and fetches metadata.
 
 use crate::core::Run;
-use crate::unclear::Unclear;
+use crate::metadata_errors::MetadataErrors;
 use agents::secrets::Secrets;
 use agents::{Call, Catalogue, Ended, Finder, Reload, Standard, Surroundings, Verdict, alert};
 use messages::execd::{Agent, Alert, ParameterLists, Parameters};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The time that a result waits for the agent's metadata.
-const PATIENCE: Duration = Duration::from_secs(5);
+const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The locations, environment and secrets of this node's agents.
 #[derive(Clone)]
@@ -21,7 +21,7 @@ pub(crate) struct Machine {
     catalogue: Arc<Catalogue>,
     surroundings: Surroundings,
     secrets: Secrets,
-    unclear: Arc<Unclear>,
+    metadata_errors: Arc<MetadataErrors>,
     /// Whether this is a real node, and not one under `SYSTOLE_ROOT`.
     is_real: bool,
 }
@@ -29,8 +29,15 @@ pub(crate) struct Machine {
 impl Machine {
     pub fn new(finder: Finder, surroundings: Surroundings, is_real: bool) -> Machine {
         let catalogue = Arc::new(Catalogue::new(finder.clone()));
-        let unclear = Arc::default();
-        Machine { finder, catalogue, surroundings, secrets: Secrets::of_this_node(), unclear, is_real }
+        let metadata_errors = Arc::default();
+        Machine {
+            finder,
+            catalogue,
+            surroundings,
+            secrets: Secrets::of_this_node(),
+            metadata_errors,
+            is_real,
+        }
     }
 
     /// Sends an alert.
@@ -85,17 +92,17 @@ impl Machine {
         agent: &Agent,
         action: &str,
     ) -> impl Future<Output = ParameterLists> {
-        let is_told = standard.has_parameters() && ParameterLists::belong_to(action);
+        let needs_metadata = standard.has_parameters() && ParameterLists::belong_to(action);
         let (catalogue, agent) = (Arc::clone(&self.catalogue), agent.clone());
-        let unclear = Arc::clone(&self.unclear);
+        let metadata_errors = Arc::clone(&self.metadata_errors);
         // A separate task outlives the timeout, so that the next action finds the metadata cached.
-        let asked = is_told.then(|| {
+        let asked = needs_metadata.then(|| {
             tokio::spawn(async move {
                 let provider = agent.provider.as_deref().unwrap_or_default();
                 let answer = catalogue.agent(standard, provider, &agent.kind).await;
                 let name = format!("{}:{provider}:{}", agent.class, agent.kind);
                 let error = answer.as_ref().err().map(ToString::to_string);
-                if let Some(error) = unclear.news(name, error) {
+                if let Some(error) = metadata_errors.record(name, error) {
                     tracing::warn!("{error}");
                 }
                 answer.map(|agent| ParameterLists::new(agent.restarting(), &agent.secrets()))
@@ -103,7 +110,7 @@ impl Machine {
         });
         async {
             let Some(asked) = asked else { return ParameterLists::default() };
-            match tokio::time::timeout(PATIENCE, asked).await {
+            match tokio::time::timeout(METADATA_TIMEOUT, asked).await {
                 Ok(Ok(Ok(lists))) => lists,
                 _ => ParameterLists::default(),
             }
@@ -164,7 +171,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn agents_are_told_secrets_and_nothing_but_a_stop_does_without() {
+    async fn only_a_stop_runs_without_its_secrets() {
         let folder = tempfile::tempdir().unwrap();
         let machine = machine(folder.path());
         program(&machine.finder.ocf_agent("test", "Told").unwrap(), "echo \"$OCF_RESKEY_password\"");

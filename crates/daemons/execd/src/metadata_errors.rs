@@ -6,11 +6,11 @@ use std::sync::{Mutex, PoisonError};
 
 /// The last metadata error of each agent.
 #[derive(Default)]
-pub(crate) struct Unclear(Mutex<BTreeMap<String, String>>);
+pub(crate) struct MetadataErrors(Mutex<BTreeMap<String, String>>);
 
-impl Unclear {
+impl MetadataErrors {
     /// Records the result of a metadata request. Returns a warning if the error differs from the last one.
-    pub fn news(&self, agent: String, error: Option<String>) -> Option<String> {
+    pub fn record(&self, agent: String, error: Option<String>) -> Option<String> {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(error) = error else {
             known.remove(&agent);
@@ -28,10 +28,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_with_an_agent_is_told_once() {
-        let unclear = Unclear::default();
-        let is_told =
-            |error: Option<&str>| unclear.news("ocf:x:y".into(), error.map(str::to_owned)).is_some();
+    fn a_metadata_error_is_reported_once() {
+        let metadata_errors = MetadataErrors::default();
+        let is_told = |error: Option<&str>| {
+            metadata_errors.record("ocf:x:y".into(), error.map(str::to_owned)).is_some()
+        };
         let errors = [Some("no XML"), Some("no XML"), Some("too long"), None, Some("too long")];
         assert_eq!(errors.map(is_told), [true, false, true, false, true]);
     }

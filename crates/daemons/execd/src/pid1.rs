@@ -21,7 +21,7 @@ const LOG: &str = "/var/log/pcmk-init.log";
 const SETTING: &str = "PCMK_remote_pid1";
 
 /// Acts as init until the worker exits, and returns the exit code. `None` if this process is to run the daemon itself.
-pub(crate) fn stand_in(args: &[OsString]) -> Option<ExitCode> {
+pub(crate) fn run_as_init(args: &[OsString]) -> Option<ExitCode> {
     let wanted = std::env::var(SETTING).unwrap_or_default();
     let (is_first, only_variables) = (std::process::id() == 1, wanted == "vars");
     if !is_first && !only_variables && wanted != "full" {

@@ -3,8 +3,8 @@
 
 use crate::agents::Agents;
 use crate::core::remoted::{Config, Effect, Event, Remoted};
-use crate::first_process;
 use crate::links::Links;
+use crate::pid1;
 use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
@@ -20,7 +20,7 @@ const GUISE: Guise = Guise {
 
 /// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    if let Some(code) = first_process::stand_in(&args) {
+    if let Some(code) = pid1::run_as_init(&args) {
         return code;
     }
     let mut environment = Environment::load(GUISE.program);

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 /// Limit on concurrent alert agents. Mass failures cause an alert each, which must not slow recovery.
-const AT_ONCE: usize = 100;
+const CONCURRENT_MAX: usize = 100;
 
 /// Extra time for an agent to exit after its timeout.
 const GRACE: Duration = Duration::from_secs(5);
@@ -22,7 +22,7 @@ const OLD_SEQUENCE: &str = "CRM_notify_node_sequence";
 
 /// An alert, and the name of the requesting client.
 #[derive(Debug)]
-struct Wanted {
+struct PendingAlert {
     alert: Alert,
     client: String,
 }
@@ -31,23 +31,23 @@ struct Wanted {
 #[derive(Debug, Default)]
 pub(super) struct Alerts {
     last_sequence: u64,
-    waiting: VecDeque<Wanted>,
-    running: BTreeMap<EffectId, Wanted>,
-    pub end: End,
+    waiting: VecDeque<PendingAlert>,
+    running: BTreeMap<EffectId, PendingAlert>,
+    pub end: ShutdownPhase,
 }
 
 /// The progress of the executor's shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum End {
+pub(super) enum ShutdownPhase {
     #[default]
-    Far,
+    NotRequested,
     /// Waiting for pending alerts until this deadline.
-    Near(Instant),
-    Reached,
+    Draining(Instant),
+    Complete,
 }
 
 impl Alerts {
-    fn all(&self) -> impl Iterator<Item = &Wanted> {
+    fn all(&self) -> impl Iterator<Item = &PendingAlert> {
         self.running.values().chain(&self.waiting)
     }
 }
@@ -62,12 +62,12 @@ impl Executor {
             alert.variables.insert(OLD_SEQUENCE.to_owned(), sequence.clone());
         }
         alert.variables.insert(SEQUENCE.to_owned(), sequence);
-        self.alerts.waiting.push_back(Wanted { alert, client });
+        self.alerts.waiting.push_back(PendingAlert { alert, client });
         self.run_alerts();
     }
 
     fn run_alerts(&mut self) {
-        while self.alerts.running.len() < AT_ONCE
+        while self.alerts.running.len() < CONCURRENT_MAX
             && let Some(wanted) = self.alerts.waiting.pop_front()
         {
             let id = self.next_effect();
@@ -79,7 +79,7 @@ impl Executor {
     /// Handles an effect's result if the effect was an alert.
     pub(super) fn alert_ended(&mut self, effect: EffectId, event: &Event) {
         let Event::Exited { pid, rc, status, reason, .. } = event else { return };
-        let Some(Wanted { alert, client }) = self.alerts.running.remove(&effect) else { return };
+        let Some(PendingAlert { alert, client }) = self.alerts.running.remove(&effect) else { return };
         self.log_output(&alert.id, event);
         let which = format!(" | alert={} client={client}", alert.id);
         let pid = pid.unwrap_or_default();
@@ -104,7 +104,8 @@ impl Executor {
         let text = format!("Terminating with {clients} clients and {running} operations running");
         self.log(Level::Info, text);
         if let Some(longest_ms) = self.alerts.all().map(|wanted| wanted.alert.timeout_ms).max() {
-            self.alerts.end = End::Near(now.instant + Duration::from_millis(longest_ms) + GRACE);
+            self.alerts.end =
+                ShutdownPhase::Draining(now.instant + Duration::from_millis(longest_ms) + GRACE);
             // No more requests are accepted.
             for client in std::mem::take(&mut self.clients).into_keys() {
                 self.outputs.push_back(Output::Disconnect { client });
@@ -115,13 +116,13 @@ impl Executor {
     }
 
     fn exit(&mut self) {
-        self.alerts.end = End::Reached;
+        self.alerts.end = ShutdownPhase::Complete;
         self.outputs.push_back(Output::Exit { code: ExitCode::OK });
     }
 
     /// Exits if no alert is pending or the deadline has passed.
     pub(super) fn end_after_alerts(&mut self, now: Now) {
-        let End::Near(end) = self.alerts.end else { return };
+        let ShutdownPhase::Draining(end) = self.alerts.end else { return };
         let (left, is_late) = (self.alerts.all().count(), end <= now.instant);
         if left > 0 && is_late {
             self.log(Level::Warning, format!("Terminating though {left} alerts have not been sent"));

@@ -14,11 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Added to an operation's timeout, because the fencer may queue it.
-const PATIENCE: Duration = Duration::from_secs(60);
+const FENCER_QUEUE_MARGIN: Duration = Duration::from_secs(60);
 
 /// The time that an operation waits for a fencer connection, as in Pacemaker (ten attempts, two seconds apart). A
 /// fencer respawns within a second, and a failed stop would get this node fenced.
-const ABSENCE: Duration = Duration::from_secs(20);
+const FENCER_CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Whether a device is known to the fencer, as far as this executor can tell.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -103,12 +103,12 @@ impl Executor {
 
     fn await_fencer(&mut self, number: OpNumber, exec: &Exec, now: Now) {
         if self.fencer.awaited_by.insert(number) {
-            let until = now.instant + Duration::from_millis(exec.timeout_ms).min(ABSENCE);
+            let until = now.instant + Duration::from_millis(exec.timeout_ms).min(FENCER_CONNECT_TIMEOUT);
             self.set_state(number, State::AtFencer { call: 0, until });
         }
     }
 
-    fn fencer_is_there(&mut self, now: Now) {
+    fn fencer_registered(&mut self, now: Now) {
         self.fencer.ready = true;
         for number in std::mem::take(&mut self.fencer.awaited_by) {
             let Some(exec) = self.ops.get(&number).map(|op| op.exec.clone()) else { continue };
@@ -166,7 +166,7 @@ impl Executor {
         // The fencer prefers the device's own timeout to the operation's.
         let own = exec.parameters.get("pcmk_monitor_timeout").and_then(|text| text.parse::<Interval>().ok());
         let timeout = Duration::from_millis(exec.timeout_ms).max(own.map_or(Duration::ZERO, Duration::from));
-        let until = now.instant + timeout + PATIENCE;
+        let until = now.instant + timeout + FENCER_QUEUE_MARGIN;
         self.set_state(number, State::AtFencer { call, until });
     }
 
@@ -188,7 +188,7 @@ impl Executor {
         let result =
             Reply::from_xml(message).map_or_else(|| ActionResult::read(message), |reply| reply.result);
         match purpose {
-            Purpose::Hello => self.fencer_is_there(now),
+            Purpose::Hello => self.fencer_registered(now),
             Purpose::Remove(number) | Purpose::Monitor(number) => self.fencing_ended(number, &result, now),
             Purpose::Register(number) if result.is_ok() => {
                 let Some(exec) = self.ops.get(&number).map(|op| op.exec.clone()) else { return };
@@ -208,7 +208,7 @@ impl Executor {
         }
     }
 
-    pub(super) fn fencer_is_late(&mut self, number: OpNumber, now: Now) {
+    pub(super) fn fencer_timed_out(&mut self, number: OpNumber, now: Now) {
         let result = if self.fencer.awaited_by.remove(&number) {
             not_connected("No connection to fencer")
         } else {
@@ -220,7 +220,7 @@ impl Executor {
     fn fencing_ended(&mut self, number: OpNumber, result: &ActionResult, now: Now) {
         let Some(op) = self.ops.get(&number) else { return };
         let (resource, action) = (op.exec.resource.clone(), op.exec.action.clone());
-        let ended = in_our_words(&action, result);
+        let ended = to_executor_result(&action, result);
         if ended.is_ok()
             && !op.cancelled
             && let Some(resource) = self.resources.get_mut(&resource)
@@ -244,7 +244,7 @@ fn seconds(ms: u64) -> u32 {
 }
 
 /// Maps a fencer result to an executor result.
-fn in_our_words(action: &str, result: &ActionResult) -> Ended {
+fn to_executor_result(action: &str, result: &ActionResult) -> Ended {
     let failed = OcfCode::UNKNOWN_ERROR;
     let (rc, status) = match result.status {
         _ if result.is_ok() => (OcfCode::OK, ExecStatus::Done),

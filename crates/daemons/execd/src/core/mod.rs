@@ -15,7 +15,7 @@ mod queue;
 mod remote_sbd;
 pub mod remoted;
 
-use alerts::{Alerts, End};
+use alerts::{Alerts, ShutdownPhase};
 use fencing::Fencer;
 use messages::core::{ClientId, Core, EffectId, Input, Level, Output, Service};
 use messages::execd::{
@@ -192,7 +192,7 @@ impl Executor {
 
     fn connected(&mut self, client: ClientId, privileged: bool, now: WallTime) {
         let id = self.ids.next(now);
-        self.tell_all(&Notify::NewClient);
+        self.notify_all(&Notify::NewClient);
         self.clients.insert(client, Client { id, name: None, privileged });
     }
 
@@ -204,7 +204,7 @@ impl Executor {
 
     /// Handles a remote controller's disconnect. Another may have taken over, so recurring operations continue while
     /// any is connected (`lrmd_remote_client_destroy` in Pacemaker's remoted_tls.c).
-    fn gone_from_afar(&mut self, client: ClientId, is_last: bool, now: Now) {
+    fn remote_client_gone(&mut self, client: ClientId, is_last: bool, now: Now) {
         if self.clients.remove(&client).is_some() && is_last {
             self.end_work_for(None, now);
         }
@@ -222,20 +222,20 @@ impl Executor {
             .collect();
         for resource in resources {
             self.cancel_recurring(&resource, client, now);
-            self.cancel_beginnings(&resource, client, now);
+            self.cancel_activations(&resource, client, now);
         }
     }
 
-    fn tell(&mut self, client: ClientId, message: Element) {
+    fn notify_client(&mut self, client: ClientId, message: Element) {
         if self.clients.get(&client).is_some_and(|known| known.name.is_some()) {
             self.outputs.push_back(Output::Event { client, message });
         }
     }
 
-    fn tell_all(&mut self, notify: &Notify) {
+    fn notify_all(&mut self, notify: &Notify) {
         let message = notify.to_xml();
         for client in self.clients.keys().copied().collect::<Vec<_>>() {
-            self.tell(client, message.clone());
+            self.notify_client(client, message.clone());
         }
     }
 
@@ -245,7 +245,7 @@ impl Executor {
             self.outputs.push_back(Output::Respond { client, request, message: answer.xml });
         }
         if let Some(notify) = answer.notify {
-            self.tell_all(&notify);
+            self.notify_all(&notify);
         }
         self.run_queues(now);
     }
@@ -288,7 +288,7 @@ impl Executor {
                 if let Some(known) = self.clients.get_mut(&client) {
                     known.name = Some(client_name.clone());
                 }
-                if !speaks_our_language(protocol_version) {
+                if !is_supported_protocol(protocol_version) {
                     self.log(
                         Level::Error,
                         format!(
@@ -306,10 +306,10 @@ impl Executor {
                 let body = ReplyBody::Registered { client_id: id.to_owned(), uptime_s };
                 Answer::reply(Reply { rc: 0, call_id, body })
             }
-            Request::Poke => Answer::code(LegacyRc::OK, call_id).and_tell(handled(LegacyRc::OK)),
+            Request::Poke => Answer::code(LegacyRc::OK, call_id).and_notify(handled(LegacyRc::OK)),
             Request::RegisterResource { resource, agent } => {
                 self.register(resource, agent, command.options, now);
-                Answer::code(LegacyRc::OK, call_id).and_tell(handled(LegacyRc::OK))
+                Answer::code(LegacyRc::OK, call_id).and_notify(handled(LegacyRc::OK))
             }
             Request::ResourceInfo { resource } => match self.resources.get(resource) {
                 None => Answer::code(LegacyRc::ENODEV, call_id),
@@ -320,7 +320,7 @@ impl Executor {
             },
             Request::UnregisterResource { resource } => {
                 let rc = self.unregister(resource, now);
-                Answer::code(rc, call_id).and_tell(handled(rc))
+                Answer::code(rc, call_id).and_notify(handled(rc))
             }
             Request::Exec(exec) => {
                 if !self.resources.contains_key(&exec.resource) {
@@ -402,7 +402,7 @@ impl Executor {
 }
 
 /// Whether the major protocol version is at least 1.
-fn speaks_our_language(version: &str) -> bool {
+fn is_supported_protocol(version: &str) -> bool {
     version.split('.').next().and_then(|major| major.parse::<u32>().ok()).is_some_and(|major| major >= 1)
 }
 
@@ -425,7 +425,7 @@ impl Answer {
         Answer { xml: messages::controller::ack("execd", ExitCode::PROTOCOL), notify: None }
     }
 
-    fn and_tell(self, notify: Notify) -> Answer {
+    fn and_notify(self, notify: Notify) -> Answer {
         Answer { notify: Some(notify), ..self }
     }
 }
@@ -435,7 +435,7 @@ impl Core for Executor {
     type Effect = Effect;
 
     fn handle(&mut self, now: Now, input: Input<Event>) {
-        if self.alerts.end != End::Far {
+        if self.alerts.end != ShutdownPhase::NotRequested {
             match input {
                 Input::Done { effect, event } => self.alert_ended(effect, &event),
                 Input::ClientConnected { client, .. } => {
@@ -488,9 +488,9 @@ impl Core for Executor {
 
     fn next_timeout(&self) -> Option<Instant> {
         match self.alerts.end {
-            End::Far => self.timers.first().map(|(at, _)| *at),
-            End::Near(end) => Some(end),
-            End::Reached => None,
+            ShutdownPhase::NotRequested => self.timers.first().map(|(at, _)| *at),
+            ShutdownPhase::Draining(end) => Some(end),
+            ShutdownPhase::Complete => None,
         }
     }
 }

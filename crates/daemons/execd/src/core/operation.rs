@@ -102,7 +102,7 @@ pub(super) struct Op {
     run_time: WallTime,
     rc_change_time: WallTime,
     last: Option<(OcfCode, ExecStatus)>,
-    told: Option<(OcfCode, ExecStatus)>,
+    last_notified: Option<(OcfCode, ExecStatus)>,
 }
 
 impl Op {
@@ -124,7 +124,7 @@ impl Op {
             run_time: WallTime::default(),
             rc_change_time: WallTime::default(),
             last: None,
-            told: None,
+            last_notified: None,
         }
     }
 
@@ -132,7 +132,7 @@ impl Op {
     pub fn take_over(&mut self, exec: Exec, call_id: i32) {
         self.exec.user_data = exec.user_data;
         self.call_id = call_id;
-        self.told = None;
+        self.last_notified = None;
     }
 
     /// Returns the operation key, as in the log and the CIB.
@@ -176,10 +176,10 @@ impl Op {
             self.rc_change_time = now.wall;
         }
         self.last = Some(result);
-        if self.options & OPT_NOTIFY_CHANGES_ONLY != 0 && self.told == Some(result) {
+        if self.options & OPT_NOTIFY_CHANGES_ONLY != 0 && self.last_notified == Some(result) {
             return None;
         }
-        self.told = Some(result);
+        self.last_notified = Some(result);
         let (exec_time_ms, queue_time_ms) = self.spans_ms(now);
         Some(OpResult {
             call_id: self.call_id,

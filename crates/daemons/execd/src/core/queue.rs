@@ -102,7 +102,7 @@ impl Executor {
                 // The operation has been in the queue since its request, and becomes runnable.
                 Some(State::Delayed { .. }) => self.set_state(number, State::Queued),
                 Some(State::Waiting { .. }) => self.requeue(number, now),
-                Some(State::AtFencer { .. }) => self.fencer_is_late(number, now),
+                Some(State::AtFencer { .. }) => self.fencer_timed_out(number, now),
                 Some(State::HeldUp { .. }) => self.never_began(number, now),
                 Some(State::Queued | State::Running { .. }) | None => {}
             }
@@ -186,7 +186,7 @@ impl Executor {
                 resource.recurring.retain(|other| *other != number);
             }
         }
-        self.tell_end(number, &ended, deleted, now);
+        self.report_result(number, &ended, deleted, now);
         if again && !deleted {
             let interval = self.ops.get(&number).map(|op| Duration::from(op.exec.interval));
             let until = now.instant + interval.unwrap_or_default();
@@ -199,7 +199,7 @@ impl Executor {
         }
     }
 
-    fn tell_end(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {
+    fn report_result(&mut self, number: OpNumber, ended: &Ended, deleted: bool, now: Now) {
         let Some(op) = self.ops.get_mut(&number) else { return };
         let level = if op.exec.action == "monitor" { Level::Debug } else { Level::Info };
         let (exec_ms, queue_ms) = op.spans_ms(now);
@@ -210,9 +210,9 @@ impl Executor {
         let Some(result) = result else { return };
         let notify = Notify::Executed(Box::new(result));
         if private {
-            self.tell(client, notify.to_xml());
+            self.notify_client(client, notify.to_xml());
         } else {
-            self.tell_all(&notify);
+            self.notify_all(&notify);
         }
     }
 
@@ -261,7 +261,7 @@ impl Executor {
 
     /// Cancels queued operations that activate a resource: those of one client, or all for `None`. The next controller
     /// does not know of them. It would see the result of an earlier stop, and have the resource started elsewhere.
-    pub(super) fn cancel_beginnings(&mut self, resource: &str, client: Option<ClientId>, now: Now) {
+    pub(super) fn cancel_activations(&mut self, resource: &str, client: Option<ClientId>, now: Now) {
         let Some(known) = self.resources.get(resource) else { return };
         let wanted = |op: &Op| brings_up(&op.exec.action) && client.is_none_or(|client| op.client == client);
         let waiting = known.queue.iter().copied().filter(|number| self.ops.get(number).is_some_and(wanted));

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, VecDeque};
 use xml::Element;
 
 /// The first ID of clients and effects that are not the inner executor's.
-const OURS: u64 = 1 << 62;
+const FIRST_REMOTE_ID: u64 = 1 << 62;
 
 /// The ID of a network connection. The shell assigns it and never reuses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -110,7 +110,7 @@ pub struct Remoted {
 }
 
 fn client_of(link: LinkId) -> ClientId {
-    ClientId(OURS | link.0)
+    ClientId(FIRST_REMOTE_ID | link.0)
 }
 
 impl Remoted {
@@ -142,12 +142,12 @@ impl Remoted {
 
     fn effect(&mut self, effect: Effect) {
         self.last_effect += 1;
-        self.outputs.push_back(Output::Effect { id: EffectId(OURS | self.last_effect), effect });
+        self.outputs.push_back(Output::Effect { id: EffectId(FIRST_REMOTE_ID | self.last_effect), effect });
     }
 
     fn send(&mut self, to: ClientId, kind: &str, id: i32, message: Element) {
         let message = message.with_attr("lrmd_remote_msg_id", id).with_attr("lrmd_remote_msg_type", kind);
-        self.effect(Effect::Send { to: LinkId(to.0 & !OURS), message });
+        self.effect(Effect::Send { to: LinkId(to.0 & !FIRST_REMOTE_ID), message });
     }
 
     fn notify(&mut self, provider: ClientId, session: &str, what: ProxiedWhat) {
@@ -165,14 +165,14 @@ impl Remoted {
         self.executor.handle(now, Input::ClientConnected { client, channel: "lrmd", credentials });
     }
 
-    fn said(&mut self, now: Now, link: LinkId, message: Element) {
+    fn remote_message(&mut self, now: Now, link: LinkId, message: Element) {
         let client = client_of(link);
         if !self.links.contains_key(&client) {
             return;
         }
         let request = message.attr("lrmd_remote_msg_id").and_then(|id| id.parse().ok()).unwrap_or(0);
         if let Some(proxied) = Proxied::from_xml(&message) {
-            self.cluster_says(now, client, proxied);
+            self.proxied_message(now, client, proxied);
             let fine = messages::execd::Reply { rc: 0, call_id: 0, body: messages::execd::ReplyBody::None };
             return self.send(client, "reply", request, fine.to_xml());
         }
@@ -241,14 +241,14 @@ impl Remoted {
             self.sessions.remove(&local);
             self.outputs.push_back(Output::Disconnect { client: local });
         }
-        self.executor.gone_from_afar(client, self.links.is_empty(), now);
+        self.executor.remote_client_gone(client, self.links.is_empty(), now);
         if self.is_leaving && was_newest {
             self.executor.handle(now, Input::Shutdown);
         }
     }
 
     /// Handles a proxied message from the cluster.
-    fn cluster_says(&mut self, now: Now, from: ClientId, Proxied { session, what }: Proxied) {
+    fn proxied_message(&mut self, now: Now, from: ClientId, Proxied { session, what }: Proxied) {
         match what {
             ProxiedWhat::ShutdownAck if self.is_leaving => {
                 return self.log(Level::Info, "IPC proxy provider acknowledged shutdown request");
@@ -301,7 +301,7 @@ impl Remoted {
         self.sessions.insert(client, Session { id, provider, name, user: credentials.user.to_string() });
     }
 
-    fn program_said(&mut self, client: ClientId, id: i32, wants_response: bool, message: Element) {
+    fn proxy_request(&mut self, client: ClientId, id: i32, wants_response: bool, message: Element) {
         let Some(Session { id: session, provider, name, user }) = self.sessions.get(&client) else { return };
         let flags = IS_PROXIED | if wants_response { WANTS_RESPONSE } else { 0 };
         let request = ProxiedWhat::Request { client: name.clone(), user: user.clone(), id, flags, message };
@@ -350,7 +350,7 @@ impl Remoted {
                     self.send(client, "notify", 0, message);
                 }
                 Output::Disconnect { client } if self.links.contains_key(&client) => {
-                    self.effect(Effect::HangUp { on: LinkId(client.0 & !OURS) });
+                    self.effect(Effect::HangUp { on: LinkId(client.0 & !FIRST_REMOTE_ID) });
                 }
                 other => self.outputs.push_back(other.map(Effect::Agent)),
             }
@@ -370,7 +370,7 @@ impl Core for Remoted {
             Input::ClientMessage { client, request, wants_response, message }
                 if self.sessions.contains_key(&client) =>
             {
-                self.program_said(client, request, wants_response, message);
+                self.proxy_request(client, request, wants_response, message);
             }
             Input::ClientGone { client } if self.sessions.contains_key(&client) => self.program_gone(client),
             Input::Shutdown => self.shut_down(now),
@@ -387,7 +387,9 @@ impl Core for Remoted {
                 self.announce_sbd(now, released);
             }
             Input::Done { event: Event::Connected { link, from }, .. } => self.connected(now, link, from),
-            Input::Done { event: Event::Said { link, message }, .. } => self.said(now, link, message),
+            Input::Done { event: Event::Said { link, message }, .. } => {
+                self.remote_message(now, link, message)
+            }
             Input::Done { event: Event::Gone { link, reason }, .. } => self.gone(now, link, &reason),
             other => {
                 let event = |event| if let Event::Agent(event) = event { Some(event) } else { None };

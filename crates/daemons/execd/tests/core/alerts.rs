@@ -84,7 +84,7 @@ fn the_last_alerts_are_sent_before_the_end() {
 }
 
 #[test]
-fn an_alert_needs_an_agent_and_somebody_who_may() {
+fn an_alert_needs_an_agent_and_a_privileged_client() {
     let mut world = World::new();
     let nameless = Request::Alert(Alert {
         id: "mail".into(),

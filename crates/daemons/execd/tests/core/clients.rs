@@ -7,7 +7,7 @@ use messages::execd::{Agent, Command, OPT_DROP_RECURRING, OPT_NOTIFY_ORIGIN_ONLY
 use model::LegacyRc;
 
 #[test]
-fn who_may_not_is_refused() {
+fn unprivileged_clients_are_refused() {
     let mut world = World::new();
     world.register("a", "ocf");
     world.connect(ClientId(2), false);
@@ -51,7 +51,7 @@ fn a_client_can_take_its_recurring_ones_with_it() {
 }
 
 #[test]
-fn nonsense_is_answered_and_harms_nobody() {
+fn invalid_requests_are_answered() {
     let mut world = World::new();
     for text in
         ["<x/>", "<lrmd_command t='lrmd' lrmd_op='lrmd_rsc_exec'/>", "<lrmd_command t='lrmd' lrmd_op='tea'/>"]

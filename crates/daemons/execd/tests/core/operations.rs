@@ -51,7 +51,7 @@ fn operations_of_one_resource_run_one_after_the_other_those_of_two_at_once() {
 }
 
 #[test]
-fn who_asks_for_a_start_that_is_under_way_gets_its_answer() {
+fn duplicate_starts_share_one_result() {
     let mut world = World::new();
     world.register("a", "ocf");
     let calls = [0, 1, 2].map(|_| world.exec("a", "start", 0, 0));

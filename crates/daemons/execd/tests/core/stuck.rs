@@ -81,7 +81,7 @@ fn a_stop_that_cannot_begin_in_its_time_has_failed() {
 
 /// An orphaned agent may complete its action after the resource was reported as stopped.
 #[test]
-fn what_another_executor_has_left_holds_up_its_resource() {
+fn an_orphaned_agent_blocks_its_resource() {
     let orphan = Orphan { pid: 9, action: "start".into(), resource: "disk".into() };
     let mut world = World::after(vec![orphan]);
     let [(orphan, 9)] = world.orphans[..] else { panic!("{:?}", world.orphans) };
