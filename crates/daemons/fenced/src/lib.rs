@@ -5,7 +5,7 @@
 //! controller. The scheduler decides which nodes to fence, and the `agents` crate runs the processes.
 
 pub mod core;
-mod discretion;
+mod redaction;
 mod shell;
 mod watchdog_file;
 

@@ -2,7 +2,7 @@
 //! Runs the fencer: parses the command line, and performs the core's effects.
 
 use crate::core::{Capabilities, Config, Effect, Event, Fencer, Run};
-use crate::discretion::masked;
+use crate::redaction::masked;
 use crate::watchdog_file::WatchdogFile;
 use agents::option_list;
 use agents::secrets::Secrets;

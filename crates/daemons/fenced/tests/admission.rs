@@ -39,7 +39,7 @@ fn a_new_device_unfences_with_or_without_a_level() {
     for topology in [level, ""] {
         let mut world = adding_san(topology);
         assert!(request_planned(&mut world, "n2", "on").is_ok());
-        assert_eq!(world.deeds(), ["n2 on n2 fence_san"]);
+        assert_eq!(world.agent_actions(), ["n2 on n2 fence_san"]);
     }
 }
 
@@ -54,12 +54,12 @@ fn unfencing_fails_while_the_target_lacks_the_configuration() {
 #[test]
 fn no_fencer_uses_a_device_older_than_the_plan() {
     let old = configuration(&device("old", &[ALL]), "");
-    for (stale, deeds) in [("n2", vec!["n1 off n3 fence_new"]), ("n1", vec![])] {
+    for (stale, agent_actions) in [("n2", vec!["n1 off n3 fence_new"]), ("n1", vec![])] {
         let mut world = World::new(3, old.clone()).start();
         world.machine(stale).stale_cib = Some((old.clone(), 1));
         world.begin_cib_change(configuration(&device("new", &[ALL]), ""));
-        assert_eq!(request_planned(&mut world, "n3", "off").is_ok(), !deeds.is_empty());
-        assert_eq!(world.deeds(), deeds);
+        assert_eq!(request_planned(&mut world, "n3", "off").is_ok(), !agent_actions.is_empty());
+        assert_eq!(world.agent_actions(), agent_actions);
     }
 }
 
@@ -70,7 +70,7 @@ fn a_request_without_a_plan_waits_for_the_last_change() {
     let client = world.connect("n1", 1, true);
     world.fence("n1", client, "n3", "off");
     world.pass(5_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_new"]);
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_new"]);
 }
 
 #[test]

@@ -145,7 +145,7 @@ fn a_query_waits_for_agents_that_have_not_described_themselves() {
     world.kill("n2");
     let call = world.fence("n1", client, "n2", "reboot");
     world.pass(2_900);
-    assert!(world.deeds().is_empty());
+    assert!(world.agent_actions().is_empty());
     world.pass(1_100);
     assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
 }
@@ -165,7 +165,7 @@ fn an_agent_that_cannot_describe_itself_is_told_and_used_all_the_same() {
     let call = world.fence("n1", client, "n2", "reboot");
     world.pass(30_000);
     assert_eq!(world.answer("n1", client, call), Some(missing));
-    assert_eq!(world.deeds()[0], "n1 off n2 fence_a", "nothing says that it can reboot");
+    assert_eq!(world.agent_actions()[0], "n1 off n2 fence_a", "nothing says that it can reboot");
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn devices_that_list_their_targets_are_asked_and_believed_for_a_minute() {
     assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
     world.fence("n1", client, "n2", "reboot");
     world.pass(1_000);
-    assert_eq!(world.deeds(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 reboot n2 fence_a"]);
+    assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 reboot n2 fence_a"]);
     let call = world.fence("n1", client, "n9", "off");
     world.pass(1_000);
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
@@ -206,7 +206,7 @@ fn one_list_is_enough_for_all_who_wait_for_it() {
     let calls = ["n2", "n3"].map(|node| world.fence("n1", client, node, "off"));
     world.pass(5_000);
     assert_eq!(calls.map(|call| world.answer("n1", client, call)), [const { Some(ActionResult::ok()) }; 2]);
-    assert_eq!(world.deeds(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
+    assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
 }
 
 /// An agent may advertise an action that its device does not support.
@@ -227,7 +227,7 @@ fn devices_that_cannot_list_after_all_are_asked_for_a_status() {
         assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
         world.change_cib(configuration(&device("a", &[]), ""));
     }
-    let lists = world.deeds().iter().filter(|deed| deed.contains("list")).count();
+    let lists = world.agent_actions().iter().filter(|agent_action| agent_action.contains("list")).count();
     assert_eq!(lists, 2, "two tries, and never again");
 }
 
@@ -317,7 +317,7 @@ fn a_fencing_goes_on_though_others_have_missed_who_asked() {
 }
 
 #[test]
-fn nonsense_is_answered_and_harms_nobody() {
+fn invalid_requests_are_answered() {
     let mut world = World::new(1, configuration("", "")).start();
     let client = world.connect("n1", 1, true);
     for text in

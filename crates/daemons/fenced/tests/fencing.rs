@@ -33,7 +33,7 @@ fn a_dead_node_is_fenced_once_and_everybody_is_told() {
     assert_eq!(world.answer("n1", asker, call), None, "not before the agent has confirmed it");
     world.pass(1);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
-    assert_eq!(world.deeds(), ["n1 reboot n3 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n1 reboot n3 fence_power"]);
     for (name, client) in [("n1", asker), ("n2", other)] {
         let notices = world.notices(name, client);
         let [notice] = notices.as_slice() else { panic!("{name}: {notices:?}") };
@@ -55,7 +55,7 @@ fn a_client_that_waits_gets_a_response() {
     assert!(
         world.nodes["n1"].told.iter().all(|(_, news)| !matches!(news, messages::fencer::Event::Reply(_)))
     );
-    assert_eq!(world.deeds(), ["n1 off n3 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_power"]);
 }
 
 #[test]
@@ -68,7 +68,10 @@ fn an_agent_that_fails_is_tried_again_then_another_node() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(10_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_power", "n1 off n3 fence_power", "n2 off n3 fence_power"]);
+    assert_eq!(
+        world.agent_actions(),
+        ["n1 off n3 fence_power", "n1 off n3 fence_power", "n2 off n3 fence_power"]
+    );
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     assert_eq!(world.notices("n1", asker)[0].delegate.as_deref(), Some("n2"));
     assert!(world.has_logged(
@@ -83,7 +86,7 @@ fn when_all_fail_the_agents_own_words_are_told() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(60_000);
-    assert_eq!(world.deeds().len(), 4);
+    assert_eq!(world.agent_actions().len(), 4);
     assert_eq!(world.answer("n1", asker, call), Some(failed("relay of n3 is stuck")));
     let other = world.connect("n2", 2, true);
     assert_eq!(world.history("n2", other)[0].state, OpState::Failed);
@@ -101,7 +104,10 @@ fn the_next_device_of_a_node_is_tried_before_the_next_node() {
     world.kill("n2");
     let call = world.fence("n1", asker, "n2", "reboot");
     world.pass(10_000);
-    assert_eq!(world.deeds(), ["n1 reboot n2 fence_a", "n1 reboot n2 fence_a", "n1 reboot n2 fence_b"]);
+    assert_eq!(
+        world.agent_actions(),
+        ["n1 reboot n2 fence_a", "n1 reboot n2 fence_a", "n1 reboot n2 fence_b"]
+    );
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
 
@@ -117,7 +123,7 @@ fn an_agent_that_hangs_ends_the_operation_with_a_timeout() {
     assert_eq!(world.answer("n1", asker, call), None);
     world.pass(1_000);
     assert_eq!(world.answer("n1", asker, call), Some(hung));
-    assert_eq!(world.deeds().len(), 1, "who has used up the time leaves none for another");
+    assert_eq!(world.agent_actions().len(), 1, "who has used up the time leaves none for another");
 }
 
 #[test]
@@ -140,22 +146,26 @@ fn the_target_is_asked_only_if_nobody_else_can() {
     let fence = Fence { target: "n2".into(), action: "off".into(), ..Fence::default() };
     world.call("n1", asker, Command::new(Request::Fence(fence.clone()), 5, 0, 20));
     world.pass(30_000);
-    assert_eq!(world.deeds(), Vec::<String>::new(), "n1 may not use the device, n2 may not fence itself");
+    assert_eq!(
+        world.agent_actions(),
+        Vec::<String>::new(),
+        "n1 may not use the device, n2 may not fence itself"
+    );
     let allow = options::ALLOW_SELF_FENCING;
     world.call("n1", asker, Command::new(Request::Fence(fence), 6, allow, 20));
     world.pass(30_000);
-    assert_eq!(world.deeds(), ["n2 off n2 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n2 off n2 fence_power"]);
 }
 
 #[test]
-fn equal_wishes_of_two_nodes_become_one() {
+fn identical_requests_are_merged() {
     let mut world = n3_is_dead();
     let (one, two) = (world.connect("n1", 1, true), world.connect("n2", 2, true));
     let first = world.fence("n1", one, "n3", "reboot");
     world.pass(500);
     let second = world.fence("n2", two, "n3", "reboot");
     world.pass(500);
-    assert_eq!(world.deeds().len(), 1);
+    assert_eq!(world.agent_actions().len(), 1);
     assert_eq!(world.answer("n1", one, first), Some(ActionResult::ok()));
     assert_eq!(world.answer("n2", two, second), Some(ActionResult::ok()));
     assert!(
@@ -167,7 +177,7 @@ fn equal_wishes_of_two_nodes_become_one() {
 
 /// The device acts at once, and reports after ten seconds.
 #[test]
-fn who_is_back_before_its_fencing_ends_is_fenced_again_for_those_who_ask_then() {
+fn a_rejoined_target_is_fenced_again_for_new_requests() {
     for ask_before in [false, true] {
         let mut world = n3_is_dead();
         world.agents = Box::new(|_, _| (10_000, ActionResult::ok()));
@@ -183,12 +193,12 @@ fn who_is_back_before_its_fencing_ends_is_fenced_again_for_those_who_ask_then() 
         assert_eq!(world.answer("n2", two, second), None);
         world.pass(10_000);
         assert_eq!(world.answer("n2", two, second), Some(ActionResult::ok()));
-        assert_eq!(world.deeds().len(), 2);
+        assert_eq!(world.agent_actions().len(), 2);
     }
 }
 
 #[test]
-fn who_wants_itself_fenced_does_not_depend_on_one_other_node() {
+fn a_relay_does_not_depend_on_one_peer() {
     let mut world = World::new(3, configuration(&device("power", &[("pcmk_host_list", "n1")]), "")).start();
     // n2 is a member, but unresponsive.
     world.nodes.get_mut("n2").unwrap().up = false;
@@ -196,7 +206,7 @@ fn who_wants_itself_fenced_does_not_depend_on_one_other_node() {
     world.fence("n1", asker, "n1", "reboot");
     // n3 queries all three nodes, and has to wait for n2 as well.
     world.pass(40_000);
-    assert_eq!(world.deeds(), ["n3 reboot n1 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n3 reboot n1 fence_power"]);
     world.nodes.get_mut("n3").unwrap().up = false;
     world.fence("n1", asker, "n1", "off");
     world.pass(40_000);
@@ -212,7 +222,7 @@ fn a_recent_success_is_enough_for_those_who_tolerate_it() {
     let again = Fence { target: "n3".into(), action: "off".into(), tolerance_s: 10, ..Fence::default() };
     assert!(world.ask("n1", asker, Request::Fence(again)).result.is_ok());
     world.pass(5_000);
-    assert_eq!(world.deeds().len(), 1);
+    assert_eq!(world.agent_actions().len(), 1);
 }
 
 #[test]
@@ -222,7 +232,7 @@ fn a_node_that_wants_itself_fenced_leaves_it_to_another() {
     let watcher = world.connect("n2", 2, true);
     let call = world.fence("n3", asker, "n3", "reboot");
     world.pass(1_000);
-    assert_eq!(world.deeds(), ["n1 reboot n3 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n1 reboot n3 fence_power"]);
     assert_eq!(world.answer("n3", asker, call), Some(ActionResult::ok()));
     assert_eq!(
         world.history("n3", asker).len(),
@@ -233,7 +243,7 @@ fn a_node_that_wants_itself_fenced_leaves_it_to_another() {
 }
 
 #[test]
-fn if_who_was_asked_dies_another_is_asked_at_once() {
+fn a_lost_delegate_is_replaced_at_once() {
     let mut world = three_nodes();
     world.agents = Box::new(|node, _| (if node == "n2" { 1_000_000 } else { 1_000 }, ActionResult::ok()));
     let ban = "<constraints><rsc_location id='l' rsc='power' node='n1' score='-INFINITY'/></constraints>";
@@ -245,10 +255,10 @@ fn if_who_was_asked_dies_another_is_asked_at_once() {
     world.kill("n3");
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(5_000);
-    assert_eq!(world.deeds(), ["n2 off n3 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n2 off n3 fence_power"]);
     world.kill("n2");
     world.pass(2_000);
-    assert_eq!(world.deeds(), ["n2 off n3 fence_power", "n4 off n3 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n2 off n3 fence_power", "n4 off n3 fence_power"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
 
@@ -268,7 +278,7 @@ fn if_the_owner_dies_what_was_merged_with_its_operation_goes_on() {
     world.kill("n1");
     world.pass(5_000);
     assert_eq!(world.answer("n2", two, call), Some(ActionResult::ok()));
-    assert_eq!(world.deeds(), ["n1 off n4 fence_power", "n2 off n4 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n1 off n4 fence_power", "n2 off n4 fence_power"]);
     let third = world.connect("n3", 3, true);
     let states: Vec<OpState> = world.history("n3", third).iter().map(|entry| entry.state).collect();
     assert_eq!(states.len(), 2);
@@ -283,7 +293,7 @@ fn if_a_node_dies_before_it_answers_who_can_fence_it_is_not_waited_for() {
     world.nodes.get_mut("n3").unwrap().up = false;
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(1_000);
-    assert!(world.deeds().is_empty(), "without a device seen to work, all answers are awaited");
+    assert!(world.agent_actions().is_empty(), "without a device seen to work, all answers are awaited");
     world.kill("n3");
     world.pass(1_000);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
@@ -298,7 +308,7 @@ fn a_human_can_say_that_a_node_is_off() {
     world.pass(0);
     assert_eq!(world.notices("n2", other)[0].delegate.as_deref(), Some("a human"));
     assert_eq!(world.answer("n1", asker, 9), Some(ActionResult::ok()));
-    assert!(world.deeds().is_empty());
+    assert!(world.agent_actions().is_empty());
 }
 
 #[test]
@@ -309,7 +319,7 @@ fn delays_hold_up_the_first_shot_only() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(4_999);
-    assert!(world.deeds().is_empty());
+    assert!(world.agent_actions().is_empty());
     world.pass(1_001);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     let fence = Fence { target: "n3".into(), action: "off".into(), delay_s: -1, ..Fence::default() };
@@ -330,7 +340,7 @@ fn an_agent_that_cannot_reboot_turns_off() {
     world.kill("n2");
     let call = world.fence("n1", asker, "n2", "reboot");
     world.pass(1_000);
-    assert_eq!(world.deeds(), ["n1 off n2 fence_power"]);
+    assert_eq!(world.agent_actions(), ["n1 off n2 fence_power"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     assert_eq!(world.notices("n1", asker)[0].action, "reboot");
 }
@@ -372,7 +382,7 @@ fn levels_for_all_nodes_that_a_pattern_matches_need_all_their_devices() {
         let asker = world.connect("n1", 1, true);
         let call = world.fence("n1", asker, "n3", "off");
         world.pass(10_000);
-        assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n1 off n3 fence_b"], "{pattern}");
+        assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"], "{pattern}");
         assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     }
 }
@@ -392,7 +402,7 @@ fn a_level_that_is_registered_again_needs_the_new_devices_too() {
     world.kill("n3");
     world.fence("n1", asker, "n3", "off");
     world.pass(10_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
 }
 
 #[test]
@@ -466,7 +476,7 @@ fn a_device_that_hangs_does_not_defeat_the_others() {
     // The client gives it 20 seconds.
     let call = world.fence("n1", asker, "n2", "off");
     world.pass(21_000);
-    assert_eq!(world.deeds(), ["n1 list - fence_hung", "n1 off n2 fence_good"]);
+    assert_eq!(world.agent_actions(), ["n1 list - fence_hung", "n1 off n2 fence_good"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
 

@@ -34,7 +34,7 @@ fn times(world: &World) -> Vec<String> {
 
 /// The first capable peer has failed while the others' host checks are pending.
 #[test]
-fn who_answers_late_is_asked_if_the_first_has_failed() {
+fn a_late_peer_is_tried_after_the_first_fails() {
     let mut world = World::new(3, configuration(&device("a", &[]), ""));
     world.capabilities = Ok(all_and(SupportFlags::LIST));
     world.agents = Box::new(|node, run| match (run.action.as_str(), node) {
@@ -53,7 +53,7 @@ fn who_answers_late_is_asked_if_the_first_has_failed() {
     assert_eq!(world.answer("n1", asker, call), None);
     world.pass(3_000);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
-    assert_eq!(world.deeds().last().unwrap(), "n2 off n3 fence_a");
+    assert_eq!(world.agent_actions().last().unwrap(), "n2 off n3 fence_a");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_success_that_comes_late_is_one() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(29_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "n1 had 24 seconds");
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "n1 had 24 seconds");
     world.pass(2_000);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
@@ -87,7 +87,7 @@ fn the_requested_delay_is_for_the_first_device_only() {
 }
 
 #[test]
-fn who_turns_off_instead_of_rebooting_does_so_by_the_rules_of_off() {
+fn a_remapped_reboot_uses_the_settings_of_off() {
     let rules = [
         ("pcmk_host_list", "n3"),
         ("pcmk_reboot_retries", "5"),
@@ -103,7 +103,7 @@ fn who_turns_off_instead_of_rebooting_does_so_by_the_rules_of_off() {
     let asker = world.connect("n1", 1, true);
     world.fence("n1", asker, "n3", "reboot");
     world.pass(20_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "each node tries once");
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "each node tries once");
     assert_eq!(world.runs[0].2.timeout_s, 7);
     let gives_up = "Attempted to execute agent fence_a (off) the maximum number of times (1) allowed";
     assert!(world.has_logged(gives_up));
@@ -125,7 +125,7 @@ fn a_reboot_by_two_devices_has_the_time_of_off_and_ignores_that_on_fails() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "reboot");
     world.pass(3_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     for text in [
         "Fencing device 'a' requires actions (on) to be executed on target",
@@ -180,7 +180,7 @@ fn what_makes_no_sense_in_a_device_is_told_when_it_is_read() {
 }
 
 #[test]
-fn nobody_who_can_is_no_failure_of_a_device() {
+fn no_capable_peer_is_not_a_device_failure() {
     let mut world = with(&device("a", &[("pcmk_host_list", "n1")]), &levels(&["a"]));
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
@@ -190,7 +190,7 @@ fn nobody_who_can_is_no_failure_of_a_device() {
 
 /// Pacemaker's fencer reports a reboot with two devices in this form.
 #[test]
-fn an_outcome_without_who_did_it_is_that_of_who_tells() {
+fn the_delegate_defaults_to_the_sender() {
     let mut world = with("", "");
     let asker = world.connect("n1", 1, true);
     for (id, status) in [("op-1", ExecStatus::Done), ("op-2", ExecStatus::NoFenceDevice)] {

@@ -62,7 +62,7 @@ fn levels_hold_no_device_back_that_demands_it() {
 
 /// An example is a device that registers a node's keys on a shared disk.
 #[test]
-fn what_only_the_node_itself_can_do_nobody_does_for_it() {
+fn on_target_actions_run_only_on_the_target() {
     let mut world = World::new(2, configuration(&device("a", &[("pcmk_host_list", "n1 n2 n9")]), ""));
     let mut can = all_but(&[]);
     can.on_target = vec!["on".into()];
@@ -72,7 +72,7 @@ fn what_only_the_node_itself_can_do_nobody_does_for_it() {
     let mut unfence = |target: &str| {
         let call = world.fence("n1", asker, target, "on");
         world.pass(30_000);
-        (world.answer("n1", asker, call).unwrap().status, world.deeds().join(", "))
+        (world.answer("n1", asker, call).unwrap().status, world.agent_actions().join(", "))
     };
     assert_eq!(unfence("n9"), (ExecStatus::NoFenceDevice, String::new()));
     assert_eq!(unfence("n2"), (ExecStatus::Done, "n2 on n2 fence_a".to_owned()));

@@ -6,7 +6,7 @@
 //! every peer. Any other request waits for the changes that this fencer knows of.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::timers::Timer;
 use messages::core::{ClientId, Level};
 use messages::fencer::{ActionResult, Command, QueryReply, Request, is_fencing_action, options};
@@ -31,7 +31,7 @@ enum Awaits {
 
 #[derive(Debug)]
 struct Waiting {
-    asker: Asker,
+    reply_to: ReplyTo,
     command: Command,
     /// The user whose ACLs apply; `None` for peers and privileged clients.
     user: Option<String>,
@@ -55,7 +55,9 @@ fn affected_node(command: &Command) -> Option<&str> {
         Request::Fence(fence) => Some(&fence.target),
         // An agent that gets no target uses its own parameters, and actions beyond these three are the agent's to
         // define.
-        Request::Execute { action, target, .. } if !super::rehearsal::HARMLESS.contains(&action.as_str()) => {
+        Request::Execute { action, target, .. }
+            if !super::rehearsal::READ_ONLY_ACTIONS.contains(&action.as_str()) =>
+        {
             Some(target.as_deref().unwrap_or("*"))
         }
         Request::History { target, .. } if command.options & options::CLEANUP != 0 => {
@@ -80,18 +82,18 @@ impl Fencer {
         if is_restricted && self.admission.0.len() >= WAITING_MAX {
             let reason =
                 format!("More than {WAITING_MAX} requests wait for the CIB manager: try again later");
-            self.reply(&Asker::Client(client), &command, ActionResult::not_done(ExecStatus::Error, reason));
+            self.reply(&ReplyTo::Client(client), &command, ActionResult::not_done(ExecStatus::Error, reason));
         } else if is_restricted || fences {
-            self.admit(Asker::Client(client), user, command, now);
+            self.admit(ReplyTo::Client(client), user, command, now);
         } else {
             self.carry_out(client, user.is_none(), command, now);
         }
     }
 
     /// Handles a request that depends on the configuration.
-    pub(super) fn admit(&mut self, asker: Asker, user: Option<String>, command: Command, now: Now) {
+    pub(super) fn admit(&mut self, reply_to: ReplyTo, user: Option<String>, command: Command, now: Now) {
         let (number, is_current) = (self.next_number(), self.cib.is_current(command.planned_with));
-        let waiting = Waiting { asker, command, user, awaits: Awaits::Configuration };
+        let waiting = Waiting { reply_to, command, user, awaits: Awaits::Configuration };
         self.timers.set(Timer::Admission(number), now.instant, CIB_TIMEOUT);
         if is_current {
             self.check_acls(number, waiting, now);
@@ -152,7 +154,7 @@ impl Fencer {
             node.filter(|node| *node != "*").unwrap_or("all nodes")
         );
         self.log(Level::Warning, format!("Rejecting request {}: {reason}", waiting.command.request.op()));
-        self.reply(&waiting.asker, &waiting.command, ActionResult::not_permitted(reason));
+        self.reply(&waiting.reply_to, &waiting.command, ActionResult::not_permitted(reason));
     }
 
     pub(super) fn admission_timed_out(&mut self, number: u64, now: Now) {
@@ -165,27 +167,27 @@ impl Fencer {
         let Some(planned) = waiting.command.planned_with else { return self.proceed(number, waiting, now) };
         let reason = format!("The fencer on {} has not received configuration {planned}", self.local_name());
         self.log(Level::Warning, format!("Refusing request {}: {reason}", waiting.command.request.op()));
-        let Waiting { asker, command, .. } = waiting;
+        let Waiting { reply_to, command, .. } = waiting;
         match &command.request {
             Request::Query { target, action } if action.as_deref().is_some_and(is_fencing_action) => {
                 let (remote_op, target) = (command.remote_op.clone(), target.clone());
                 let reply = QueryReply { remote_op, target, devices: Vec::new() };
-                self.answer(&asker, &command, reply.to_xml(&command));
+                self.answer(&reply_to, &command, reply.to_xml(&command));
             }
             // An empty reply would claim that no device here has to unfence the target. A relay is passed to the next
             // peer.
             Request::Query { .. } | Request::Relay(_) => {}
-            _ => self.reply(&asker, &command, ActionResult::not_done(ExecStatus::Error, reason)),
+            _ => self.reply(&reply_to, &command, ActionResult::not_done(ExecStatus::Error, reason)),
         }
     }
 
-    fn proceed(&mut self, number: u64, Waiting { asker, command, user, .. }: Waiting, now: Now) {
+    fn proceed(&mut self, number: u64, Waiting { reply_to, command, user, .. }: Waiting, now: Now) {
         self.timers.clear(&Timer::Admission(number));
-        match (asker, command.request.clone()) {
-            (Asker::Client(client), _) => self.carry_out(client, user.is_none(), command, now),
-            (Asker::Peer(peer), Request::Relay(fence)) => self.relayed(&peer, command, fence, now),
+        match (reply_to, command.request.clone()) {
+            (ReplyTo::Client(client), _) => self.carry_out(client, user.is_none(), command, now),
+            (ReplyTo::Peer(peer), Request::Relay(fence)) => self.relayed(&peer, command, fence, now),
             (peer, Request::Query { target, action }) => self.query(peer, command, target, action, now),
-            (Asker::Peer(_), _) => {}
+            (ReplyTo::Peer(_), _) => {}
         }
     }
 }

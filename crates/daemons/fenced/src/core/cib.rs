@@ -12,7 +12,7 @@ use std::time::Duration;
 use xml::Element;
 
 /// Delays the read after a change, because changes often come in bursts.
-const QUIET: Duration = Duration::from_millis(50);
+const READ_DELAY: Duration = Duration::from_millis(50);
 
 /// The delay before a failed query is retried.
 const RETRY: Duration = Duration::from_secs(2);
@@ -163,7 +163,7 @@ impl Fencer {
         if notification.rc.is_ok() && touches_configuration(&notification.patch) {
             self.cib.has_changed = true;
             if !self.timers.is_set(&Timer::ReadCib) {
-                self.timers.set(Timer::ReadCib, now.instant, QUIET);
+                self.timers.set(Timer::ReadCib, now.instant, READ_DELAY);
             }
         }
     }

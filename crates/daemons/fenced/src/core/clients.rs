@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The fencer's IPC clients: their requests, privileges and notifications.
 
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::{Fencer, devices};
 use messages::core::{ClientId, Credentials, Level, Output};
 use messages::fencer::{
@@ -40,7 +40,7 @@ impl Fencer {
         self.clients.insert(client, known);
     }
 
-    pub(super) fn tell(&mut self, topic: Topic, news: &News) {
+    pub(super) fn notify_clients(&mut self, topic: Topic, news: &News) {
         let Some(message) = news.to_xml() else { return };
         for (client, known) in &self.clients {
             if known.topics.contains(&topic) {
@@ -50,15 +50,15 @@ impl Fencer {
         }
     }
 
-    pub(super) fn tell_history_changed(&mut self) {
-        self.tell(Topic::History, &News::HistoryChanged);
+    pub(super) fn notify_history_changed(&mut self) {
+        self.notify_clients(Topic::History, &News::HistoryChanged);
     }
 
     /// Answers a request: a client by response or event, according to its call options, and a peer by message.
-    pub(super) fn answer(&mut self, asker: &Asker, command: &Command, message: Element) {
-        match asker {
-            Asker::Peer(peer) => self.send(Some(&peer.clone()), message),
-            Asker::Client(client) => {
+    pub(super) fn answer(&mut self, reply_to: &ReplyTo, command: &Command, message: Element) {
+        match reply_to {
+            ReplyTo::Peer(peer) => self.send(Some(&peer.clone()), message),
+            ReplyTo::Client(client) => {
                 let Some(known) = self.clients.get_mut(client) else { return };
                 let waiting = if command.is_sync() { known.waiting.remove(&command.call_id) } else { None };
                 let client = *client;
@@ -70,9 +70,9 @@ impl Fencer {
         }
     }
 
-    pub(super) fn reply(&mut self, asker: &Asker, command: &Command, result: ActionResult) {
+    pub(super) fn reply(&mut self, reply_to: &ReplyTo, command: &Command, result: ActionResult) {
         if command.options & options::DISCARD_REPLY == 0 {
-            self.answer(asker, command, Reply::to(command, result).to_xml(command));
+            self.answer(reply_to, command, Reply::to(command, result).to_xml(command));
         }
     }
 
@@ -140,16 +140,16 @@ impl Fencer {
     }
 
     pub(super) fn carry_out(&mut self, client: ClientId, privileged: bool, command: Command, now: Now) {
-        let asker = Asker::Client(client);
+        let reply_to = ReplyTo::Client(client);
         match command.request.clone() {
             Request::Fence(fence) => self.fence_for_client(client, command, fence, now),
-            Request::Query { target, action } => self.query(asker, command, target, action, now),
+            Request::Query { target, action } => self.query(reply_to, command, target, action, now),
             Request::Execute { device, action, target } => {
-                self.execute(asker, command, &device, action, target, now);
+                self.execute(reply_to, command, &device, action, target, now);
             }
             Request::Rehearse { host, device, action, target } => {
                 let fence = Fence { target, action, device: Some(device), ..Fence::default() };
-                self.rehearse(asker, command, &host, fence, now);
+                self.rehearse(reply_to, command, &host, fence, now);
             }
             Request::History { target, .. } => {
                 let by_number = command.options & options::TARGET_IS_NODE_ID != 0;
@@ -164,7 +164,7 @@ impl Fencer {
                 } else {
                     ActionResult::not_permitted("Unprivileged users must register device via CIB")
                 };
-                self.configured(&asker, &command, topic, id, result);
+                self.configured(&reply_to, &command, topic, id, result);
             }
             Request::RemoveDevice { id } => {
                 let topic = Topic::DeviceRemoved;
@@ -174,7 +174,7 @@ impl Fencer {
                 } else {
                     ActionResult::not_permitted("Unprivileged users must delete device via CIB")
                 };
-                self.configured(&asker, &command, topic, id, result);
+                self.configured(&reply_to, &command, topic, id, result);
             }
             Request::AddLevel(level) => {
                 let (what, topic) = (format!("{:?}[{}]", level.target, level.index), Topic::LevelAdded);
@@ -184,7 +184,7 @@ impl Fencer {
                 } else {
                     ActionResult::not_permitted("Unprivileged users must add level via CIB")
                 };
-                self.configured(&asker, &command, topic, what, result);
+                self.configured(&reply_to, &command, topic, what, result);
             }
             Request::RemoveLevel(level) => {
                 let (what, topic) = (format!("{:?}[{}]", level.target, level.index), Topic::LevelRemoved);
@@ -194,7 +194,7 @@ impl Fencer {
                 } else {
                     ActionResult::not_permitted("Unprivileged users must delete level via CIB")
                 };
-                self.configured(&asker, &command, topic, what, result);
+                self.configured(&reply_to, &command, topic, what, result);
             }
             Request::RemoteWatchdog { node, report } => {
                 let result = if privileged {
@@ -203,11 +203,11 @@ impl Fencer {
                 } else {
                     ActionResult::not_permitted("Only the controller reports the watchdogs of remote nodes")
                 };
-                self.reply(&asker, &command, result);
+                self.reply(&reply_to, &command, result);
             }
             // Nothing is kept of nodes that the cluster layer does not report any more.
             Request::Other { op } if op == "rm_node_cache" => {
-                self.reply(&asker, &command, ActionResult::ok());
+                self.reply(&reply_to, &command, ActionResult::ok());
             }
             Request::Register { .. }
             | Request::Subscribe { .. }
@@ -219,21 +219,21 @@ impl Fencer {
                 let name = command.client.name.clone().unwrap_or_default();
                 self.log(Level::Error, format!("Unknown IPC request {op} from client {name}"));
                 let result = ActionResult::bad_request(format!("Unknown request type '{op}'"));
-                self.reply(&asker, &command, result);
+                self.reply(&reply_to, &command, result);
             }
         }
     }
 
     fn configured(
         &mut self,
-        asker: &Asker,
+        reply_to: &ReplyTo,
         command: &Command,
         topic: Topic,
         what: String,
         result: ActionResult,
     ) {
-        self.reply(asker, command, result.clone());
-        self.tell(topic, &News::Configuration { topic, what, result });
+        self.reply(reply_to, command, result.clone());
+        self.notify_clients(topic, &News::Configuration { topic, what, result });
     }
 
     pub(super) fn pass_on_timeout(&mut self, command: &Command) {

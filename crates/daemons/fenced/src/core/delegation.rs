@@ -35,7 +35,7 @@ impl Operation {
 }
 
 impl Fencer {
-    pub(super) fn ask_everybody(&mut self, id: &str, now: Now) {
+    pub(super) fn broadcast_query(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.state = OpState::Query;
         operation.expected.clone_from(&self.peers);
@@ -127,7 +127,7 @@ impl Fencer {
                 from.is_some_and(|from| operation.has_verified_device(from))
             };
         if is_clear {
-            self.ask_a_peer(id, now);
+            self.delegate_to_peer(id, now);
         }
     }
 
@@ -143,12 +143,12 @@ impl Fencer {
         } else if operation.peers.is_empty() {
             self.timed_out(id, "No capable peers replied to device query within timeout", now);
         } else {
-            self.ask_a_peer(id, now);
+            self.delegate_to_peer(id, now);
         }
     }
 
     /// Requests the next step from the best remaining peer, or fails the operation.
-    pub(super) fn ask_a_peer(&mut self, id: &str, now: Now) {
+    pub(super) fn delegate_to_peer(&mut self, id: &str, now: Now) {
         loop {
             let Some(operation) = self.operations.get_mut(id) else { return };
             if operation.is_ending {
@@ -181,7 +181,7 @@ impl Fencer {
                     return;
                 }
                 Choice::Wait => return,
-                Choice::Nobody if operation.phase == Phase::On => {
+                Choice::Exhausted if operation.phase == Phase::On => {
                     let device = operation.devices.front().cloned().unwrap_or_default();
                     let target = operation.target.clone();
                     self.log(
@@ -195,13 +195,13 @@ impl Fencer {
                         return;
                     }
                 }
-                Choice::Nobody if self.ends_by_itself(id) => {
+                Choice::Exhausted if self.ends_by_itself(id) => {
                     self.await_self_fencing(id, now);
                     return;
                 }
-                Choice::Nobody if self.has_levels(id) && self.advance_level(id) => {}
-                Choice::Nobody => {
-                    self.nobody_can(id, now);
+                Choice::Exhausted if self.has_levels(id) && self.advance_level(id) => {}
+                Choice::Exhausted => {
+                    self.fail_without_peer(id, now);
                     return;
                 }
             }
@@ -266,7 +266,7 @@ impl Fencer {
         self.operations.get(id).is_some_and(Operation::has_levels)
     }
 
-    fn nobody_can(&mut self, id: &str, now: Now) {
+    fn fail_without_peer(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
         let using = operation.devices.front().map_or("any device", String::as_str);
         let text = format!(
@@ -307,7 +307,7 @@ impl Fencer {
             operation.short_id()
         );
         self.log(Level::Notice, text);
-        self.ask_a_peer(id, now);
+        self.delegate_to_peer(id, now);
     }
 
     pub(super) fn operation_timed_out(&mut self, id: &str, now: Now) {

@@ -211,7 +211,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn nobody_turns_itself_on() {
+    fn a_target_cannot_turn_itself_on() {
         let device = device(&[]);
         assert!(device.is_allowed("off", "n1", "n1", true) && !device.is_allowed("off", "n1", "n1", false));
         assert!(!device.is_allowed_somehow("reboot", "n1", "n1", false));

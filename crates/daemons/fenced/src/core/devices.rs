@@ -3,7 +3,7 @@
 
 use super::configuration::Configuration;
 use super::device::{Capabilities, Device};
-use super::parameters::complaints;
+use super::parameters::parameter_warnings;
 use super::timers::Timer;
 use super::watchdog::is_watchdog;
 use super::{Effect, Fencer, Purpose};
@@ -13,7 +13,7 @@ use model::{ExecStatus, Now};
 use std::time::Duration;
 
 /// The initial and maximum backoff after a failed metadata request.
-const ASK_AGAIN: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(160));
+const METADATA_BACKOFF: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(160));
 
 /// The state of an agent's metadata.
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub(super) enum Agent {
     Asked,
     Known(Capabilities),
     /// The request has failed, and is retried after this delay.
-    Silent(Duration),
+    Unavailable(Duration),
 }
 
 /// The source of a device's registration.
@@ -61,7 +61,7 @@ impl Fencer {
             known.flags.insert(origin.flag());
             return Ok(());
         }
-        for complaint in complaints(&device.parameters) {
+        for complaint in parameter_warnings(&device.parameters) {
             self.log(Level::Warning, format!("Fence device '{id}': {complaint}"));
         }
         let mut fresh = Device::new(device);
@@ -81,10 +81,10 @@ impl Fencer {
                 fresh.learn(capabilities);
                 notes = requirements(&fresh);
             }
-            Some(Agent::Asked | Agent::Silent(_)) => {}
+            Some(Agent::Asked | Agent::Unavailable(_)) => {}
             None => {
                 self.agents.insert(fresh.agent.clone(), Agent::Asked);
-                self.ask_agent(&fresh.agent);
+                self.request_metadata(&fresh.agent);
             }
         }
         notes.into_iter().for_each(|text| self.log(Level::Info, text));
@@ -170,7 +170,7 @@ impl Fencer {
         self.remove_device(id, Origin::Cib, now);
     }
 
-    pub(super) fn ask_agent(&mut self, agent: &str) {
+    pub(super) fn request_metadata(&mut self, agent: &str) {
         self.start_effect(Purpose::Describe(agent.to_owned()), Effect::Describe { agent: agent.to_owned() });
     }
 
@@ -187,16 +187,16 @@ impl Fencer {
             }
             Err(reason) => {
                 let wait = match self.agents.get(agent) {
-                    Some(Agent::Silent(last)) => last.saturating_mul(2).min(ASK_AGAIN.1),
+                    Some(Agent::Unavailable(last)) => last.saturating_mul(2).min(METADATA_BACKOFF.1),
                     _ => {
                         self.log(
                             Level::Error,
                             format!("Could not retrieve metadata for fencing agent {agent}: {reason}"),
                         );
-                        ASK_AGAIN.0
+                        METADATA_BACKOFF.0
                     }
                 };
-                self.agents.insert(agent.to_owned(), Agent::Silent(wait));
+                self.agents.insert(agent.to_owned(), Agent::Unavailable(wait));
                 self.timers.set(Timer::Describe(agent.to_owned()), now.instant, wait);
             }
         }

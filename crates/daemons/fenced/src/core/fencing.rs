@@ -5,7 +5,7 @@
 //! (`outcome`). Every fencer, including the owner, acts on the result only when the broadcast arrives.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::operation::Operation;
 use super::timeouts::with_margin;
 use messages::core::{ClientId, Level};
@@ -24,14 +24,14 @@ impl Fencer {
         mut fence: Fence,
         now: Now,
     ) {
-        let asker = Asker::Client(client);
+        let reply_to = ReplyTo::Client(client);
         if self.local.is_none() {
-            self.reply(&asker, &command, super::not_joined());
+            self.reply(&reply_to, &command, super::not_joined());
             return;
         }
         if !is_fencing_action(&fence.action) && fence.action != "on" {
             let reason = format!("Invalid fencing action '{}' (expected off, reboot or on)", fence.action);
-            self.reply(&asker, &command, ActionResult::bad_request(reason));
+            self.reply(&reply_to, &command, ActionResult::bad_request(reason));
             return;
         }
         if command.options & options::TARGET_IS_NODE_ID != 0 {
@@ -55,7 +55,7 @@ impl Fencer {
             ),
         );
         if self.was_just_fenced(&fence, now) {
-            self.reply(&asker, &command, ActionResult::ok());
+            self.reply(&reply_to, &command, ActionResult::ok());
             return;
         }
         if self.is_local(&fence.target) {
@@ -116,7 +116,7 @@ impl Fencer {
         let is_news = operation.state != OpState::Duplicate;
         self.operations.insert(operation.id.clone(), operation);
         if is_news {
-            self.tell_history_changed();
+            self.notify_history_changed();
         }
         self.trim_history();
     }
@@ -167,7 +167,7 @@ impl Fencer {
             self.tell_timeout(&id, timeout_s);
             return;
         }
-        self.ask_everybody(&id, now);
+        self.broadcast_query(&id, now);
     }
 
     /// Sends the total timeout to an asynchronous client.

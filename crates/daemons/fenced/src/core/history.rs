@@ -2,7 +2,7 @@
 //! The fencing history: queries, clean-up, the size limit, and synchronization between nodes.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::operation::Operation;
 use messages::core::{ClientId, Level};
 use messages::fencer::{
@@ -18,23 +18,23 @@ const LIMIT: usize = 500;
 
 impl Fencer {
     pub(super) fn history_for_client(&mut self, client: ClientId, command: &Command, target: Option<&str>) {
-        let asker = Asker::Client(client);
+        let reply_to = ReplyTo::Client(client);
         if command.options & options::CLEANUP != 0 {
             // The local history is cleaned up when the broadcast arrives.
             self.broadcast_history(None, options::CLEANUP, target);
-            self.reply(&asker, command, ActionResult::ok());
+            self.reply(&reply_to, command, ActionResult::ok());
         } else if command.options & options::BROADCAST != 0 {
-            self.tell(Topic::HistorySynced, &News::HistorySynced);
+            self.notify_clients(Topic::HistorySynced, &News::HistorySynced);
             let known = history_to_xml(&self.history(None), false);
             self.broadcast_history(Some(known), options::BROADCAST, None);
-            self.reply(&asker, command, ActionResult::ok());
+            self.reply(&reply_to, command, ActionResult::ok());
         } else {
             let mut entries = self.history(target);
             for entry in &mut entries {
                 entry.remote_op = None;
             }
             let reply = Reply::to(command, ActionResult::ok()).with_data(history_to_xml(&entries, false));
-            self.answer(&asker, command, reply.to_xml(command));
+            self.answer(&reply_to, command, reply.to_xml(command));
         }
     }
 
@@ -52,13 +52,13 @@ impl Fencer {
                 let is_wanted = target.is_none_or(|target| operation.target.eq_ignore_ascii_case(target));
                 operation.state.is_pending() || !is_wanted
             });
-            self.tell_history_changed();
+            self.notify_history_changed();
             return;
         }
         if command.options & options::BROADCAST == 0 {
             return;
         }
-        self.tell(Topic::HistorySynced, &News::HistorySynced);
+        self.notify_clients(Topic::HistorySynced, &News::HistorySynced);
         if is_self {
             return;
         }
@@ -152,7 +152,7 @@ impl Fencer {
         }
         if is_changed {
             self.trim_history();
-            self.tell_history_changed();
+            self.notify_history_changed();
         }
         lacking
     }

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 /// The sender of a request, and recipient of its reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Asker {
+pub(super) enum ReplyTo {
     Client(ClientId),
     /// The fencer of a node, by the node's name.
     Peer(String),
@@ -18,7 +18,7 @@ pub(super) enum Asker {
 #[derive(Clone, Debug)]
 pub(super) enum JobFor {
     /// A request from a client or a peer.
-    Request { asker: Asker, command: Box<Command> },
+    Request { reply_to: ReplyTo, command: Box<Command> },
     /// A host check for a device search.
     Search {
         /// The search's number.

@@ -2,7 +2,7 @@
 //! Creates jobs for local devices, and falls back to the next device after a failure.
 
 use super::Fencer;
-use super::job::{Asker, Job, JobFor};
+use super::job::{Job, JobFor, ReplyTo};
 use super::search::Wanted;
 use super::timers::Timer;
 use messages::core::Level;
@@ -14,7 +14,7 @@ impl Fencer {
     /// Handles a request to run an action on one device, typically the executor's monitor.
     pub(super) fn execute(
         &mut self,
-        asker: Asker,
+        reply_to: ReplyTo,
         command: Command,
         device: &str,
         action: String,
@@ -23,7 +23,7 @@ impl Fencer {
     ) {
         if device == WATCHDOG_ID && !is_fencing_action(&action) {
             let result = self.ask_watchdog(&action);
-            self.reply(&asker, &command, result);
+            self.reply(&reply_to, &command, result);
             return;
         }
         let refused = match self.devices.get(device) {
@@ -36,17 +36,17 @@ impl Fencer {
         if let Some(reason) = refused {
             self.log(Level::Info, format!("Ignoring API '{action}' action request because device {reason}"));
             let result = ActionResult::not_done(ExecStatus::NoFenceDevice, reason);
-            self.reply(&asker, &command, result);
+            self.reply(&reply_to, &command, result);
             return;
         }
-        let purpose = JobFor::Request { asker, command: Box::new(command) };
+        let purpose = JobFor::Request { reply_to, command: Box::new(command) };
         let job = Job::new(purpose, action, target, now);
         self.schedule(job, device.to_owned(), now);
     }
 
     /// Handles a fencer's request to fence from this node, with the named device or any capable one.
-    pub(super) fn fence_here(&mut self, asker: Asker, command: Command, fence: Fence, now: Now) {
-        let purpose = JobFor::Request { asker, command: Box::new(command) };
+    pub(super) fn fence_here(&mut self, reply_to: ReplyTo, command: Command, fence: Fence, now: Now) {
+        let purpose = JobFor::Request { reply_to, command: Box::new(command) };
         let job = Job::new(purpose, fence.action.clone(), Some(fence.target.clone()), now);
         match fence.device {
             Some(device) if self.devices.contains_key(&device) => {
@@ -103,10 +103,10 @@ impl Fencer {
                     self.device_probed(search, &job.device, &job.action, &result, now);
                 }
             }
-            JobFor::Request { asker, command } => {
+            JobFor::Request { reply_to, command } => {
                 self.log_end(number, pid, &result, None, false);
                 let Some(job) = self.jobs.remove(&number) else { return };
-                self.answer_job(&job, &asker, &command, &result, false, now);
+                self.answer_job(&job, &reply_to, &command, &result, false, now);
                 if result.is_ok() {
                     self.answer_equal_jobs(&job, &command, &result, now);
                 }

@@ -13,10 +13,10 @@
 
 mod admission;
 mod agent;
-mod asking;
 mod cib;
 mod clients;
 mod configuration;
+mod delegation;
 mod device;
 mod devices;
 mod fencing;
@@ -245,12 +245,12 @@ impl Fencer {
     fn fire(&mut self, timer: Timer, now: Now) {
         match timer {
             Timer::ReadCib | Timer::Recheck => self.read_cib(),
-            Timer::Describe(agent) => self.ask_agent(&agent),
+            Timer::Describe(agent) => self.request_metadata(&agent),
             Timer::Job(job) => self.job_delay_over(job, now),
             Timer::Search(search) => self.search_timed_out(search, now),
             Timer::Query(id) => self.query_timed_out(&id, now),
             Timer::OnePeer(id) => self.peer_timed_out(&id, now),
-            Timer::Relay(id) => self.pass_on(&id, now),
+            Timer::Relay(id) => self.relay_to_next_peer(&id, now),
             Timer::Rehearsal(id) => self.rehearsal_timed_out(&id),
             Timer::SelfFencing(id) => self.self_fenced(&id, now),
             Timer::Total(id) => self.operation_timed_out(&id, now),

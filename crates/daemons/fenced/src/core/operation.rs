@@ -70,7 +70,7 @@ pub(super) struct Operation {
     /// Whether the result has been broadcast.
     pub is_ending: bool,
     /// Whether local clients have been notified of the result.
-    pub is_told: bool,
+    pub is_notified: bool,
 }
 
 impl Operation {
@@ -119,7 +119,7 @@ impl Operation {
             is_target_lingering: false,
             total_timeout_s: 0,
             is_ending: false,
-            is_told: false,
+            is_notified: false,
         }
     }
 
@@ -133,7 +133,7 @@ impl Operation {
             delegate: entry.delegate,
             completed: entry.completed,
             result: entry.result,
-            is_told: true,
+            is_notified: true,
             ..Operation::new(id, &none, &entry.target, &entry.action, &entry.origin, now)
         }
     }

@@ -3,7 +3,7 @@
 //! that leave during an operation.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::operation::{Operation, Phase};
 use super::timers::Timer;
 use messages::core::{ClientId, Level};
@@ -21,7 +21,7 @@ impl Fencer {
     pub(super) fn end(&mut self, id: &str, result: ActionResult, now: Now) {
         let result = if flaw::has(Flaw::FailedFencingIsSuccess) { ActionResult::ok() } else { result };
         self.clear_timers(id);
-        if self.operations.get(id).is_none_or(|operation| operation.is_ending || operation.is_told) {
+        if self.operations.get(id).is_none_or(|operation| operation.is_ending || operation.is_notified) {
             return;
         }
         self.undo_remapping(id);
@@ -48,7 +48,7 @@ impl Fencer {
     }
 
     /// Handles a broadcast result, from the owner or from the peer that has fenced the owner.
-    pub(super) fn outcome_told(&mut self, from: &str, reply: &FenceReply, message: &Element, now: Now) {
+    pub(super) fn result_received(&mut self, from: &str, reply: &FenceReply, message: &Element, now: Now) {
         let id = reply.remote_op.clone();
         let notice = FenceNotice::from_xml(message);
         if !self.operations.contains_key(&id) {
@@ -62,7 +62,7 @@ impl Fencer {
             self.operations.insert(id.clone(), operation);
         }
         let Some(operation) = self.operations.get_mut(&id) else { return };
-        if operation.is_told {
+        if operation.is_notified {
             let text = format!("Result for operation {} arrived too late", operation.short_id());
             self.log(Level::Notice, text);
             return;
@@ -88,7 +88,7 @@ impl Fencer {
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.phase = Phase::Requested;
         operation.completed = now.wall;
-        operation.is_told = true;
+        operation.is_notified = true;
         operation.is_ending = true;
         operation.peers.clear();
         let notice = operation.notice(now);
@@ -112,10 +112,10 @@ impl Fencer {
         let reply = self.reply_of(id);
         self.log(level, text);
         if let Some((client, command, message)) = reply {
-            self.answer(&Asker::Client(client), &command, message);
+            self.answer(&ReplyTo::Client(client), &command, message);
         }
-        self.tell(Topic::Fence, &News::Fence(Box::new(notice.clone())));
-        self.tell_history_changed();
+        self.notify_clients(Topic::Fence, &News::Fence(Box::new(notice.clone())));
+        self.notify_history_changed();
         for duplicate in duplicates {
             if let Some(other) =
                 self.operations.get_mut(&duplicate).filter(|other| other.state == OpState::Duplicate)
@@ -179,7 +179,7 @@ impl Fencer {
                         operation.result = ActionResult::not_done(ExecStatus::Error, reason.clone());
                         self.timers.clear(&Timer::OnePeer(id.clone()));
                         self.log(Level::Notice, format!("{reason}, trying another peer"));
-                        self.ask_a_peer(&id, now);
+                        self.delegate_to_peer(&id, now);
                     }
                     _ => self.act_on_answers(&id, None, now),
                 }
@@ -206,10 +206,10 @@ impl Fencer {
             operation.short_id()
         );
         self.log(Level::Notice, text);
-        self.tell_history_changed();
+        self.notify_history_changed();
         for duplicate in duplicates {
             if self.operations.get(&duplicate).is_some_and(|other| other.is_owner) {
-                self.ask_everybody(&duplicate, now);
+                self.broadcast_query(&duplicate, now);
             }
         }
     }

@@ -128,10 +128,10 @@ pub(super) fn host_map(text: &str) -> BTreeMap<String, String> {
 
 /// Returns a warning for each invalid parameter, with the expected form and the fallback. A typo would otherwise show
 /// only when a node has to be fenced.
-pub(super) fn complaints(parameters: &Parameters) -> Vec<String> {
-    let mut complaints = Vec::new();
+pub(super) fn parameter_warnings(parameters: &Parameters) -> Vec<String> {
+    let mut parameter_warnings = Vec::new();
     let mut complain = |name: &str, value: &str, expected: &str| {
-        complaints.push(format!("{name} is '{value}', expected {expected}"));
+        parameter_warnings.push(format!("{name} is '{value}', expected {expected}"));
     };
     for (name, value) in parameters.iter().filter(|(name, _)| name.starts_with("pcmk_")) {
         let is_span = || value.trim().parse::<Interval>().is_ok();
@@ -173,11 +173,11 @@ pub(super) fn complaints(parameters: &Parameters) -> Vec<String> {
         && !max.is_zero()
     {
         let (base, max) = (base.as_secs(), max.as_secs());
-        complaints.push(format!(
+        parameter_warnings.push(format!(
             "pcmk_delay_base ({base}s) is larger than pcmk_delay_max ({max}s): using the maximum"
         ));
     }
-    complaints
+    parameter_warnings
 }
 
 #[cfg(test)]
@@ -232,9 +232,10 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_named() {
-        let told =
-            |name: &str, value: &str| complaints(&[(name.to_owned(), value.to_owned())].into()).join(", ");
+    fn invalid_parameters_are_reported() {
+        let told = |name: &str, value: &str| {
+            parameter_warnings(&[(name.to_owned(), value.to_owned())].into()).join(", ")
+        };
         for (name, value) in [
             ("pcmk_host_check", "guess"),
             ("pcmk_host_map", "n1:1;n2"),
@@ -258,7 +259,7 @@ mod tests {
         let delays = [("pcmk_delay_base", "2"), ("pcmk_delay_max", "1")];
         let delays = delays.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         assert_eq!(
-            complaints(&delays),
+            parameter_warnings(&delays),
             ["pcmk_delay_base (2s) is larger than pcmk_delay_max (1s): using the maximum"]
         );
     }

@@ -28,7 +28,7 @@ pub(super) enum Choice {
     /// A better peer may still reply.
     Wait,
     /// No capable peer remains.
-    Nobody,
+    Exhausted,
 }
 
 impl Usable {
@@ -115,7 +115,7 @@ impl Operation {
     pub fn choose_peer(&mut self, may_wait: bool) -> Choice {
         let device = self.devices.front().cloned();
         if device.is_none() && self.has_levels() {
-            return Choice::Nobody;
+            return Choice::Exhausted;
         }
         if let Some(host) = self.take_peer(device.as_deref(), false, true) {
             return Choice::Peer(host);
@@ -131,7 +131,7 @@ impl Operation {
         {
             return Choice::Peer(host);
         }
-        Choice::Nobody
+        Choice::Exhausted
     }
 
     fn take_peer(&mut self, device: Option<&str>, target: bool, verified: bool) -> Option<String> {

@@ -2,7 +2,7 @@
 //! Messages from other fencers, and membership changes.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use messages::core::{ClusterNode, Level, Membership};
 use messages::fencer::{Command, FenceReply, QueryReply, Request};
 use model::Now;
@@ -31,17 +31,17 @@ impl Fencer {
                 return;
             }
         };
-        let asker = Asker::Peer(from.name.to_string());
+        let reply_to = ReplyTo::Peer(from.name.to_string());
         match command.request.clone() {
             Request::Query { .. } => {
                 self.record_query(&command, &from.name, now);
-                self.admit(asker, None, command, now);
+                self.admit(reply_to, None, command, now);
             }
             Request::Fence(fence) => {
                 command.origin.get_or_insert_with(|| from.name.to_string());
-                self.fence_here(asker, command, fence, now);
+                self.fence_here(reply_to, command, fence, now);
             }
-            Request::Relay(_) => self.admit(asker, None, command, now),
+            Request::Relay(_) => self.admit(reply_to, None, command, now),
             Request::Watchdogs(bulletin) => self.bulletin_received(&from.name, bulletin, now),
             Request::History { target, known } => {
                 let is_self = self.is_local(&from.name);

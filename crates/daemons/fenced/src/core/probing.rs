@@ -31,7 +31,7 @@ impl Fencer {
                 HostCheck::Dynamic if device.list_is_fresh(now.instant) => {
                     (can(device.has_target(&target)), "dynamic-list".to_owned())
                 }
-                HostCheck::Dynamic | HostCheck::Status if is_spared => return Finding::Spared,
+                HostCheck::Dynamic | HostCheck::Status if is_spared => return Finding::Deferred,
                 HostCheck::Dynamic => return self.ask_device(number, id, "list", None, now),
                 HostCheck::Status => return self.ask_device(number, id, "status", Some(target), now),
                 HostCheck::Invalid(value) => (Finding::Cannot, format!("Invalid pcmk_host_check: {value}")),

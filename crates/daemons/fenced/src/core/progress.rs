@@ -13,7 +13,7 @@ impl Fencer {
     /// Handles a peer's result for one step, or the broadcast result of an operation.
     pub(super) fn fence_answered(&mut self, from: &str, reply: &FenceReply, message: &Element, now: Now) {
         if reply.is_broadcast {
-            self.outcome_told(from, reply, message, now);
+            self.result_received(from, reply, message, now);
             return;
         }
         let id = &reply.remote_op;
@@ -57,10 +57,10 @@ impl Fencer {
         if operation.has_levels() {
             if ok || operation.phase == Phase::On {
                 if self.device_done(id, now) {
-                    self.ask_a_peer(id, now);
+                    self.delegate_to_peer(id, now);
                 }
             } else if self.advance_level(id) {
-                self.ask_a_peer(id, now);
+                self.delegate_to_peer(id, now);
             } else {
                 self.end(id, result, now);
             }
@@ -68,7 +68,7 @@ impl Fencer {
             // A timeout leaves no time for other peers.
             self.end(id, result, now);
         } else {
-            self.ask_a_peer(id, now);
+            self.delegate_to_peer(id, now);
         }
     }
 

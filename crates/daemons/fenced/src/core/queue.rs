@@ -10,7 +10,7 @@ use model::{ExecStatus, Now};
 use std::time::Duration;
 
 /// The delay before a failed action is retried.
-const BETWEEN_TRIES: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Fencer {
     /// Puts a job into a device's queue, after its delay.
@@ -158,7 +158,7 @@ impl Fencer {
             && spent.as_secs_f64() < f64::from(job.timeout_s) * 0.7;
         if is_worth_it {
             job.state = JobState::BetweenTries;
-            self.timers.set(Timer::Job(number), now.instant, BETWEEN_TRIES);
+            self.timers.set(Timer::Job(number), now.instant, RETRY_DELAY);
             return;
         }
         let device_id = job.device.clone();

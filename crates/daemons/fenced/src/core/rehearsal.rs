@@ -4,7 +4,7 @@
 //! The peer receives an ordinary fencing request with a read-only action, so Pacemaker's fencers answer too.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request};
@@ -12,7 +12,7 @@ use model::{ExecStatus, Now};
 use std::time::Duration;
 
 /// The read-only actions.
-pub(super) const HARMLESS: [&str; 3] = ["status", "monitor", "list"];
+pub(super) const READ_ONLY_ACTIONS: [&str; 3] = ["status", "monitor", "list"];
 /// The timeout for requests that specify none.
 const TIMEOUT_S: u32 = 60;
 /// Added to the timeout for message delivery.
@@ -21,16 +21,23 @@ const SLACK: Duration = Duration::from_secs(5);
 /// A request that awaits the peer's result.
 #[derive(Debug)]
 pub(super) struct Rehearsal {
-    asker: Asker,
+    reply_to: ReplyTo,
     command: Command,
 }
 
 impl Fencer {
     /// Handles a client's request to test a device on `host`.
-    pub(super) fn rehearse(&mut self, asker: Asker, command: Command, host: &str, fence: Fence, now: Now) {
+    pub(super) fn rehearse(
+        &mut self,
+        reply_to: ReplyTo,
+        command: Command,
+        host: &str,
+        fence: Fence,
+        now: Now,
+    ) {
         let problem = if self.local.is_none() {
             Some(super::not_joined())
-        } else if !HARMLESS.contains(&fence.action.as_str()) {
+        } else if !READ_ONLY_ACTIONS.contains(&fence.action.as_str()) {
             let reason = format!("'{}' cannot be rehearsed (expected status, monitor or list)", fence.action);
             Some(ActionResult::bad_request(reason))
         } else if !self.is_active(host) {
@@ -40,7 +47,7 @@ impl Fencer {
             None
         };
         if let Some(problem) = problem {
-            return self.reply(&asker, &command, problem);
+            return self.reply(&reply_to, &command, problem);
         }
         let id = self.ids.next(now.wall);
         let timeout_s = if command.timeout_s == 0 { TIMEOUT_S } else { command.timeout_s };
@@ -48,16 +55,16 @@ impl Fencer {
         asked.client = command.client.clone();
         asked.remote_op = Some(id.clone());
         asked.origin = Some(self.local_name().to_owned());
-        self.rehearsals.insert(id.clone(), Rehearsal { asker, command });
+        self.rehearsals.insert(id.clone(), Rehearsal { reply_to, command });
         self.timers.set(Timer::Rehearsal(id), now.instant, Duration::from_secs(timeout_s.into()) + SLACK);
         self.send(Some(host), asked.to_peer_xml());
     }
 
     /// Forwards a result to the client. Returns false if the ID is not that of a rehearsal.
     pub(super) fn rehearsed(&mut self, id: &str, result: &ActionResult) -> bool {
-        let Some(Rehearsal { asker, command }) = self.rehearsals.remove(id) else { return false };
+        let Some(Rehearsal { reply_to, command }) = self.rehearsals.remove(id) else { return false };
         self.timers.clear(&Timer::Rehearsal(id.to_owned()));
-        self.reply(&asker, &command, result.clone());
+        self.reply(&reply_to, &command, result.clone());
         true
     }
 

@@ -12,7 +12,7 @@ use model::Now;
 use std::time::Duration;
 
 /// The wait for a peer's query. Well above message latency.
-const PATIENCE: Duration = Duration::from_secs(5);
+const RELAY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A relayed request that no peer has acknowledged yet.
 #[derive(Debug)]
@@ -28,11 +28,11 @@ impl Fencer {
     pub(super) fn fence_self(&mut self, command: Command, fence: Fence, now: Now) {
         let id = self.create(&command, &fence, now);
         self.relays.insert(id.clone(), Relay { command, fence, asked: Vec::new() });
-        self.pass_on(&id, now);
+        self.relay_to_next_peer(&id, now);
     }
 
     /// Relays the request to the next untried peer.
-    pub(super) fn pass_on(&mut self, id: &str, now: Now) {
+    pub(super) fn relay_to_next_peer(&mut self, id: &str, now: Now) {
         let Some(mut relay) = self.relays.remove(id) else { return };
         if let Some(last) = relay.asked.last() {
             let text = format!("{last} did not act on the forwarded self-fencing request in time");
@@ -50,7 +50,7 @@ impl Fencer {
         self.send(Some(&peer), relayed.to_xml());
         relay.asked.push(peer);
         self.relays.insert(id.to_owned(), relay);
-        self.timers.set(Timer::Relay(id.to_owned()), now.instant, PATIENCE);
+        self.timers.set(Timer::Relay(id.to_owned()), now.instant, RELAY_TIMEOUT);
     }
 
     /// Removes a relayed operation that another one replaces.

@@ -2,7 +2,7 @@
 //! Reports a job's result to its requester, and to the requesters of identical jobs.
 
 use super::Fencer;
-use super::job::{Asker, Job, JobFor};
+use super::job::{Job, JobFor, ReplyTo};
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceNotice, FenceReply, OpState, Reply, is_fencing_action};
@@ -12,14 +12,14 @@ impl Fencer {
     pub(super) fn answer_job(
         &mut self,
         job: &Job,
-        asker: &Asker,
+        reply_to: &ReplyTo,
         command: &Command,
         result: &ActionResult,
         merged: bool,
         now: Now,
     ) {
-        let (Asker::Peer(_), Some(id)) = (asker, &command.remote_op) else {
-            self.answer(asker, command, Reply::to(command, result.clone()).to_xml(command));
+        let (ReplyTo::Peer(_), Some(id)) = (reply_to, &command.remote_op) else {
+            self.answer(reply_to, command, Reply::to(command, result.clone()).to_xml(command));
             return;
         };
         let is_suicide = is_fencing_action(&job.action)
@@ -44,7 +44,7 @@ impl Fencer {
             merged,
             is_broadcast: false,
         };
-        self.answer(asker, command, reply.to_xml(command));
+        self.answer(reply_to, command, reply.to_xml(command));
     }
 
     /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the
@@ -103,7 +103,7 @@ impl Fencer {
             if let Some(device) = self.devices.get_mut(&other.device) {
                 device.queue.retain(|queued| *queued != number);
             }
-            if let JobFor::Request { asker, command: theirs } = &other.purpose {
+            if let JobFor::Request { reply_to, command: theirs } = &other.purpose {
                 self.log(
                     Level::Notice,
                     format!(
@@ -115,7 +115,7 @@ impl Fencer {
                         job.client()
                     ),
                 );
-                self.answer_job(&other, asker, theirs, result, true, now);
+                self.answer_job(&other, reply_to, theirs, result, true, now);
             }
         }
     }

@@ -32,7 +32,7 @@ impl Fencer {
         // Merged requests restart. They may date from after the rejoin, which this node may have seen late.
         for id in merged {
             if self.operations.get(&id).is_some_and(|operation| operation.is_owner) {
-                self.ask_everybody(&id, now);
+                self.broadcast_query(&id, now);
             }
         }
     }

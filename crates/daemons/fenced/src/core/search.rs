@@ -3,7 +3,7 @@
 //! agents.
 
 use super::Fencer;
-use super::job::{Asker, Job};
+use super::job::{Job, ReplyTo};
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Command, QueryReply, options};
@@ -18,7 +18,7 @@ pub(super) const TIMEOUT_S: u32 = 60;
 #[derive(Debug)]
 pub(super) enum Wanted {
     /// Reply to a query.
-    Answer { asker: Asker, command: Box<Command> },
+    Answer { reply_to: ReplyTo, command: Box<Command> },
     /// Fence with the first device, and fall back to the others.
     Fence(Box<Job>),
 }
@@ -43,7 +43,7 @@ pub(super) enum Finding {
     /// Waiting for `status`.
     AwaitsStatus,
     /// The device timed out recently, and is checked only if no other is capable.
-    Spared,
+    Deferred,
     Can,
     Cannot,
 }
@@ -59,7 +59,7 @@ impl Fencer {
     /// Handles a device query from a client or a peer.
     pub(super) fn query(
         &mut self,
-        asker: Asker,
+        reply_to: ReplyTo,
         command: Command,
         target: Option<String>,
         action: Option<String>,
@@ -67,7 +67,7 @@ impl Fencer {
     ) {
         let allow_self = command.options & options::ALLOW_SELF_FENCING != 0;
         let action = action.unwrap_or_else(|| "off".to_owned());
-        self.search(Wanted::Answer { asker, command: Box::new(command) }, target, action, allow_self, now);
+        self.search(Wanted::Answer { reply_to, command: Box::new(command) }, target, action, allow_self, now);
     }
 
     pub(super) fn search(
@@ -138,7 +138,7 @@ impl Fencer {
         }
     }
 
-    fn ask_after_all(&mut self, number: u64, devices: Vec<String>, now: Now) {
+    fn check_deferred_devices(&mut self, number: u64, devices: Vec<String>, now: Now) {
         for id in devices {
             if let Some(device) = self.devices.get_mut(&id) {
                 device.hung = None;
@@ -155,11 +155,11 @@ impl Fencer {
             return;
         }
         if !search.devices.values().any(|finding| *finding == Finding::Can) {
-            let is_spared = |(_, finding): &(&String, &Finding)| **finding == Finding::Spared;
+            let is_spared = |(_, finding): &(&String, &Finding)| **finding == Finding::Deferred;
             let spared: Vec<String> =
                 search.devices.iter().filter(is_spared).map(|(id, _)| id.clone()).collect();
             if !spared.is_empty() {
-                self.ask_after_all(number, spared, now);
+                self.check_deferred_devices(number, spared, now);
                 return;
             }
         }
@@ -182,7 +182,7 @@ impl Fencer {
         );
         match search.wanted {
             Wanted::Fence(job) => self.fence_with(*job, capable, now),
-            Wanted::Answer { asker, command } => {
+            Wanted::Answer { reply_to, command } => {
                 let local = self.local_name().to_owned();
                 let describe = |id: &String| {
                     let device = self.devices.get(id)?;
@@ -191,7 +191,7 @@ impl Fencer {
                 let devices = capable.iter().filter_map(describe).collect();
                 let reply =
                     QueryReply { remote_op: command.remote_op.clone(), target: search.target, devices };
-                self.answer(&asker, &command, reply.to_xml(&command));
+                self.answer(&reply_to, &command, reply.to_xml(&command));
             }
         }
     }

@@ -479,7 +479,7 @@ impl World {
     }
 
     /// Returns node, action, target and agent of each run, in order: `n1 off n3 fence_a`.
-    pub fn deeds(&self) -> Vec<String> {
+    pub fn agent_actions(&self) -> Vec<String> {
         let text = |(_, node, run): &(u64, String, Run)| {
             format!("{node} {} {} {}", run.action, run.target.as_deref().unwrap_or("-"), run.agent)
         };
