@@ -74,7 +74,7 @@ impl Attrd {
     }
 
     /// Sends the alerts for an attribute that has been written.
-    pub(super) fn tell_of_written(&mut self, now: Now, name: &str) {
+    pub(super) fn send_alerts(&mut self, now: Now, name: &str) {
         if self.alerts.configured.is_empty() || !self.alerts.executor_is_up {
             return;
         }

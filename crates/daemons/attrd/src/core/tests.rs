@@ -519,7 +519,7 @@ fn a_lost_writer_is_replaced_and_its_attributes_are_erased() {
 }
 
 #[test]
-fn who_does_not_vote_holds_up_no_writes_for_long() {
+fn a_missing_vote_delays_writes_only_briefly() {
     let mut world = World::new(3);
     world.pass(Duration::from_secs(3));
     // The writer is lost. Another one is a member still, and does nothing.
@@ -894,7 +894,7 @@ fn ends_in_good_order() {
 }
 
 #[test]
-fn whoever_wants_to_hear_of_attributes_is_told_by_the_writer() {
+fn the_writer_sends_attribute_alerts() {
     let mut world = World::new(2);
     let alerts = "<alerts><alert id='a' path='/a.sh'><select><select_attributes/></select></alert></alerts>";
     world.real.child_or_insert("configuration").push(xml::parse(alerts).unwrap());
@@ -923,7 +923,7 @@ fn whoever_wants_to_hear_of_attributes_is_told_by_the_writer() {
 }
 
 #[test]
-fn whoever_has_a_cib_manager_writes() {
+fn the_writer_needs_a_cib_manager() {
     let mut world = World::new(3);
     let writers = |world: &mut World, name: &str| {
         world.pass(Duration::from_secs(11));

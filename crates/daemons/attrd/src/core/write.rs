@@ -198,7 +198,7 @@ impl Attrd {
         let text =
             format!("Sent CIB request {call} with {count} change{} for {name} (set {set})", plural(count));
         self.log(Level::Info, text);
-        self.tell_of_written(now, name);
+        self.send_alerts(now, name);
     }
 
     /// Erases all of a node's transient attributes from the CIB.
