@@ -5,7 +5,7 @@
 //! I/O.
 
 pub mod core;
-mod doors;
+mod listeners;
 mod shell;
 
 pub use shell::main;

@@ -20,25 +20,25 @@ use tokio::time::timeout;
 use xml::Element;
 
 /// Timeout of the TLS handshake, and again of the login, as in Pacemaker.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit on the size of a message before login.
 const LOGIN_BYTES_MAX: usize = 16 << 10;
 /// Limit on concurrent password checks. PAM blocks a thread for each, for seconds if the password is wrong.
-const LOOKS_MAX: usize = 4;
+const PAM_CHECKS_MAX: usize = 4;
 /// The first client ID of unencrypted connections.
 const FIRST_IN_CLEAR: u64 = FIRST_GUEST + (1 << 60);
 
 /// Authenticates a user name and password, or returns the reason for the refusal.
-type Judge = fn(&str, &str) -> Result<login::User, String>;
+type Authenticator = fn(&str, &str) -> Result<login::User, String>;
 
 /// The TLS listener and the clear-text listener.
-pub(crate) struct Doors {
+pub(crate) struct RemoteListeners {
     ports: [Option<u16>; 2],
     guests: [Guests; 2],
     keys: PathBuf,
-    judge: Judge,
+    check_password: Authenticator,
     events: Option<mpsc::Sender<ServerEvent>>,
-    looks: Arc<Semaphore>,
+    pam_slots: Arc<Semaphore>,
 }
 
 /// Returns the configured TLS and clear-text ports.
@@ -53,54 +53,58 @@ fn ports(cib: &Element) -> [Option<u16>; 2] {
     })
 }
 
-impl Doors {
+impl RemoteListeners {
     /// `root` is the prefix of all paths; empty on a real node.
-    pub fn new(cib: &Element, root: &Path) -> Doors {
+    pub fn new(cib: &Element, root: &Path) -> RemoteListeners {
         let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
-        Doors {
+        RemoteListeners {
             ports: ports(cib),
             guests: Default::default(),
             keys: root.join(CIB_KEYS),
-            judge,
+            check_password,
             events: None,
-            looks: Arc::new(Semaphore::new(LOOKS_MAX)),
+            pam_slots: Arc::new(Semaphore::new(PAM_CHECKS_MAX)),
         }
     }
 
     /// Starts the configured listeners.
     pub fn begin(&mut self, events: mpsc::Sender<ServerEvent>) {
         self.events = Some(events);
-        for door in 0..self.ports.len() {
-            self.open(door);
+        for endpoint in 0..self.ports.len() {
+            self.open(endpoint);
         }
     }
 
     /// Applies changed ports, and disconnects the clients of the old ones.
     pub fn follow(&mut self, cib: &Element) {
         let wanted = ports(cib);
-        for (door, port) in wanted.into_iter().enumerate() {
-            if self.ports.get(door).is_some_and(|now| *now != port) {
-                if let (Some(now), Some(guests)) = (self.ports.get_mut(door), self.guests.get_mut(door)) {
+        for (endpoint, port) in wanted.into_iter().enumerate() {
+            if self.ports.get(endpoint).is_some_and(|now| *now != port) {
+                if let (Some(now), Some(guests)) =
+                    (self.ports.get_mut(endpoint), self.guests.get_mut(endpoint))
+                {
                     *now = port;
                     guests.stop_listening();
                     guests.hang_up_on_all();
                 }
-                self.open(door);
+                self.open(endpoint);
             }
         }
     }
 
-    fn open(&mut self, door: usize) {
-        let (Some(events), Some(&Some(port))) = (self.events.clone(), self.ports.get(door)) else { return };
-        let Some(guests) = self.guests.get_mut(door) else { return };
-        let (encrypted, first) = if door == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
-        let (keys, looks) = (self.keys.clone(), Arc::clone(&self.looks));
+    fn open(&mut self, endpoint: usize) {
+        let (Some(events), Some(&Some(port))) = (self.events.clone(), self.ports.get(endpoint)) else {
+            return;
+        };
+        let Some(guests) = self.guests.get_mut(endpoint) else { return };
+        let (encrypted, first) = if endpoint == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
+        let (keys, pam_slots) = (self.keys.clone(), Arc::clone(&self.pam_slots));
         let settings = Settings::load();
         guests.receive(
             None,
             port,
             first,
-            Door { encrypted, settings, keys, judge: self.judge, events, looks },
+            Listener { encrypted, settings, keys, check_password: self.check_password, events, pam_slots },
         );
     }
 
@@ -111,36 +115,36 @@ impl Doors {
 
     /// Sends a message to a client. IPC acknowledgements are dropped, because remote clients would treat them as
     /// replies.
-    pub fn tell(&self, guest: ClientId, message: Element) {
+    pub fn send_to(&self, guest: ClientId, message: Element) {
         if message.name() != "ack" {
             self.of(guest).send(guest.0, message);
         }
     }
 
-    pub fn dismiss(&self, guest: ClientId) {
+    pub fn disconnect(&self, guest: ClientId) {
         self.of(guest).hang_up(guest.0);
     }
 }
 
 /// Authenticates the connections on one port, and passes their events to the core.
-struct Door {
+struct Listener {
     encrypted: bool,
     settings: Settings,
     keys: PathBuf,
-    judge: Judge,
+    check_password: Authenticator,
     events: mpsc::Sender<ServerEvent>,
-    looks: Arc<Semaphore>,
+    pam_slots: Arc<Semaphore>,
 }
 
-impl Door {
-    async fn introduce(&self, stream: TcpStream) -> Result<Connection, String> {
+impl Listener {
+    async fn handshake(&self, stream: TcpStream) -> Result<Connection, String> {
         if !self.encrypted {
             return Connection::in_clear_text(stream).map_err(|error| error.to_string());
         }
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
         let agreed =
-            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, PATIENCE);
+            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
         agreed.await.map_err(|error| error.to_string())
     }
 
@@ -149,14 +153,14 @@ impl Door {
         let (true, Some(name), Some(password)) = (is_login, said.attr("user"), said.attr("password")) else {
             return Err(format!("expected a login with 'user' and 'password', got <{}>", said.name()));
         };
-        let (judge, name, password) = (self.judge, name.to_owned(), password.to_owned());
-        let _look = self.looks.acquire().await.map_err(|error| error.to_string())?;
-        let judged = tokio::task::spawn_blocking(move || judge(&name, &password)).await;
+        let (check_password, name, password) = (self.check_password, name.to_owned(), password.to_owned());
+        let _permit = self.pam_slots.acquire().await.map_err(|error| error.to_string())?;
+        let judged = tokio::task::spawn_blocking(move || check_password(&name, &password)).await;
         judged.map_err(|error| error.to_string())?
     }
 }
 
-impl Host for Door {
+impl Host for Listener {
     type Guest = login::User;
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
@@ -179,10 +183,10 @@ impl Host for Door {
     }
 
     async fn admit(&self, stream: TcpStream, from: SocketAddr) -> Result<(Connection, login::User), String> {
-        let mut connection = self.introduce(stream).await?;
+        let mut connection = self.handshake(stream).await?;
         connection.limit(LOGIN_BYTES_MAX);
-        let said = timeout(PATIENCE, connection.next_message()).await;
-        let said = said.map_err(|_| format!("no login within {} s", PATIENCE.as_secs()))?;
+        let said = timeout(LOGIN_TIMEOUT, connection.next_message()).await;
+        let said = said.map_err(|_| format!("no login within {} s", LOGIN_TIMEOUT.as_secs()))?;
         let user = self.log_in(&said.map_err(|error| error.to_string())?).await?;
         connection.limit(usize::MAX);
         tracing::info!("{} has logged in from {from}", user.name);
@@ -229,7 +233,7 @@ impl Host for Door {
 }
 
 /// Authenticates through PAM. Users outside the administrators' group are refused without a password check.
-fn judge(name: &str, password: &str) -> Result<login::User, String> {
+fn check_password(name: &str, password: &str) -> Result<login::User, String> {
     let refused = |why: &str| Err(format!("{} {why}", name.escape_debug()));
     let user = match login::user(name) {
         Some((user, true)) => user,
@@ -245,5 +249,5 @@ fn judge(name: &str, password: &str) -> Result<login::User, String> {
 }
 
 #[cfg(test)]
-#[path = "doors_tests.rs"]
+#[path = "listeners_tests.rs"]
 mod tests;

@@ -4,10 +4,10 @@
 use super::*;
 use remote::{LinkError, TlsSide};
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Home {
-    doors: Doors,
+    listeners: RemoteListeners,
     events: mpsc::Receiver<ServerEvent>,
     port: u16,
 }
@@ -17,18 +17,18 @@ fn cib(name: &'static str, port: u16) -> Element {
 }
 
 /// Starts a listener with mock authentication: one password for all users.
-async fn open(door: &'static str) -> Home {
+async fn open(endpoint: &'static str) -> Home {
     let free = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = free.local_addr().unwrap().port();
     drop(free);
-    let mut doors = Doors::new(&cib(door, port), Path::new("/nonexistent"));
-    doors.judge = |name, password| {
+    let mut listeners = RemoteListeners::new(&cib(endpoint, port), Path::new("/nonexistent"));
+    listeners.check_password = |name, password| {
         let nobody = login::User::from_name("nobody").unwrap().unwrap();
         if (name, password) == ("nobody", "right") { Ok(nobody) } else { Err("wrong".to_owned()) }
     };
     let (sender, events) = mpsc::channel(16);
-    doors.begin(sender);
-    Home { doors, events, port }
+    listeners.begin(sender);
+    Home { listeners, events, port }
 }
 
 async fn call(port: u16) -> TcpStream {
@@ -45,7 +45,7 @@ async fn call_in_private(port: u16) -> Connection {
     let settings = Settings::default();
     let credentials = settings.cib_client("nobody", None).unwrap();
     let stream = call(port).await;
-    Connection::agree(stream, TlsSide::Client, &credentials, &settings, PATIENCE).await.unwrap()
+    Connection::agree(stream, TlsSide::Client, &credentials, &settings, LOGIN_TIMEOUT).await.unwrap()
 }
 
 fn login(password: &str) -> Element {
@@ -56,7 +56,7 @@ fn login(password: &str) -> Element {
 }
 
 async fn next<T>(waited: impl Future<Output = T>) -> T {
-    timeout(PATIENCE, waited).await.expect("in time")
+    timeout(LOGIN_TIMEOUT, waited).await.expect("in time")
 }
 
 /// Logs in, and returns the client's ID.
@@ -69,7 +69,7 @@ async fn let_in(home: &mut Home, connection: &mut Connection) -> ClientId {
         assert_eq!((&*credentials.user, credentials.privileged), ("nobody", false));
         let Some(ServerEvent::Message { message, .. }) = home.events.recv().await else { panic!("no hello") };
         assert_eq!(message.attr("cib_clientname"), Some("nobody@127.0.0.1"));
-        home.doors.tell(client, cib::registered("abc", model::CompatLevel::NEWEST));
+        home.listeners.send_to(client, cib::registered("abc", model::CompatLevel::NEWEST));
         client
     };
     let (client, heard) = next(async { tokio::join!(answer, connection.next_message()) }).await;
@@ -78,10 +78,10 @@ async fn let_in(home: &mut Home, connection: &mut Connection) -> ClientId {
 }
 
 #[tokio::test]
-async fn who_has_logged_in_is_a_client_like_others() {
-    for door in ["remote-tls-port", "remote-clear-port"] {
-        let mut home = open(door).await;
-        let mut connection = match door {
+async fn a_login_creates_an_ordinary_client() {
+    for endpoint in ["remote-tls-port", "remote-clear-port"] {
+        let mut home = open(endpoint).await;
+        let mut connection = match endpoint {
             "remote-tls-port" => call_in_private(home.port).await,
             _ => Connection::in_clear_text(call(home.port).await).unwrap(),
         };
@@ -100,11 +100,11 @@ async fn who_has_logged_in_is_a_client_like_others() {
             (from, message.attr("cib_op"), message.attr("cib_host")),
             (client, Some("cib_query"), None)
         );
-        home.doors.tell(client, cib::ack(model::ExitCode::OK));
-        home.doors.tell(client, Element::new("cib-reply"));
+        home.listeners.send_to(client, cib::ack(model::ExitCode::OK));
+        home.listeners.send_to(client, Element::new("cib-reply"));
         assert_eq!(next(connection.next_message()).await.unwrap().name(), "cib-reply", "and no ack");
         // The port is removed from the CIB.
-        home.doors.follow(&Element::new("cib"));
+        home.listeners.follow(&Element::new("cib"));
         assert!(next(connection.next_message()).await.is_err());
         assert!(
             matches!(next(home.events.recv()).await, Some(ServerEvent::Gone { client: gone }) if gone == client)
@@ -114,7 +114,7 @@ async fn who_has_logged_in_is_a_client_like_others() {
 }
 
 #[tokio::test]
-async fn who_has_not_is_hung_up_on() {
+async fn unauthenticated_clients_are_disconnected() {
     let mut home = open("remote-tls-port").await;
     let long = login(&"x".repeat(LOGIN_BYTES_MAX));
     let query = Element::new("cib_command").with_attr("cib_op", "cib_query");

@@ -2,7 +2,7 @@
 //! Runs the CIB manager: command line, environment, reading and writing the store, and the loop that drives the core.
 
 use crate::core::{Based, Config, Effect, Event};
-use crate::doors::Doors;
+use crate::listeners::RemoteListeners;
 use agents::option_list;
 use cib::acl::{self, Groups};
 use cib::store::{Loaded, Notes, Source, Store};
@@ -23,7 +23,7 @@ type Job = (EffectId, Effect, Outcomes<Event>);
 struct Writer {
     store: Store,
     jobs: Option<mpsc::UnboundedSender<Job>>,
-    doors: Doors,
+    listeners: RemoteListeners,
 }
 
 impl Effects<Based> for Writer {
@@ -36,7 +36,7 @@ impl Effects<Based> for Writer {
                 return;
             }
             Effect::Persist { ref cib, .. } => {
-                self.doors.follow(cib);
+                self.listeners.follow(cib);
                 effect
             }
         };
@@ -53,15 +53,15 @@ impl Effects<Based> for Writer {
     }
 
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
-        self.doors.begin(guests);
+        self.listeners.begin(guests);
     }
 
     fn tell_guest(&mut self, guest: ClientId, message: Element) {
-        self.doors.tell(guest, message);
+        self.listeners.send_to(guest, message);
     }
 
     fn dismiss_guest(&mut self, guest: ClientId) {
-        self.doors.dismiss(guest);
+        self.listeners.disconnect(guest);
     }
 }
 
@@ -147,7 +147,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
     for (name, members) in members(acl::group_names(&loaded.cib).into_iter().map(str::to_owned).collect()) {
         groups.insert(name, members);
     }
-    let doors = Doors::new(&loaded.cib, &environment.paths.root);
+    let listeners = RemoteListeners::new(&loaded.cib, &environment.paths.root);
     let writes = !options.stand_alone || options.disk_writes;
     let config = Config {
         compat: environment.compat(),
@@ -165,7 +165,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
-    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, doors })
+    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, listeners })
 }
 
 fn host_name() -> Option<String> {
