@@ -365,9 +365,9 @@ mod tests {
     #[test]
     fn invalid_settings_are_reported() {
         for (line, file, word) in [
-            ("watch", "SBD_DEVICE=sda", "'sda' is no device"),
+            ("watch", "SBD_DEVICE=sda", "invalid device 'sda'"),
             ("-d /a -d /b -d /c -d /d list", "", "4 disks"),
-            ("-r dance watch", "", "'dance' is no action"),
+            ("-r dance watch", "", "invalid timeout action 'dance'"),
             ("-1 soon create", "", "soon"),
             ("-1 0 create", "", "above 0"),
             ("watch", "SBD_WATCHDOG_TIMEOUT=never", "'never'"),
