@@ -174,7 +174,7 @@ fn a_human_can_confirm_that_a_node_is_off_which_only_the_cib_knows() {
 #[test]
 fn what_makes_no_sense_in_a_device_is_told_when_it_is_read() {
     let world = with(&device("a", &[("pcmk_host_check", "guess"), ("pcmk_off_timeout", "long")]), "");
-    for text in ["pcmk_host_check is 'guess', expected", "pcmk_off_timeout is 'long', expected a time"] {
+    for text in ["pcmk_host_check is 'guess', expected", "pcmk_off_timeout is 'long', expected a duration"] {
         assert!(world.has_logged(&format!("n1: Fence device 'a': {text}")), "{text}");
     }
 }
