@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The network side of a remote node's executor: keeps the connections of those who have the key.
-//!
-//! Leaves to others: how many may knock at the same time (`remote`), what is said (the core).
+//! The remote executor's TLS listener and connections. The `remote` crate limits concurrent handshakes.
 
 use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
@@ -13,8 +11,8 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use xml::Element;
 
-/// So long a stranger may take to show the key, as with Pacemaker.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// Timeout of the TLS handshake, as in Pacemaker.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The default of `SBD_WATCHDOG_TIMEOUT`.
 const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
@@ -24,10 +22,10 @@ const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
 pub(crate) struct Links(Guests);
 
 impl Links {
-    /// Begins to take connections.
+    /// Starts accepting connections.
     pub fn listen(&mut self, id: EffectId, settings: Settings, paths: Paths, outcomes: &Outcomes<Event>) {
         let (address, port) = (settings.address.clone(), settings.port());
-        self.0.receive(address, port, 1, Door { id, settings, paths, outcomes: outcomes.clone() });
+        self.0.receive(address, port, 1, Listener { id, settings, paths, outcomes: outcomes.clone() });
     }
 
     pub fn stop_listening(&mut self) {
@@ -38,14 +36,14 @@ impl Links {
         self.0.send(to.0, message);
     }
 
-    /// It ends when all is said.
+    /// Closes a connection after its queued messages are sent.
     pub fn hang_up(&self, on: LinkId) {
         self.0.hang_up(on.0);
     }
 }
 
-/// Makes the kernel close a connection whose peer acknowledges nothing for this long, also an idle one (tcp(7)). A node with SBD
-/// is reset after a longer outage anyway.
+/// Makes the kernel close a connection whose peer acknowledges nothing for this long, also an idle one (tcp(7)). A node
+/// with SBD is reset after a longer outage anyway.
 fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
     let timeout_ms = u32::try_from(timeout.max(KEEPALIVE_TIMEOUT_MIN).as_millis()).unwrap_or(u32::MAX);
     setsockopt(stream, sockopt::KeepAlive, &true)?;
@@ -54,15 +52,15 @@ fn keep_alive(stream: &TcpStream, timeout: Duration) -> nix::Result<()> {
     setsockopt(stream, sockopt::TcpUserTimeout, &timeout_ms)
 }
 
-/// Tells the core of whoever comes.
-struct Door {
+/// Authenticates connections, and passes their events to the core.
+struct Listener {
     id: EffectId,
     settings: Settings,
     paths: Paths,
     outcomes: Outcomes<Event>,
 }
 
-impl Host for Door {
+impl Host for Listener {
     type Guest = ();
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
@@ -73,9 +71,9 @@ impl Host for Door {
             }
         };
         self.outcomes.send(self.id, event);
-        // Said now rather than when somebody connects; a key may still be put there later.
+        // Warn before the first connection. The key may still be installed later.
         if let Err(error) = self.settings.credentials(TlsSide::Server) {
-            tracing::warn!("No cluster can connect until this is mended: {error}");
+            tracing::warn!("Refusing cluster connections until the TLS credentials are usable: {error}");
         }
     }
 
@@ -84,9 +82,10 @@ impl Host for Door {
             keep_alive(&stream, runtime::sbd::watchdog_timeout())
                 .map_err(|error| format!("TCP keepalive: {error}"))?;
         }
-        // Read for each, so that a new key needs no restart.
+        // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
-        let agreed = Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, PATIENCE).await;
+        let agreed =
+            Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT).await;
         let connection = agreed.map_err(|error| match error {
             LinkError::Tls(_) => format!("{error} (do both nodes have the same /etc/pacemaker/authkey?)"),
             error => error.to_string(),

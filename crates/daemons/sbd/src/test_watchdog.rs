@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `query-watchdog` and `test-watchdog`: which watchdogs there are, and whether one resets this machine.
+//! The commands `query-watchdog` and `test-watchdog`.
 
 use crate::Context;
 use crate::watchdog::{self, Found, Watchdog};
@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
-/// Lists them.
+/// Prints the watchdog devices.
 pub fn query() {
     let _ = io::stdout().write_all(describe(&watchdog::find()).as_bytes());
 }
@@ -30,7 +30,7 @@ fn describe(all: &[Found]) -> String {
     text
 }
 
-/// Arms one and lets it starve. If this returns, the watchdog is no good, or somebody has thought better of it.
+/// Arms the watchdog and lets it expire. Returns only if the test fails or the user cancels it.
 pub fn test(context: &Context) -> Result<(), String> {
     let settings = &context.settings;
     let Some(path) = settings.watchdog.as_deref().filter(|_| settings.sets_watchdog_time) else {
@@ -39,11 +39,11 @@ pub fn test(context: &Context) -> Result<(), String> {
     let found = if settings.watchdog_is_chosen { Vec::new() } else { watchdog::find() };
     if found.len() > 1 {
         query();
-        return Err("there are several watchdogs: option -w says which to test".to_owned());
+        return Err("found several watchdog devices: select one with option -w".to_owned());
     }
     if io::stdin().is_terminal() {
         print!(
-            "WARNING: a good watchdog resets this machine now, without stopping anything first.\n\nProceed? [NO/Proceed] "
+            "WARNING: a working watchdog resets this machine now, without a clean shutdown.\n\nProceed? [NO/Proceed] "
         );
         let _ = io::stdout().flush();
         let mut answer = String::new();
@@ -54,7 +54,7 @@ pub fn test(context: &Context) -> Result<(), String> {
     }
     let seconds = settings.timeouts.watchdog;
     let watchdog = Watchdog::arm(Path::new(path), Some(seconds))?;
-    println!("{path} is armed: this machine is to be reset in {seconds}s.");
+    println!("{path} is armed: this machine should reset in {seconds}s.");
     for left in (1..=seconds).rev() {
         println!("Reset countdown ... {left} seconds");
         std::thread::sleep(Duration::from_secs(1));

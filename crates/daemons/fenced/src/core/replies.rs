@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is told what became of a job: whoever asked, and those who have asked for the same.
+//! Reports a job's result to its requester, and to the requesters of identical jobs.
 
 use super::Fencer;
-use super::job::{Asker, Job, JobFor};
+use super::job::{Job, JobFor, ReplyTo};
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, FenceNotice, FenceReply, OpState, Reply, is_fencing_action};
@@ -12,14 +12,14 @@ impl Fencer {
     pub(super) fn answer_job(
         &mut self,
         job: &Job,
-        asker: &Asker,
+        reply_to: &ReplyTo,
         command: &Command,
         result: &ActionResult,
         merged: bool,
         now: Now,
     ) {
-        let (Asker::Peer(_), Some(id)) = (asker, &command.remote_op) else {
-            self.answer(asker, command, Reply::to(command, result.clone()).to_xml(command));
+        let (ReplyTo::Peer(_), Some(id)) = (reply_to, &command.remote_op) else {
+            self.answer(reply_to, command, Reply::to(command, result.clone()).to_xml(command));
             return;
         };
         let is_suicide = is_fencing_action(&job.action)
@@ -44,11 +44,12 @@ impl Fencer {
             merged,
             is_broadcast: false,
         };
-        self.answer(asker, command, reply.to_xml(command));
+        self.answer(reply_to, command, reply.to_xml(command));
     }
 
-    /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the fencing, and
-    /// only the owner can go on (rule F1). A request does not name its level, so all levels count: at worst the DC fences again.
+    /// Whether a level of the job's target has another device after the job's. Its result then says nothing about the
+    /// fencing, and only the owner can go on (rule F1). A request does not name its level, so all levels count: at
+    /// worst the DC fences again.
     fn needs_further_device(&self, job: &Job) -> bool {
         let target = job.target.as_deref().unwrap_or_default();
         let first = self.topology.next_level(target, 0);
@@ -78,7 +79,7 @@ impl Fencer {
         }
     }
 
-    /// Others have asked for the very same that has just been done, and still wait: it is done for them, too.
+    /// Answers other clients' identical queued jobs with this job's result.
     pub(super) fn answer_equal_jobs(
         &mut self,
         job: &Job,
@@ -102,7 +103,7 @@ impl Fencer {
             if let Some(device) = self.devices.get_mut(&other.device) {
                 device.queue.retain(|queued| *queued != number);
             }
-            if let JobFor::Request { asker, command: theirs } = &other.purpose {
+            if let JobFor::Request { reply_to, command: theirs } = &other.purpose {
                 self.log(
                     Level::Notice,
                     format!(
@@ -114,7 +115,7 @@ impl Fencer {
                         job.client()
                     ),
                 );
-                self.answer_job(&other, asker, theirs, result, true, now);
+                self.answer_job(&other, reply_to, theirs, result, true, now);
             }
         }
     }

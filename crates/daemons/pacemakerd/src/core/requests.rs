@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clients want of pacemakerd.
+//! Pacemakerd's IPC requests.
 
 use super::Pacemakerd;
 use messages::controller::{Envelope, ack};
@@ -9,12 +9,15 @@ use model::{ExitCode, Now};
 use xml::Element;
 
 impl Pacemakerd {
-    /// Answers a request; `number` is there if the client waits for the acknowledgement.
+    /// Answers a request; `number` is `None` if the client does not wait for the acknowledgement.
     pub(super) fn request(&mut self, now: Now, client: ClientId, number: Option<i32>, message: &Element) {
         let envelope = match Envelope::from_xml(message) {
             Ok(envelope) => envelope,
             Err(error) => {
-                self.log(Level::Warning, format!("Refused a message of client {}: {error}", client.0));
+                self.log(
+                    Level::Warning,
+                    format!("Rejecting invalid message from client {}: {error}", client.0),
+                );
                 return self.acknowledge(client, number, ExitCode::PROTOCOL);
             }
         };
@@ -32,7 +35,7 @@ impl Pacemakerd {
             Some(Request::Quit) => self.quit(now, client, number, &envelope),
             Some(Request::RemoveNodeCache) => self.acknowledge(client, number, ExitCode::OK),
             None => {
-                let text = format!("Refused unknown request '{}' of client {}", envelope.task, client.0);
+                let text = format!("Rejecting unknown request '{}' from client {}", envelope.task, client.0);
                 self.log(Level::Warning, text);
                 self.acknowledge(client, number, ExitCode::PROTOCOL);
             }

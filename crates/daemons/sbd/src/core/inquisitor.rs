@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! When the watchdog is fed, and when this machine ends itself.
+//! The inquisitor's state machine: decides when to arm and feed the watchdog, restart servants, and self-fence.
 //!
-//! Told: what servants say (each watches one disk, Pacemaker, or the cluster layer) and how they end, the time. Wants: servants
-//! started, the watchdog armed and fed, the machine ended. The rules are those of `sbd-inquisitor.c` of ClusterLabs' sbd:
-//! with disks, most of them have to be readable (of two, one), or else Pacemaker and the cluster layer have to be well;
-//! without disks, those two, as soon as they have once been. The watchdog is armed when all is well for the first time.
+//! Each servant monitors one disk, Pacemaker or the cluster layer. The rules are those of `sbd-inquisitor.c` of
+//! ClusterLabs' sbd. With disks, a majority (or one of two) must be readable, or else Pacemaker and the cluster layer
+//! must be healthy. Without disks, those two must stay healthy once they have been. The watchdog is armed when the node
+//! is first healthy.
 
 use super::settings::Settings;
 use messages::fencer::SbdState;
 use model::{Instant, Level};
 use std::time::Duration;
 
-/// What a servant watches.
+/// The component that a servant monitors.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Subject {
     /// A disk, by its path.
     Disk(String),
-    /// Pacemaker, and what it thinks of this node.
+    /// Pacemaker's daemons, and this node's state in the CIB.
     Pacemaker,
     /// Corosync.
     Cluster,
 }
 
 impl Subject {
-    /// For the log.
+    /// Returns the name used in the log and in a servant's role.
     pub fn name(&self) -> &str {
         match self {
             Subject::Disk(path) => path,
@@ -37,29 +37,29 @@ impl Subject {
     }
 }
 
-/// What it has to know.
+/// The inquisitor's configuration.
 #[derive(Clone, Debug)]
 pub struct Terms {
-    /// One servant for each.
+    /// The monitored components, with one servant each.
     pub subjects: Vec<Subject>,
-    /// With disks, Pacemaker counts only if they cannot be read. Else both have to be well.
+    /// Whether Pacemaker's health matters only while the disks are unreadable. Otherwise both must be healthy.
     pub disks_decide: bool,
     /// There is a watchdog device.
     pub has_watchdog: bool,
-    /// How long the watchdog waits to be fed.
+    /// The watchdog timeout.
     pub watchdog: Duration,
-    /// After how long without food to warn; zero for never.
+    /// Time without feeding after which a warning is logged; zero for never.
     pub warn: Duration,
-    /// A servant that has said nothing for so long is not well.
-    pub patience: Duration,
-    /// How long a servant is left alone before it counts as started anew.
+    /// Age at which a servant's healthy report expires.
+    pub report_timeout: Duration,
+    /// Time since a servant's last start after which its restart count is reset.
     pub restart_interval: Duration,
-    /// How often within that it is started; zero for as often as it ends.
+    /// Limit on the restart count; zero for no limit.
     pub restarts_max: u32,
 }
 
 impl Terms {
-    /// Derives the terms from the settings.
+    /// Derives the configuration from the settings.
     pub fn of(settings: &Settings) -> Terms {
         let span = |seconds: u32| Duration::from_secs(seconds.into());
         let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
@@ -71,45 +71,45 @@ impl Terms {
             has_watchdog: settings.watchdog.is_some(),
             watchdog: span(settings.timeouts.watchdog),
             warn: settings.warn_after(),
-            patience: span(settings.timeouts.every) + span(settings.io_s),
+            report_timeout: span(settings.timeouts.every) + span(settings.io_s),
             restart_interval: span(settings.restart_s),
             restarts_max: settings.restarts,
         }
     }
 }
 
-/// How this machine is to end.
+/// A self-fencing action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// Restart.
     Reset,
     /// Power off.
     Off,
-    /// Restart, and keep the kernel's memory.
+    /// Crash the kernel, so that it dumps its memory and restarts.
     Crashdump,
-    /// As `SBD_TIMEOUT_ACTION` says.
+    /// The action in `SBD_TIMEOUT_ACTION`.
     Timeout,
 }
 
-/// How a servant ended.
+/// The reason for a servant's exit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It was told on its disk that the machine is to end.
+    /// The servant read a fencing message from its disk.
     Told(Fate),
-    /// Pacemaker has stopped in an orderly way.
+    /// Pacemaker has shut down cleanly.
     CleanStop,
-    /// Anything else: it is started again.
+    /// Any other exit. The servant is restarted.
     Failed,
 }
 
-/// What happens.
+/// An input to the inquisitor. Servants are identified by the index of their subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// Time has passed.
     Tick,
-    /// A servant says that all is well.
+    /// A servant's health check passed.
     Well(usize),
-    /// A servant says that something is wrong.
+    /// A servant's health check failed.
     Unwell(usize),
     /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
     Formed(usize),
@@ -119,49 +119,48 @@ pub enum Event {
     RemoteNode,
     /// Whether the CIB shows resources as active on this node.
     Active(bool),
-    /// A servant is gone.
+    /// A servant has exited.
     Ended(usize, Ending),
     /// The watchdog cannot be armed.
     NotArmed,
-    /// Somebody wants it to end.
+    /// A signal or a servant requests the daemon's exit.
     Stop,
-    /// Somebody wants servants that are gone to be started again now.
+    /// `SIGUSR1`: restart all exited servants at once.
     StartAll,
 }
 
-/// What it wants.
+/// An action for the inquisitor's process to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Order {
     /// Start a servant.
     Start {
-        /// Which.
+        /// The index of its subject.
         servant: usize,
-        /// None of its like has said yet that all is well.
+        /// No predecessor has sent a healthy report.
         is_first: bool,
         /// One of its predecessors has reported [`Event::Formed`].
         was_formed: bool,
     },
     /// Feed the watchdog.
     Feed,
-    /// Arm the watchdog, and tell whoever has started us that we are up.
+    /// Arm the watchdog, and report readiness to the parent process.
     Arm,
-    /// End the servants, disarm the watchdog, end.
+    /// Kill the servants, disarm the watchdog, and exit.
     End {
-        /// Nothing was wrong.
+        /// Whether to exit with success.
         is_good: bool,
     },
-    /// End this machine.
+    /// Self-fence.
     Panic(Fate),
-    /// Say something.
     Log(Level, String),
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Servant {
     runs: bool,
-    /// When it last said that all is well.
-    well_at: Option<Instant>,
-    was_well: bool,
+    /// The time of the last healthy report.
+    healthy_at: Option<Instant>,
+    was_healthy: bool,
     was_formed: bool,
     is_fresh: bool,
     started_at: Option<Instant>,
@@ -169,14 +168,14 @@ struct Servant {
     is_blocked: bool,
 }
 
-/// The one who decides.
+/// The state machine that controls the watchdog.
 #[derive(Debug)]
 pub struct Inquisitor {
     terms: Terms,
     servants: Vec<Servant>,
     /// The watchdog is armed.
     is_armed: bool,
-    /// Pacemaker and the cluster layer were well, and count from now on.
+    /// Pacemaker and the cluster layer have been healthy, and must stay so.
     has_cluster: bool,
     is_unknown_node: bool,
     has_resources: bool,
@@ -196,7 +195,7 @@ struct Verdict {
 }
 
 impl Inquisitor {
-    /// One that has started nothing yet: give it a [`Event::Tick`].
+    /// Creates an inquisitor. The first [`Event::Tick`] starts the servants.
     pub fn new(terms: Terms, now: Instant) -> Inquisitor {
         let servants = vec![Servant::default(); terms.subjects.len()];
         Inquisitor {
@@ -215,7 +214,7 @@ impl Inquisitor {
         }
     }
 
-    /// What is to be done about what happens.
+    /// Handles an event, and returns the actions to perform in order.
     pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Order> {
         let mut orders = Vec::new();
         if self.is_over {
@@ -237,7 +236,7 @@ impl Inquisitor {
             self.is_armed = true;
             orders.push(Order::Arm);
         }
-        if let Some(order) = self.judge_hunger(now, &mut orders) {
+        if let Some(order) = self.check_watchdog_timeout(now, &mut orders) {
             self.is_over = true;
             orders.push(order);
             return orders;
@@ -255,7 +254,9 @@ impl Inquisitor {
             _ if !self.terms.has_watchdog => SbdState::NoWatchdog,
             _ if has_disks && self.terms.disks_decide => SbdState::UsesDisks,
             None => SbdState::IgnoresPacemaker,
-            Some((servant, _)) if self.is_armed && servant.was_well && (self.has_cluster || !has_disks) => {
+            Some((servant, _))
+                if self.is_armed && servant.was_healthy && (self.has_cluster || !has_disks) =>
+            {
                 SbdState::Armed {
                     timeout_s: u32::try_from(self.terms.watchdog.as_secs()).unwrap_or(u32::MAX),
                 }
@@ -280,7 +281,9 @@ impl Inquisitor {
             return Err("the cluster was healthy, and the watchdog is not armed".to_owned());
         }
         for (servant, subject) in self.servants.iter().zip(&self.terms.subjects) {
-            if servant.is_fresh && servant.well_at.is_none_or(|at| now.since(at) >= self.terms.patience) {
+            if servant.is_fresh
+                && servant.healthy_at.is_none_or(|at| now.since(at) >= self.terms.report_timeout)
+            {
                 return Err(format!("servant {} counts as healthy without a recent report", subject.name()));
             }
             if servant.runs == servant.is_blocked {
@@ -298,17 +301,17 @@ impl Inquisitor {
         is_out_of_touch && self.has_resources && matches!(self.state(), SbdState::Armed { .. })
     }
 
-    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with its
-    /// executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
+    /// Whether the cluster may yet fence this node through its disks. systemd stops a remote node's SBD together with
+    /// its executor, not after it, and a message that no one reads counts as a successful fencing (rule F5).
     fn must_watch_disks(&self) -> bool {
         let mut servants = self.servants.iter().zip(&self.terms.subjects);
-        // A clean stop of Pacemaker resets `was_well`.
+        // A clean stop of Pacemaker resets `was_healthy`.
         let is_in_cluster =
-            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_well);
+            servants.any(|(servant, subject)| *subject == Subject::Pacemaker && servant.was_healthy);
         self.is_remote_node && self.has_resources && is_in_cluster && self.state() == SbdState::UsesDisks
     }
 
-    /// Takes in what happened; the last order, if it is the end.
+    /// Applies an event. Returns the final action if the inquisitor has to exit or self-fence.
     fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Order>) -> Option<Order> {
         match event {
             Event::Tick => {}
@@ -337,7 +340,7 @@ impl Inquisitor {
             }
             Event::Well(index) => {
                 let servant = self.servants.get_mut(index)?;
-                (servant.well_at, servant.was_well) = (Some(now), true);
+                (servant.healthy_at, servant.was_healthy) = (Some(now), true);
             }
             Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
             Event::UnknownNode => self.is_unknown_node = true,
@@ -347,7 +350,7 @@ impl Inquisitor {
                 if servant.is_fresh {
                     orders.push(Order::Log(Level::Warning, format!("{name} health check: UNHEALTHY")));
                 }
-                servant.well_at = None;
+                servant.healthy_at = None;
             }
             Event::Ended(index, ending) => {
                 let name = self.name(index);
@@ -355,15 +358,15 @@ impl Inquisitor {
                 servant.runs = false;
                 match ending {
                     Ending::Told(fate) => {
-                        let text = format!("{name} requested this machine to end: {fate:?}");
+                        let text = format!("{name} requested self-fencing: {fate:?}");
                         orders.push(Order::Log(Level::Warning, text));
                         return Some(Order::Panic(fate));
                     }
                     Ending::CleanStop => {
-                        // As if there never had been a cluster.
+                        // Forget that the cluster was ever up.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
-                        let text = "Pacemaker has stopped in an orderly way";
+                        let text = "Pacemaker has shut down cleanly";
                         orders.push(Order::Log(Level::Notice, text.to_owned()));
                     }
                     Ending::Failed => {
@@ -381,7 +384,7 @@ impl Inquisitor {
 
     fn note_freshness(&mut self, now: Instant, orders: &mut Vec<Order>) {
         for (servant, subject) in self.servants.iter_mut().zip(&self.terms.subjects) {
-            let is_fresh = servant.well_at.is_some_and(|at| now.since(at) < self.terms.patience);
+            let is_fresh = servant.healthy_at.is_some_and(|at| now.since(at) < self.terms.report_timeout);
             if is_fresh != servant.is_fresh {
                 let (level, word) =
                     if is_fresh { (Level::Notice, "healthy") } else { (Level::Warning, "outdated") };
@@ -399,18 +402,18 @@ impl Inquisitor {
                 (count + 1, fresh + usize::from(servant.is_fresh))
             })
         };
-        let (disks, disks_well) = of_kind(true);
-        let (others, others_well) = of_kind(false);
-        let most_disks = if disks > 2 { disks_well > disks / 2 } else { disks_well > 0 };
-        let cluster_is_well = others > 0 && others_well == others;
+        let (disks, healthy_disks) = of_kind(true);
+        let (others, healthy_others) = of_kind(false);
+        let most_disks = if disks > 2 { healthy_disks > disks / 2 } else { healthy_disks > 0 };
+        let cluster_is_healthy = others > 0 && healthy_others == others;
         if disks == 0 {
-            self.has_cluster |= cluster_is_well;
-            // On the way up, one of them is enough to arm the watchdog; from then on, one of them has to be well.
-            let comes_up = !self.has_cluster && (others_well > 0 || !self.is_armed);
-            return Verdict { feed: cluster_is_well || comes_up, arm: others_well > 0 };
+            self.has_cluster |= cluster_is_healthy;
+            // During start-up, one healthy servant arms the watchdog; from then on, at least one must be healthy.
+            let comes_up = !self.has_cluster && (healthy_others > 0 || !self.is_armed);
+            return Verdict { feed: cluster_is_healthy || comes_up, arm: healthy_others > 0 };
         }
         if self.terms.disks_decide || others == 0 {
-            let survives = !most_disks && cluster_is_well;
+            let survives = !most_disks && cluster_is_healthy;
             if survives && !self.survives_on_cluster {
                 let text = "Majority of devices lost - surviving on pacemaker";
                 orders.push(Order::Log(Level::Warning, text.to_owned()));
@@ -418,25 +421,25 @@ impl Inquisitor {
             self.survives_on_cluster = survives;
             return Verdict { feed: most_disks || survives, arm: most_disks };
         }
-        self.has_cluster |= cluster_is_well && most_disks;
-        Verdict { feed: most_disks && (cluster_is_well || !self.has_cluster), arm: most_disks }
+        self.has_cluster |= cluster_is_healthy && most_disks;
+        Verdict { feed: most_disks && (cluster_is_healthy || !self.has_cluster), arm: most_disks }
     }
 
-    /// The last order, if the watchdog has not been fed for too long.
-    fn judge_hunger(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
-        let hungry = now.since(self.fed_at);
-        if hungry > self.terms.watchdog {
+    /// Returns the final action if the watchdog timeout has passed without feeding.
+    fn check_watchdog_timeout(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
+        let since_fed = now.since(self.fed_at);
+        if since_fed > self.terms.watchdog {
             if self.is_armed {
                 return Some(Order::Panic(Fate::Timeout));
             }
-            let text = "Not enough disks or daemons are well: giving up before the watchdog is armed";
+            let text = "Not enough disks or daemons are healthy: exiting without arming the watchdog";
             orders.push(Order::Log(Level::Error, text.to_owned()));
             return Some(Order::End { is_good: false });
         }
-        if !self.terms.warn.is_zero() && hungry > self.terms.warn && !self.has_warned {
+        if !self.terms.warn.is_zero() && since_fed > self.terms.warn && !self.has_warned {
             self.has_warned = true;
-            let (since, limit) = (hungry.as_secs(), self.terms.watchdog.as_secs());
-            let text = format!("Nothing was well for {since}s: after {limit}s, this machine is reset");
+            let (since, limit) = (since_fed.as_secs(), self.terms.watchdog.as_secs());
+            let text = format!("Unhealthy for {since}s: the watchdog resets this node after {limit}s");
             orders.push(Order::Log(Level::Warning, text));
         }
         None
@@ -458,7 +461,7 @@ impl Inquisitor {
             (servant.runs, servant.started_at) = (true, Some(now));
             orders.push(Order::Start {
                 servant: index,
-                is_first: !servant.was_well,
+                is_first: !servant.was_healthy,
                 was_formed: servant.was_formed,
             });
         }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the command line and /etc/default/sbd say, put together.
-//!
-//! Decides: which of them counts, and what a word means. Given: both, as texts. Leaves to others: reading them.
+//! Parses the command line and the `SBD_*` variables of /etc/default/sbd, and merges them into the settings.
 
 use super::disk::Timeouts;
 use super::inquisitor::Fate;
@@ -9,130 +7,131 @@ use model::{lenient, parse_bool};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// As many disks can be used.
+/// Limit on the number of shared disks.
 pub const DISKS_MAX: usize = 3;
-/// What a settings file may hold, in bytes; more is no settings file.
+/// Limit on the bytes read from a settings file.
 pub const FILE_BYTES_MAX: u64 = 1 << 20;
 
-/// Fences nodes by way of a shared disk and their watchdogs.
+/// Fence nodes through shared disks and watchdogs.
 ///
-/// Each node watches its slot on the disk, and restarts or powers off when it is told to there. It feeds its watchdog only
-/// while it can read the disk (or, without one, while its cluster is well), so it is reset if it cannot be told.
+/// Each node polls its slot on the disks, and resets or powers off when it finds such a message there. It feeds its
+/// watchdog only while it can read the disks (without disks: while the cluster is healthy), so a node that cannot
+/// receive the message is reset too.
 #[derive(Clone, Debug, Default, clap::Parser)]
 #[command(name = "sbd", args_override_self = true, disable_version_flag = true, after_help = COMMANDS)]
 pub struct CommandLine {
-    /// A disk; up to three times. Else SBD_DEVICE of /etc/default/sbd
+    /// Shared disk; up to three (default: SBD_DEVICE in /etc/default/sbd)
     #[arg(short = 'd', value_name = "DEVICE", action = clap::ArgAction::Append)]
     pub devices: Vec<String>,
-    /// This node's name, if it is not the machine's
+    /// Local node name (default: the host name)
     #[arg(short = 'n', value_name = "NODE")]
     pub node: Option<String>,
-    /// create: how long a watchdog waits to be fed, in seconds (5)
+    /// create: watchdog timeout in seconds (5)
     #[arg(short = '1', value_name = "S")]
     pub watchdog_s: Option<u32>,
-    /// create: after how long a slot is a node's own (2)
+    /// create: slot allocation timeout (2)
     #[arg(short = '2', value_name = "S")]
     pub allocate_s: Option<u32>,
-    /// create: how often nodes look at their slots (1)
+    /// create: interval at which nodes poll their slots (1)
     #[arg(short = '3', value_name = "S")]
     pub loop_s: Option<u32>,
-    /// create: after how long a node has done what it was told (twice -1, at least 10)
+    /// create: msgwait, after which a message counts as delivered (twice -1, at least 10)
     #[arg(short = '4', value_name = "S")]
     pub msgwait_s: Option<u32>,
-    /// watch: warn when nothing was well for so long; 0 for never (three fifths of -1)
+    /// watch: warn when unhealthy for this long; 0 disables (three fifths of -1)
     #[arg(short = '5', value_name = "S")]
     pub warn_s: Option<u32>,
-    /// watch: the watchdog's time while memory is dumped; 0 turns it off for that (0)
+    /// watch: watchdog timeout during a crash dump; 0 disarms it (0)
     #[arg(short = 'C', value_name = "S")]
     pub crashdump_s: Option<u32>,
-    /// How long a disk may take for one sector (3)
+    /// I/O timeout for one sector (3)
     #[arg(short = 'I', value_name = "S")]
     pub io_s: Option<u32>,
-    /// watch: how long to wait for a disk at the start (120)
+    /// watch: time to wait for a disk at start-up (120)
     #[arg(short = 's', value_name = "S")]
     pub startup_s: Option<u32>,
-    /// watch: how long a servant that has ended is left alone (5)
+    /// watch: restart interval for failed servants (5)
     #[arg(short = 't', value_name = "S")]
     pub restart_s: Option<u32>,
-    /// watch: after how many ends it is left alone; 0 for never (1)
+    /// watch: servant starts per interval; 0 for no limit (1)
     #[arg(short = 'F', value_name = "N")]
     pub restarts: Option<u32>,
     /// watch: 1 to refuse to start on a node that was fenced, until its slot is cleared (0)
     #[arg(short = 'S', value_name = "0|1")]
     pub start_mode: Option<u32>,
-    /// watch: what to do when nothing is well any more: flush or noflush, with reboot, crashdump or off (flush,reboot)
+    /// watch: timeout action: flush or noflush, with reboot, crashdump or off (flush,reboot)
     #[arg(short = 'r', value_name = "ACTION")]
     pub timeout_action: Option<String>,
-    /// watch: write the process' number to this file. Else SBD_PIDFILE
+    /// watch: PID file (default: SBD_PIDFILE)
     #[arg(short = 'p', value_name = "FILE")]
     pub pid_file: Option<String>,
-    /// The watchdog (/dev/watchdog)
+    /// Watchdog device (/dev/watchdog)
     #[arg(short = 'w', value_name = "DEVICE")]
     pub watchdog: Option<String>,
     /// watch: use the watchdog; twice: do not
     #[arg(short = 'W', action = clap::ArgAction::Count)]
     pub uses_watchdog: u8,
-    /// watch: leave the watchdog's time as it is
+    /// watch: do not set the watchdog's timeout
     #[arg(short = 'T')]
     pub keeps_watchdog_time: bool,
-    /// watch: Pacemaker counts; twice: it does not
+    /// watch: check Pacemaker's health; twice: do not
     #[arg(short = 'P', action = clap::ArgAction::Count)]
     pub checks_pacemaker: u8,
-    /// watch: the cluster layer counts; twice: it does not
+    /// watch: check cluster membership; twice: do not
     #[arg(short = 'c', action = clap::ArgAction::Count)]
     pub checks_cluster: u8,
-    /// watch: disks and Pacemaker both have to be well
+    /// watch: require both disks and Pacemaker to be healthy
     #[arg(short = 'z')]
     pub both_count: bool,
-    /// watch: be like any other process, for tests only
+    /// watch: no real-time priority (for tests only)
     #[arg(short = 'R')]
     pub not_realtime: bool,
-    /// watch: for tests only. Once: dump memory instead of ending; twice: only stop watching; three times: wait first
+    /// watch: change self-fencing, for tests only. Once: crash dump; twice: only exit; three times: wait 10s first
     #[arg(short = 'Z', action = clap::ArgAction::Count)]
     pub debug: u8,
-    /// Say more
+    /// Increase verbosity
     #[arg(short = 'v', action = clap::ArgAction::Count)]
     pub verbose: u8,
-    /// Has no meaning any more
+    /// Ignored; accepted for compatibility
     #[arg(short = 'D', hide = true)]
     pub old: bool,
-    /// What to do
+    /// Command to run
     #[arg(value_name = "COMMAND")]
     pub command: Option<String>,
-    /// What with
+    /// Arguments of the command
     #[arg(value_name = "ARGUMENT")]
     pub arguments: Vec<String>,
 }
 
 const COMMANDS: &str = "\
 Commands:
-  create                 prepare disks: what is on them is lost
-  list                   all nodes that have a slot, and what they were told last
-  dump                   what holds for all nodes
-  allocate NODE          give a node a slot
-  message NODE WORD      tell a node something, and wait until it has done it or its watchdog has: reset, off, crashdump,
-                         exit, test, clear
-  ping NODE              whether a node reads its slot
-  watch                  do what this node is told, and feed its watchdog
-  query-watchdog         which watchdogs there are
-  test-watchdog          whether the watchdog resets this machine: it does, if it is good";
+  create                 initialize disks, overwriting their content
+  list                   list the slots, with each node's last message
+  dump                   print the header, with the timeouts
+  allocate NODE          allocate a slot for a node
+  message NODE TYPE      send a message and wait for msgwait; TYPE is reset,
+                         off, crashdump, exit, test or clear
+  ping NODE              check that a node reads its slot
+  watch                  start the daemon: poll the slot, feed the watchdog
+  query-watchdog         list the watchdog devices
+  test-watchdog          test the watchdog: a working one resets this machine";
 
-/// Everything put together.
+/// The effective settings. Options take precedence over variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The disks.
+    /// Absolute paths of the shared disks.
     pub disks: Vec<String>,
-    /// They were named for this very command, not in a file.
+    /// Whether the disks come from the command line or the environment, and not from the settings file.
     pub disks_are_asked_for: bool,
-    /// The watchdog; `None` for none.
+    /// The watchdog device; `None` if disabled.
     pub watchdog: Option<String>,
-    /// Somebody has said which.
+    /// Whether the watchdog device was configured explicitly.
     pub watchdog_is_chosen: bool,
-    /// The watchdog is told how long to wait.
+    /// Whether to set the device's timeout.
     pub sets_watchdog_time: bool,
-    /// What goes for all nodes, as far as the disks do not say otherwise.
+    /// The timeouts, until those in a disk's header replace them.
     pub timeouts: Timeouts,
-    /// When to warn; `None` for what follows from the watchdog's time.
+    /// The warning threshold; `None` to derive it from the watchdog timeout.
     pub warn_s: Option<u32>,
     /// See [`CommandLine::crashdump_s`].
     pub crashdump_s: u32,
@@ -146,27 +145,27 @@ pub struct Settings {
     pub restarts: u32,
     /// A node that was fenced does not start.
     pub starts_clean_only: bool,
-    /// Pacemaker counts.
+    /// Whether to run the Pacemaker servant.
     pub checks_pacemaker: bool,
-    /// The cluster layer counts.
+    /// Whether to run the cluster servant.
     pub checks_cluster: bool,
-    /// With disks, they alone decide.
+    /// Whether readable disks alone keep the node alive.
     pub disks_decide: bool,
-    /// What to do when nothing is well.
+    /// The action when the node has been unhealthy for the watchdog timeout.
     pub timeout_fate: Fate,
-    /// What was written is to reach the disks before that.
+    /// Whether to sync file systems before that action.
     pub flushes: bool,
     /// The file for the inquisitor's process ID; `None` if none is configured.
     pub pid_file: Option<String>,
-    /// Wait at the start: for so long, or (zero) for as long as others wait for a node to die.
+    /// `SBD_DELAY_START`. Zero stands for msgwait, or twice the watchdog timeout without disks.
     pub delay: Option<Duration>,
-    /// Pacemaker starts resources only when we are up, and we watch it stop.
+    /// `SBD_SYNC_RESOURCE_STARTUP`: Pacemaker waits for SBD at start-up, and reports its shutdown to SBD.
     pub syncs_startup: bool,
-    /// Leave the control group, if that has no processor time for processes like us: `None` to find out.
+    /// Whether to move to the root cgroup; `None` to do so if the current one has no real-time budget.
     pub leaves_control_group: Option<bool>,
 }
 
-/// The texts of a settings file: lines like `NAME="value"`. What is no such line is left out.
+/// Parses the `NAME="value"` lines of a settings file, and ignores all others.
 pub fn read_file(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with('#'));
     let pairs = lines.filter_map(|line| line.strip_prefix("export ").unwrap_or(line).split_once('='));
@@ -188,7 +187,8 @@ pub fn disks(line: &str) -> Vec<String> {
 }
 
 impl Settings {
-    /// Puts them together. `lookup` knows the variables that begin with `SBD_`: value, and whether a file said so.
+    /// Merges options and variables, and fails on an invalid value. `lookup` returns the value of an `SBD_*` variable,
+    /// and whether it came from a file.
     pub fn new(
         line: &CommandLine,
         lookup: impl Fn(&str) -> Option<(String, bool)>,
@@ -202,7 +202,7 @@ impl Settings {
             None => (line.devices.clone(), true),
         };
         if let Some(wrong) = disks.iter().find(|disk| !disk.starts_with('/')) {
-            return Err(format!("'{wrong}' is no device: expected a path that begins with '/'"));
+            return Err(format!("invalid device '{wrong}': expected an absolute path"));
         }
         if disks.len() > DISKS_MAX {
             return Err(format!("{} disks: expected {DISKS_MAX} at most", disks.len()));
@@ -249,7 +249,7 @@ impl Settings {
         })
     }
 
-    /// After how long without anything well to warn.
+    /// Returns how long the node may be unhealthy before a warning; zero for never.
     pub fn warn_after(&self) -> Duration {
         let watchdog = self.timeouts.watchdog;
         let usual = if watchdog < 5 { 2 } else { watchdog / 5 * 3 };
@@ -271,7 +271,7 @@ fn timeouts(line: &CommandLine, watchdog: Option<&str>) -> Result<Timeouts, Stri
         },
     };
     let watchdog = line.watchdog_s.or(named).unwrap_or(usual.watchdog);
-    // A node may live as long as its watchdog lets it: whoever believes earlier that it is dead runs its services twice.
+    // The target may run until its watchdog fires. Reporting success earlier could run its resources twice.
     let msgwait = line.msgwait_s.unwrap_or_else(|| watchdog.saturating_mul(2).max(usual.msgwait));
     let all = Timeouts {
         watchdog,
@@ -280,7 +280,7 @@ fn timeouts(line: &CommandLine, watchdog: Option<&str>) -> Result<Timeouts, Stri
         msgwait,
     };
     if all.watchdog == 0 || all.every == 0 {
-        return Err("the times of -1 and -3 have to be above 0".to_owned());
+        return Err("the timeouts of options -1 and -3 must be above 0".to_owned());
     }
     Ok(all)
 }
@@ -308,8 +308,8 @@ fn timeout_action(text: Option<&str>) -> Result<(bool, Fate), String> {
             "noflush" => flushes = false,
             _ => {
                 return Err(format!(
-                    "'{word}' is no action: expected flush or noflush, with reboot, crashdump or off, such as 'flush,reboot' \
-                     (option -r, or SBD_TIMEOUT_ACTION)"
+                    "invalid timeout action '{word}': expected flush or noflush, with reboot, crashdump \
+                     or off, such as 'flush,reboot' (option -r, or SBD_TIMEOUT_ACTION)"
                 ));
             }
         }
@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_says_what_the_command_line_does_not() {
+    fn options_fall_back_to_the_settings_file() {
         let file = "# SBD_DEVICE=/no\nSBD_DEVICE=\"/dev/a; /dev/b;\"\nSBD_WATCHDOG_TIMEOUT=20\nSBD_STARTMODE=clean\n\
                     SBD_DELAY_START=35\nSBD_TIMEOUT_ACTION='noflush,off'\nSBD_PACEMAKER=no # because\nSBD_OPTS=\n";
         let both = settings("-3 2 watch", file).unwrap();
@@ -363,11 +363,11 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_named() {
+    fn invalid_settings_are_reported() {
         for (line, file, word) in [
-            ("watch", "SBD_DEVICE=sda", "'sda' is no device"),
+            ("watch", "SBD_DEVICE=sda", "invalid device 'sda'"),
             ("-d /a -d /b -d /c -d /d list", "", "4 disks"),
-            ("-r dance watch", "", "'dance' is no action"),
+            ("-r dance watch", "", "invalid timeout action 'dance'"),
             ("-1 soon create", "", "soon"),
             ("-1 0 create", "", "above 0"),
             ("watch", "SBD_WATCHDOG_TIMEOUT=never", "'never'"),

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Watches the cluster layer: whether this node is still among others. On a Pacemaker Remote node, which has none, it watches
-//! that daemon.
+//! The cluster servant: monitors Corosync's membership, or `pacemaker-remoted` on a Pacemaker Remote node.
 
-use super::voice::Voice;
+use super::reporter::Reporter;
 use crate::Context;
 use crate::core::health::{Health, Layer};
 use crate::core::servants::{ClusterServant, REPLY_TIMEOUT};
@@ -12,35 +11,35 @@ use model::Level;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// C's sbd is in the same group, so that each counts the other.
+/// The process group. ClusterLabs' sbd joins the same one, so that each counts the other.
 const GROUP: &str = "sbd:cluster";
-/// What the kernel keeps of `pacemaker-remoted`.
+/// `pacemaker-remoted`, as truncated in `/proc/PID/comm`.
 const REMOTED: &str = "pacemaker-remot";
-/// Corosync's own value of `quorum.device.sync_timeout`, see votequorum.h.
+/// Corosync's default for `quorum.device.sync_timeout`, see votequorum.h.
 const DEVICE_MS: u32 = 30_000;
 
-/// Watches for ever. `saw_both`: a predecessor has seen more than one member.
-pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
+/// Runs the servant. `saw_both`: a predecessor has seen more than one member.
+pub fn watch(context: &Context, reporter: &Reporter<'_>, saw_both: bool) -> ! {
     let mut core = ClusterServant::new(saw_both);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let Ok(runtime) = runtime else { voice.end(crate::core::inquisitor::Ending::Failed) };
+    let Ok(runtime) = runtime else { reporter.end(crate::core::inquisitor::Ending::Failed) };
     loop {
         runtime.block_on(async {
             match cluster::join(&context.cluster, &context.node, GROUP).await {
                 Ok(group) => {
                     context.log.write("sbd", Level::Notice, "Monitoring the cluster layer");
-                    attend(context, voice, group, &mut core).await;
+                    monitor_membership(context, reporter, group, &mut core).await;
                     core.disconnected();
                     context.log.write("sbd", Level::Error, "Cluster connection terminated");
-                    voice.tell(Health::Unwell);
+                    reporter.report(Health::Unwell);
                 }
                 Err(error) => {
                     if let Some(pid) = remoted() {
-                        attend_remoted(context, voice, pid).await;
+                        monitor_remoted(context, reporter, pid).await;
                     } else if !error.is_temporary() {
                         context.log.write("sbd", Level::Error, &error.to_string());
                     }
-                    voice.tell(Health::Open);
+                    reporter.report(Health::Open);
                 }
             }
         });
@@ -48,10 +47,10 @@ pub fn watch(context: &Context, voice: &Voice<'_>, saw_both: bool) -> ! {
     }
 }
 
-/// Until the connection is lost.
-async fn attend(
+/// Reports the membership's health until the connection is lost.
+async fn monitor_membership(
     context: &Context,
-    voice: &Voice<'_>,
+    reporter: &Reporter<'_>,
     mut group: Box<dyn Cluster>,
     core: &mut ClusterServant,
 ) {
@@ -63,7 +62,7 @@ async fn attend(
             match event {
                 ClusterEvent::Membership(membership) => {
                     if core.membership(membership.peers().count()) {
-                        voice.formed();
+                        reporter.formed();
                     }
                 }
                 ClusterEvent::Lost { .. } | ClusterEvent::Misconfigured { .. } => return,
@@ -79,14 +78,14 @@ async fn attend(
         };
         // Leaving the group over a stall would make the other node of two believe that it is alone.
         let Some((members, (health, why))) = core.opinion(layer, times.watchdog) else {
-            voice.tell(Health::Open);
+            reporter.report(Health::Open);
             continue;
         };
         if std::mem::replace(&mut last, why) != why {
             let level = if health == Health::Unwell { Level::Warning } else { Level::Notice };
             context.log.write("sbd", level, &format!("Cluster layer ({members} members): {why}"));
         }
-        voice.tell(health);
+        reporter.report(health);
     }
 }
 
@@ -109,7 +108,7 @@ async fn read(connection: &mut Option<Map>) -> Option<Layer> {
     Some(Layer { two_node, device_s })
 }
 
-/// The process of `pacemaker-remoted`, which runs on a remote node alone.
+/// Returns the PID of `pacemaker-remoted`, which runs only on remote nodes.
 pub fn remoted() -> Option<u32> {
     std::fs::read_dir("/proc").ok()?.flatten().find_map(|process| {
         let pid = process.file_name().to_str()?.parse().ok()?;
@@ -117,21 +116,21 @@ pub fn remoted() -> Option<u32> {
     })
 }
 
-/// Whether the process is this machine's `pacemaker-remoted`. That of a bundle's container is in another PID namespace, and says
-/// nothing about the host.
+/// Whether the process is this machine's `pacemaker-remoted`. That of a bundle's container is in another PID namespace,
+/// and says nothing about the host.
 pub fn is_remoted(pid: u32) -> bool {
     let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/pid")).ok();
     std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == REMOTED)
         && namespace(&pid.to_string()) == namespace("self")
 }
 
-/// Until it is gone.
-async fn attend_remoted(context: &Context, voice: &Voice<'_>, pid: u32) {
+/// Reports health until `pacemaker-remoted` exits.
+async fn monitor_remoted(context: &Context, reporter: &Reporter<'_>, pid: u32) {
     context.log.write("sbd", Level::Notice, &format!("Monitoring Pacemaker Remote {pid}"));
     while is_remoted(pid) {
-        voice.tell(Health::Well);
+        reporter.report(Health::Well);
         tokio::time::sleep(Duration::from_secs(context.settings.timeouts.every.into())).await;
     }
     context.log.write("sbd", Level::Warning, &format!("Connection to Pacemaker Remote {pid} lost"));
-    voice.tell(Health::Unwell);
+    reporter.report(Health::Unwell);
 }

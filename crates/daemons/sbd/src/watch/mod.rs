@@ -6,7 +6,7 @@ pub mod disk;
 pub mod inquisitor;
 pub mod pacemaker;
 pub mod pid_file;
-pub mod voice;
+pub mod reporter;
 
 use crate::Context;
 use crate::role::Role;
@@ -14,21 +14,21 @@ use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
 use std::process::Stdio;
 
-/// What the inquisitor says when it watches. Anything before that is for whoever has started it.
+/// The line by which the inquisitor reports readiness. Earlier lines are messages for the user.
 const UP: &str = "up";
-/// What it says when it does not, or not any more.
+/// The line by which the inquisitor reports its exit.
 const DOWN: &str = "down";
 
-/// Starts the inquisitor, and returns when it watches.
+/// Starts the inquisitor, and waits until it is ready.
 pub fn start(context: &Context) -> Result<(), String> {
     let settings = &context.settings;
     if settings.checks_pacemaker != settings.syncs_startup && settings.syncs_startup {
-        return Err("SBD_SYNC_RESOURCE_STARTUP=yes needs SBD_PACEMAKER=yes: Pacemaker would wait for us for ever. Set both to \
-                    'yes', or both to 'no'"
+        return Err("SBD_SYNC_RESOURCE_STARTUP=yes needs SBD_PACEMAKER=yes: Pacemaker would wait for SBD \
+         indefinitely. Set both to 'yes', or both to 'no'"
             .to_owned());
     }
     if settings.disks.is_empty() && !settings.checks_pacemaker && !settings.checks_cluster {
-        return Err("there is nothing to watch: expected disks (SBD_DEVICE), or SBD_PACEMAKER=yes".to_owned());
+        return Err("nothing to monitor: set SBD_DEVICE, or SBD_PACEMAKER=yes".to_owned());
     }
     let mut command = Role::Inquisitor.command();
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
@@ -41,5 +41,5 @@ pub fn start(context: &Context) -> Result<(), String> {
             Err(_) => break,
         }
     }
-    Err("it does not watch".to_owned())
+    Err("the daemon failed to start".to_owned())
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a look at a daemon means, and what is done about it.
+//! Handles the results of liveness checks: adopts, kills or respawns subdaemons.
 
 use super::child::{Liveness, Process};
 use super::{CHECKS_MAX, Endpoint, Look, Pacemakerd, Phase, Purpose, StopSignal};
@@ -8,7 +8,7 @@ use model::{ExitCode, Now};
 
 impl Pacemakerd {
     pub(super) fn looked(&mut self, now: Now, index: usize, purpose: Purpose, look: Look) {
-        let liveness = self.judge(index, look);
+        let liveness = self.interpret_check(index, look);
         match purpose {
             Purpose::Startup => self.found(now, index, liveness),
             Purpose::Check => {
@@ -17,17 +17,17 @@ impl Pacemakerd {
             }
             Purpose::Respawn => self.respawn(index, liveness),
         }
-        self.go_on_stopping(now);
+        self.continue_shutdown(now);
     }
 
-    /// What a look means; adopts who serves the daemon's name in place of the one we thought.
-    fn judge(&mut self, index: usize, look: Look) -> Liveness {
+    /// Interprets a check, and adopts a process that serves the endpoint in place of the known one.
+    fn interpret_check(&mut self, index: usize, look: Look) -> Liveness {
         let Some(child) = self.children.get_mut(index) else { return Liveness::Gone };
         let process = child.process;
         match (look.endpoint, process) {
-            // It is just being started: whoever was found is not it.
+            // The subdaemon is still being started, so any process found is another one.
             (_, Process::Starting { .. }) => Liveness::NotServing,
-            (Endpoint::Stranger { pid, uid }, _) => Liveness::Stranger { pid, uid },
+            (Endpoint::Unauthorized { pid, uid }, _) => Liveness::Unauthorized { pid, uid },
             (Endpoint::Trusted { pid, .. }, Process::None) => {
                 child.process = Process::Running { pid, by: None };
                 Liveness::Serving
@@ -40,7 +40,7 @@ impl Pacemakerd {
             {
                 child.process = Process::Running { pid, by: None };
                 if look.is_alive {
-                    // It does not serve its name any more: somebody else has taken its place.
+                    // Another process has taken over the endpoint.
                     self.signal(index, known, StopSignal::Kill);
                 }
                 Liveness::Serving
@@ -50,11 +50,13 @@ impl Pacemakerd {
         }
     }
 
-    /// Before anything is started.
+    /// Handles the check for an existing process at start-up.
     fn found(&mut self, now: Now, index: usize, liveness: Liveness) {
         let (name, pid) = (self.name(index), self.children.get(index).and_then(|child| child.process.pid()));
         match (liveness, pid) {
-            (Liveness::Stranger { pid, uid }, _) => return self.refuse_stranger(index, pid, uid),
+            (Liveness::Unauthorized { pid, uid }, _) => {
+                return self.exit_on_untrusted_endpoint(index, pid, uid);
+            }
             (Liveness::Serving, Some(pid)) => {
                 self.log(Level::Notice, format!("Tracking existing {name} process (pid={pid})"));
             }
@@ -69,29 +71,29 @@ impl Pacemakerd {
         self.ready(now);
     }
 
-    fn refuse_stranger(&mut self, index: usize, pid: u32, uid: u32) {
+    fn exit_on_untrusted_endpoint(&mut self, index: usize, pid: u32, uid: u32) {
         let name = self.name(index);
         let text = format!(
-            "Process {pid} of user {uid}, which is not authorized to, serves the IPC of {name}: ending (stop it, or \
-             find out who runs it)"
+            "Exiting because process {pid} of unauthorized user {uid} serves the IPC endpoint of {name} \
+             (find out who started it, and stop it)"
         );
         self.log(Level::Critical, text);
         self.phase = Phase::Stopped;
         self.outputs.push_back(Output::Exit { code: ExitCode::FATAL });
     }
 
-    /// It was its turn.
+    /// Handles a periodic check.
     fn checked(&mut self, now: Now, index: usize, liveness: Liveness) {
         let Some(child) = self.children.get_mut(index) else { return };
         let (name, process) = (child.service.program(), child.process);
         let pid = process.pid().unwrap_or(0);
         match liveness {
-            Liveness::Stranger { pid, uid } => self.refuse_stranger(index, pid, uid),
+            Liveness::Unauthorized { pid, uid } => self.exit_on_untrusted_endpoint(index, pid, uid),
             Liveness::Serving => {
                 child.checks_failed = 0;
                 self.last_good = now.wall;
             }
-            Liveness::NotServing if child.is_told_to_stop => {
+            Liveness::NotServing if child.is_stopping => {
                 let text =
                     format!("Subdaemon {name}[{pid}] has stopped accepting IPC connections during shutdown");
                 self.log(Level::Notice, text);
@@ -106,11 +108,11 @@ impl Pacemakerd {
                 self.not_serving(index, pid, failed);
             }
             Liveness::Gone if process == (Process::Running { pid, by: None }) => {
-                let level = if child.is_told_to_stop { Level::Notice } else { Level::Error };
+                let level = if child.is_stopping { Level::Notice } else { Level::Error };
                 self.log(level, format!("Subdaemon {name}[{pid}] terminated"));
                 self.child_gone(now, index);
             }
-            // The end of one that we have started is told by the system.
+            // The exit of a child process arrives as its own event.
             Liveness::Gone => {}
         }
     }
@@ -128,7 +130,7 @@ impl Pacemakerd {
         self.signal(index, pid, StopSignal::Kill);
     }
 
-    /// It has ended, and is to be started again unless somebody did so.
+    /// Respawns a subdaemon, unless another process serves its endpoint already.
     fn respawn(&mut self, index: usize, liveness: Liveness) {
         let Some(child) = self.children.get(index) else { return };
         let (name, ipc) = (child.service.program(), child.service.ipc_name());

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clients from other machines: where they may come in, and that they log in first.
+//! The listeners for remote CIB clients, on the ports that the CIB configures (none by default).
 //!
-//! Decides: at which ports is listened (those that the CIB names, and none without), who is let in, how long that may take, what of
-//! their messages only those on this machine may say. Given: CIBs, passwords. Leaves to others: whether a password is right (PAM),
-//! everything that is asked for (the core, to which they are clients like others).
+//! A client must log in through PAM within a timeout. It then becomes an unprivileged client of the core. Attributes
+//! that only local clients may set are removed from its messages.
 
 use ipc::ServerEvent;
 use messages::cib;
@@ -20,88 +19,92 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 use xml::Element;
 
-/// So long a stranger may take to introduce itself, and so long again to log in, as with Pacemaker.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// Who has not logged in yet has nothing longer to say.
+/// Timeout of the TLS handshake, and again of the login, as in Pacemaker.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Limit on the size of a message before login.
 const LOGIN_BYTES_MAX: usize = 16 << 10;
-/// Passwords that are looked at at the same time: PAM takes a thread for each, for seconds if it is wrong.
-const LOOKS_MAX: usize = 4;
-/// Numbers of those who come in clear text.
+/// Limit on concurrent password checks. PAM blocks a thread for each, for seconds if the password is wrong.
+const PAM_CHECKS_MAX: usize = 4;
+/// The first client ID of unencrypted connections.
 const FIRST_IN_CLEAR: u64 = FIRST_GUEST + (1 << 60);
 
-/// Whether somebody may come in with this name and password; why not.
-type Judge = fn(&str, &str) -> Result<login::User, String>;
+/// Authenticates a user name and password, or returns the reason for the refusal.
+type Authenticator = fn(&str, &str) -> Result<login::User, String>;
 
-/// Both doors: the one for encrypted connections, and the one for others.
-pub(crate) struct Doors {
+/// The TLS listener and the clear-text listener.
+pub(crate) struct RemoteListeners {
     ports: [Option<u16>; 2],
     guests: [Guests; 2],
     keys: PathBuf,
-    judge: Judge,
+    check_password: Authenticator,
     events: Option<mpsc::Sender<ServerEvent>>,
-    looks: Arc<Semaphore>,
+    pam_slots: Arc<Semaphore>,
 }
 
-/// Where a CIB wants them: encrypted, and in clear text.
+/// Returns the configured TLS and clear-text ports.
 fn ports(cib: &Element) -> [Option<u16>; 2] {
     ["remote-tls-port", "remote-clear-port"].map(|name| {
         let text = cib.attr(name).map(str::trim).filter(|text| !matches!(*text, "" | "0"))?;
         let port = text.parse().ok();
         if port.is_none() {
-            tracing::warn!("{name} is '{text}', expected 1 to 65535: nobody is let in there");
+            tracing::warn!("{name} is '{text}', expected 1 to 65535: not starting this listener");
         }
         port
     })
 }
 
-impl Doors {
-    /// `root`: the folder before all the others.
-    pub fn new(cib: &Element, root: &Path) -> Doors {
+impl RemoteListeners {
+    /// `root` is the prefix of all paths; empty on a real node.
+    pub fn new(cib: &Element, root: &Path) -> RemoteListeners {
         let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
-        Doors {
+        RemoteListeners {
             ports: ports(cib),
             guests: Default::default(),
             keys: root.join(CIB_KEYS),
-            judge,
+            check_password,
             events: None,
-            looks: Arc::new(Semaphore::new(LOOKS_MAX)),
+            pam_slots: Arc::new(Semaphore::new(PAM_CHECKS_MAX)),
         }
     }
 
-    /// Opens what is to be open.
+    /// Starts the configured listeners.
     pub fn begin(&mut self, events: mpsc::Sender<ServerEvent>) {
         self.events = Some(events);
-        for door in 0..self.ports.len() {
-            self.open(door);
+        for endpoint in 0..self.ports.len() {
+            self.open(endpoint);
         }
     }
 
-    /// The CIB has changed. Who came by a door that it no longer has must go.
+    /// Applies changed ports, and disconnects the clients of the old ones.
     pub fn follow(&mut self, cib: &Element) {
         let wanted = ports(cib);
-        for (door, port) in wanted.into_iter().enumerate() {
-            if self.ports.get(door).is_some_and(|now| *now != port) {
-                if let (Some(now), Some(guests)) = (self.ports.get_mut(door), self.guests.get_mut(door)) {
+        for (endpoint, port) in wanted.into_iter().enumerate() {
+            if self.ports.get(endpoint).is_some_and(|now| *now != port) {
+                if let (Some(now), Some(guests)) =
+                    (self.ports.get_mut(endpoint), self.guests.get_mut(endpoint))
+                {
                     *now = port;
                     guests.stop_listening();
                     guests.hang_up_on_all();
                 }
-                self.open(door);
+                self.open(endpoint);
             }
         }
     }
 
-    fn open(&mut self, door: usize) {
-        let (Some(events), Some(&Some(port))) = (self.events.clone(), self.ports.get(door)) else { return };
-        let Some(guests) = self.guests.get_mut(door) else { return };
-        let (encrypted, first) = if door == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
-        let (keys, looks) = (self.keys.clone(), Arc::clone(&self.looks));
+    fn open(&mut self, endpoint: usize) {
+        let (Some(events), Some(&Some(port))) = (self.events.clone(), self.ports.get(endpoint)) else {
+            return;
+        };
+        let Some(guests) = self.guests.get_mut(endpoint) else { return };
+        let (encrypted, first) = if endpoint == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
+        let (keys, pam_slots) = (self.keys.clone(), Arc::clone(&self.pam_slots));
         let settings = Settings::load();
         guests.receive(
             None,
             port,
             first,
-            Door { encrypted, settings, keys, judge: self.judge, events, looks },
+            Listener { encrypted, settings, keys, check_password: self.check_password, events, pam_slots },
         );
     }
 
@@ -110,37 +113,38 @@ impl Doors {
         if guest.0 >= FIRST_IN_CLEAR { clear } else { encrypted }
     }
 
-    /// Says something to one of them. Acknowledgements are for clients on this machine: others take them for answers.
-    pub fn tell(&self, guest: ClientId, message: Element) {
+    /// Sends a message to a client. IPC acknowledgements are dropped, because remote clients would treat them as
+    /// replies.
+    pub fn send_to(&self, guest: ClientId, message: Element) {
         if message.name() != "ack" {
             self.of(guest).send(guest.0, message);
         }
     }
 
-    pub fn dismiss(&self, guest: ClientId) {
+    pub fn disconnect(&self, guest: ClientId) {
         self.of(guest).hang_up(guest.0);
     }
 }
 
-/// One door, for whoever knocks.
-struct Door {
+/// Authenticates the connections on one port, and passes their events to the core.
+struct Listener {
     encrypted: bool,
     settings: Settings,
     keys: PathBuf,
-    judge: Judge,
+    check_password: Authenticator,
     events: mpsc::Sender<ServerEvent>,
-    looks: Arc<Semaphore>,
+    pam_slots: Arc<Semaphore>,
 }
 
-impl Door {
-    async fn introduce(&self, stream: TcpStream) -> Result<Connection, String> {
+impl Listener {
+    async fn handshake(&self, stream: TcpStream) -> Result<Connection, String> {
         if !self.encrypted {
             return Connection::in_clear_text(stream).map_err(|error| error.to_string());
         }
-        // Read for each, so that a new key needs no restart.
+        // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
         let agreed =
-            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, PATIENCE);
+            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
         agreed.await.map_err(|error| error.to_string())
     }
 
@@ -149,28 +153,28 @@ impl Door {
         let (true, Some(name), Some(password)) = (is_login, said.attr("user"), said.attr("password")) else {
             return Err(format!("expected a login with 'user' and 'password', got <{}>", said.name()));
         };
-        let (judge, name, password) = (self.judge, name.to_owned(), password.to_owned());
-        let _look = self.looks.acquire().await.map_err(|error| error.to_string())?;
-        let judged = tokio::task::spawn_blocking(move || judge(&name, &password)).await;
+        let (check_password, name, password) = (self.check_password, name.to_owned(), password.to_owned());
+        let _permit = self.pam_slots.acquire().await.map_err(|error| error.to_string())?;
+        let judged = tokio::task::spawn_blocking(move || check_password(&name, &password)).await;
         judged.map_err(|error| error.to_string())?
     }
 }
 
-impl Host for Door {
+impl Host for Listener {
     type Guest = login::User;
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
         match outcome {
-            Err(reason) => tracing::error!("Nobody can reach this CIB from other machines: {reason}"),
+            Err(reason) => tracing::error!("Cannot listen for remote CIB connections: {reason}"),
             Ok(address) if !self.encrypted => tracing::warn!(
-                "Listening on {address} for clients who send their passwords in clear text (remote-clear-port): \
-                 use remote-tls-port instead"
+                "Listening on {address} for unencrypted connections, which expose passwords \
+                 (remote-clear-port): use remote-tls-port instead"
             ),
             Ok(address) => match self.settings.cib_server(&self.keys) {
-                Err(error) => tracing::error!("Nobody is let in on {address} until this is mended: {error}"),
+                Err(error) => tracing::error!("Refusing remote CIB connections on {address}: {error}"),
                 Ok(known) if known.trust() == TlsTrust::None => tracing::warn!(
-                    "Listening on {address} for encrypted connections. Clients cannot know that this is their cluster: give \
-                     them certificates or keys ({})",
+                    "Listening on {address} for encrypted connections. Clients cannot authenticate this \
+                     server: configure certificates or pre-shared keys ({})",
                     self.keys.display()
                 ),
                 Ok(_) => tracing::info!("Listening on {address} for encrypted connections"),
@@ -179,10 +183,10 @@ impl Host for Door {
     }
 
     async fn admit(&self, stream: TcpStream, from: SocketAddr) -> Result<(Connection, login::User), String> {
-        let mut connection = self.introduce(stream).await?;
+        let mut connection = self.handshake(stream).await?;
         connection.limit(LOGIN_BYTES_MAX);
-        let said = timeout(PATIENCE, connection.next_message()).await;
-        let said = said.map_err(|_| format!("no login within {} s", PATIENCE.as_secs()))?;
+        let said = timeout(LOGIN_TIMEOUT, connection.next_message()).await;
+        let said = said.map_err(|_| format!("no login within {} s", LOGIN_TIMEOUT.as_secs()))?;
         let user = self.log_in(&said.map_err(|error| error.to_string())?).await?;
         connection.limit(usize::MAX);
         tracing::info!("{} has logged in from {from}", user.name);
@@ -191,7 +195,7 @@ impl Host for Door {
 
     async fn connected(&self, link: u64, from: SocketAddr, user: login::User) {
         let name = format!("{}@{}", user.name, from.ip());
-        // Nobody speaks for others from afar, whoever it is.
+        // No remote client may act for another user.
         let credentials = Credentials {
             uid: user.uid.as_raw(),
             gid: user.gid.as_raw(),
@@ -200,18 +204,18 @@ impl Host for Door {
             privileged: false,
         };
         let client = ClientId(link);
-        // By the answer to this they learn that they were let in.
+        // The reply to this registration confirms the login to the client.
         let message = cib::register(&name, 0);
         let hello = ServerEvent::Message { client, request: 0, wants_response: true, message };
         for event in [ServerEvent::Connected { client, channel: "cib_rw", credentials }, hello] {
-            // If nobody hears it, the daemon ends.
+            // Sending fails only while the daemon exits.
             let _ = self.events.send(event).await;
         }
     }
 
     async fn said(&self, link: u64, mut message: Element) {
         if message.attr("cib_op") == Some("register") {
-            // Said again by older clients, who expect no answer.
+            // Older clients register again, and expect no reply.
             return;
         }
         for name in ["src", "cib_host"] {
@@ -223,18 +227,18 @@ impl Host for Door {
     }
 
     async fn gone(&self, link: u64, reason: String) {
-        tracing::debug!("Remote client {link} is gone: {reason}");
+        tracing::debug!("Remote client {link} disconnected: {reason}");
         let _ = self.events.send(ServerEvent::Gone { client: ClientId(link) }).await;
     }
 }
 
-/// By the rules of this machine. Who does not administer the cluster gets no try at a password.
-fn judge(name: &str, password: &str) -> Result<login::User, String> {
+/// Authenticates through PAM. Users outside the administrators' group are refused without a password check.
+fn check_password(name: &str, password: &str) -> Result<login::User, String> {
     let refused = |why: &str| Err(format!("{} {why}", name.escape_debug()));
     let user = match login::user(name) {
         Some((user, true)) => user,
         Some(_) => return refused(&format!("is not in group {}", login::ADMINISTRATORS)),
-        None => return refused("is no user of this machine"),
+        None => return refused("is not a user on this host"),
     };
     let service = std::env::var("CIB_pam_service").ok().and_then(|name| CString::new(name).ok());
     let service = service.unwrap_or_else(|| c"login".to_owned());
@@ -245,5 +249,5 @@ fn judge(name: &str, password: &str) -> Result<login::User, String> {
 }
 
 #[cfg(test)]
-#[path = "doors_tests.rs"]
+#[path = "listeners_tests.rs"]
 mod tests;

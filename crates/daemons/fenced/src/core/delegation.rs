@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whom the owner of a fencing operation asks: all fencers who can, then the best of those to do it, then the next.
+//! Delegation of a fencing operation: its owner queries all fencers for capable devices, then tries the peers in order
+//! of preference.
 
 use super::Fencer;
 use super::operation::{Operation, Phase};
@@ -34,12 +35,12 @@ impl Operation {
 }
 
 impl Fencer {
-    pub(super) fn ask_everybody(&mut self, id: &str, now: Now) {
+    pub(super) fn broadcast_query(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         operation.state = OpState::Query;
         operation.expected.clone_from(&self.peers);
         if self.watchdog.is_for(&operation.target) {
-            // Nobody else can do it so: the target is to say that it will.
+            // Only the target can use its watchdog, so it has to offer that device.
             operation.options |= options::ALLOW_SELF_FENCING;
         }
         self.advance_level(id);
@@ -71,7 +72,7 @@ impl Fencer {
         self.timers.set(Timer::Query(id.to_owned()), now.instant, seconds(with_margin(timeout_s)));
     }
 
-    /// Everybody keeps a record of what is asked for.
+    /// Records a queried operation. Every fencer does this.
     pub(super) fn record_query(&mut self, command: &Command, from: &str, now: Now) {
         let Request::Query { target: Some(target), action: Some(action) } = &command.request else { return };
         let Some(id) = &command.remote_op else { return };
@@ -80,7 +81,7 @@ impl Fencer {
             let operation = Operation::new(id.clone(), command, target, action, origin, now);
             self.insert(operation, now);
         }
-        // What this node had passed on, because it is the target, is this operation now.
+        // This operation replaces the self-fencing request that this node has relayed.
         if let Some(relayed) = command.relay_of.as_ref().filter(|_| self.is_local(target)) {
             self.forget_relayed(relayed);
         }
@@ -109,7 +110,7 @@ impl Fencer {
         self.act_on_answers(&id, Some(from), now);
     }
 
-    /// Begins as soon as it is clear whom to ask.
+    /// Delegates the operation once the replies suffice to choose a peer.
     pub(super) fn act_on_answers(&mut self, id: &str, from: Option<&str>, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.is_ending || (operation.state != OpState::Query && !operation.awaits_answers) {
@@ -126,7 +127,7 @@ impl Fencer {
                 from.is_some_and(|from| operation.has_verified_device(from))
             };
         if is_clear {
-            self.ask_a_peer(id, now);
+            self.delegate_to_peer(id, now);
         }
     }
 
@@ -136,18 +137,18 @@ impl Fencer {
             return;
         }
         if operation.awaits_target(&self.peers) {
-            self.timed_out(id, "The target did not say in time which devices have to unfence it", now);
+            self.timed_out(id, "Target did not report its unfencing devices within timeout", now);
         } else if self.ends_by_itself(id) {
             self.await_self_fencing(id, now);
         } else if operation.peers.is_empty() {
             self.timed_out(id, "No capable peers replied to device query within timeout", now);
         } else {
-            self.ask_a_peer(id, now);
+            self.delegate_to_peer(id, now);
         }
     }
 
-    /// Asks the best peer that is left to do it, or gives up.
-    pub(super) fn ask_a_peer(&mut self, id: &str, now: Now) {
+    /// Requests the next step from the best remaining peer, or fails the operation.
+    pub(super) fn delegate_to_peer(&mut self, id: &str, now: Now) {
         loop {
             let Some(operation) = self.operations.get_mut(id) else { return };
             if operation.is_ending {
@@ -165,7 +166,7 @@ impl Fencer {
             }
             let may_wait =
                 self.timers.is_set(&Timer::Query(id.to_owned())) && !operation.all_have_replied(&self.peers);
-            // As long as all devices are there: the one that is chosen is none that is left.
+            // Computed first, because choosing a peer marks its device as executed.
             let whole_s = operation.whole_timeout_s(None, &self.topology);
             let choice = operation.choose_peer(may_wait);
             operation.awaits_answers = choice == Choice::Wait;
@@ -180,7 +181,7 @@ impl Fencer {
                     return;
                 }
                 Choice::Wait => return,
-                Choice::Nobody if operation.phase == Phase::On => {
+                Choice::Exhausted if operation.phase == Phase::On => {
                     let device = operation.devices.front().cloned().unwrap_or_default();
                     let target = operation.target.clone();
                     self.log(
@@ -194,20 +195,20 @@ impl Fencer {
                         return;
                     }
                 }
-                Choice::Nobody if self.ends_by_itself(id) => {
+                Choice::Exhausted if self.ends_by_itself(id) => {
                     self.await_self_fencing(id, now);
                     return;
                 }
-                Choice::Nobody if self.has_levels(id) && self.advance_level(id) => {}
-                Choice::Nobody => {
-                    self.nobody_can(id, now);
+                Choice::Exhausted if self.has_levels(id) && self.advance_level(id) => {}
+                Choice::Exhausted => {
+                    self.fail_without_peer(id, now);
                     return;
                 }
             }
         }
     }
 
-    /// `whole_s`: how long the devices of all levels may take.
+    /// Sends the fencing request to a peer. `whole_s` is the total timeout of the devices of all levels.
     fn ask(&mut self, id: &str, host: &str, device: Option<String>, whole_s: u32, now: Now) {
         let Some(operation) = self.operations.get_mut(id) else { return };
         let first = operation.asked.is_none();
@@ -265,7 +266,7 @@ impl Fencer {
         self.operations.get(id).is_some_and(Operation::has_levels)
     }
 
-    fn nobody_can(&mut self, id: &str, now: Now) {
+    fn fail_without_peer(&mut self, id: &str, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
         let using = operation.devices.front().map_or("any device", String::as_str);
         let text = format!(
@@ -275,7 +276,7 @@ impl Fencer {
         );
         self.log(Level::Notice, text);
         let Some(operation) = self.operations.get(id) else { return };
-        // What the last one said is the best there is to tell; if nobody was asked, nobody could be.
+        // Report the last peer's failure. If no peer was tried, none had a capable device.
         let has_failed = operation.state == OpState::Exec && !operation.result.is_ok();
         let in_time = self.timers.is_set(&Timer::Query(id.to_owned()));
         let result = if has_failed && in_time {
@@ -306,7 +307,7 @@ impl Fencer {
             operation.short_id()
         );
         self.log(Level::Notice, text);
-        self.ask_a_peer(id, now);
+        self.delegate_to_peer(id, now);
     }
 
     pub(super) fn operation_timed_out(&mut self, id: &str, now: Now) {
@@ -317,7 +318,7 @@ impl Fencer {
 
     fn timed_out(&mut self, id: &str, reason: &str, now: Now) {
         let Some(operation) = self.operations.get(id) else { return };
-        // The node is off: that it could not be turned on again is no failure of fencing.
+        // The node is off, so fencing has succeeded even if `on` has not.
         let result = if operation.phase == Phase::On {
             ActionResult::ok()
         } else {
