@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Small changes to a CIB, tried on a copy: a copy shares all that is not changed.
-//!
-//! Decides: how an element is found by its id. Leaves to others: which change, and what comes of it.
+//! Small CIB edits for what-if scheduling. Each returns a copy that shares unchanged subtrees with the original, or
+//! `None` if the element to edit is missing.
 
 use xml::{Element, Node};
 
-/// How deep a CIB is searched; no valid one is nearly as deep.
+/// Search depth limit, far above the depth of any valid CIB.
 const DEPTH_MAX: usize = 64;
 
-/// The way to an element: positions among children, from the root.
+/// Returns the child indices that lead from `root` to the first matching element.
 fn path_to(root: &Element, wanted: &dyn Fn(&Element) -> bool) -> Option<Vec<usize>> {
     fn search(at: &Element, wanted: &dyn Fn(&Element) -> bool, path: &mut Vec<usize>) -> bool {
         if wanted(at) {
@@ -32,19 +31,19 @@ fn path_to(root: &Element, wanted: &dyn Fn(&Element) -> bool) -> Option<Vec<usiz
     search(root, wanted, &mut path).then_some(path)
 }
 
-/// The first element of the configuration that has an id.
+/// Finds the first configuration element with this ID.
 pub(crate) fn find<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
     let configuration = cib.child("configuration")?;
     let is_it = |element: &&Element| element.id() == Some(id);
     if is_it(&configuration) { Some(configuration) } else { configuration.descendants().find(is_it) }
 }
 
-/// The CIB with one element of the configuration, found by its id, changed.
+/// Applies `change` to the configuration element with this ID.
 pub(crate) fn with_changed(cib: &Element, id: &str, change: impl FnOnce(&mut Element)) -> Option<Element> {
     with_changed_at(cib, |element| element.id() == Some(id), change)
 }
 
-/// The CIB with the first element of the configuration changed that is the one wanted.
+/// Applies `change` to the first configuration element that matches `wanted`.
 pub(crate) fn with_changed_at(
     cib: &Element,
     wanted: impl Fn(&Element) -> bool,
@@ -61,7 +60,7 @@ pub(crate) fn with_changed_at(
     Some(cib)
 }
 
-/// The CIB without one element of the configuration.
+/// Removes the configuration element with this ID.
 pub(crate) fn without(cib: &Element, id: &str) -> Option<Element> {
     let mut cib = cib.clone();
     let configuration = cib.child_mut("configuration")?;
@@ -75,14 +74,13 @@ pub(crate) fn without(cib: &Element, id: &str) -> Option<Element> {
     Some(cib)
 }
 
-/// The CIB with one constraint more.
 pub(crate) fn with_constraint(cib: &Element, constraint: Element) -> Option<Element> {
     let mut cib = cib.clone();
     cib.child_mut("configuration")?.child_mut("constraints")?.push(constraint);
     Some(cib)
 }
 
-/// The CIB with a meta-attribute of a resource set (or, without a value, unset).
+/// Sets a resource's meta-attribute, or removes it if `value` is `None`.
 pub(crate) fn with_meta(cib: &Element, resource: &str, name: &str, value: Option<&str>) -> Option<Element> {
     with_changed(cib, resource, |element| {
         for set in element.elements_mut().filter(|set| set.name() == "meta_attributes") {
@@ -103,7 +101,7 @@ pub(crate) fn with_meta(cib: &Element, resource: &str, name: &str, value: Option
     })
 }
 
-/// The CIB without a cluster option.
+/// Removes a cluster option from every property set.
 pub(crate) fn without_option(cib: &Element, name: &str) -> Option<Element> {
     let mut cib = cib.clone();
     for set in cib.child_mut("configuration")?.child_mut("crm_config")?.elements_mut() {
@@ -112,7 +110,7 @@ pub(crate) fn without_option(cib: &Element, name: &str) -> Option<Element> {
     Some(cib)
 }
 
-/// The name by which a cluster option is configured, of several it has; the last if by none.
+/// Returns the first of an option's `names` that is configured, or else the last name.
 pub(crate) fn option_name<'n>(cib: &Element, names: &[&'n str]) -> &'n str {
     let options = cib.descend(&["configuration", "crm_config"]);
     let pairs = options.into_iter().flat_map(Element::elements).flat_map(Element::elements);
@@ -120,7 +118,7 @@ pub(crate) fn option_name<'n>(cib: &Element, names: &[&'n str]) -> &'n str {
     names.iter().copied().find(|name| set.contains(name)).or(names.last().copied()).unwrap_or_default()
 }
 
-/// The CIB with a cluster option set.
+/// Sets a cluster option in the first property set.
 pub(crate) fn with_option(cib: &Element, name: &str, value: &str) -> Option<Element> {
     let mut cib = without_option(cib, name)?;
     let options = cib.child_mut("configuration")?.child_mut("crm_config")?;
@@ -135,7 +133,7 @@ pub(crate) fn with_option(cib: &Element, name: &str, value: &str) -> Option<Elem
     Some(cib)
 }
 
-/// The CIB of a cluster that has a fence device, whichever.
+/// Adds a placeholder fence device.
 pub(crate) fn with_device(cib: &Element) -> Option<Element> {
     let mut cib = cib.clone();
     let device = Element::new("primitive")
@@ -146,7 +144,7 @@ pub(crate) fn with_device(cib: &Element) -> Option<Element> {
     Some(cib)
 }
 
-/// The CIB with a node that is a member and well.
+/// Marks a node as an online member, and clears its `shutdown` and `terminate` attributes.
 pub(crate) fn with_node_up(cib: &Element, node_id: &str) -> Option<Element> {
     let mut cib = cib.clone();
     let name =
@@ -169,7 +167,7 @@ pub(crate) fn with_node_up(cib: &Element, node_id: &str) -> Option<Element> {
     Some(cib)
 }
 
-/// The CIB of a cluster that has a ticket.
+/// Grants and activates a ticket.
 pub(crate) fn with_ticket(cib: &Element, ticket: &str) -> Option<Element> {
     let mut cib = cib.clone();
     let status = cib.child_mut("status")?;
@@ -187,7 +185,7 @@ fn node_state_mut<'a>(cib: &'a mut Element, node: &str) -> Option<&'a mut Elemen
     cib.child_mut("status")?.elements_mut().find(|state| state.attr("uname") == Some(node))
 }
 
-/// The CIB without what is known of a resource's failures on a node: as after `crm_resource --cleanup`.
+/// Erases a resource's fail counts and history on a node, like `crm_resource --cleanup`.
 pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Option<Element> {
     let mut cib = cib.clone();
     let base = resource.split(':').next().unwrap_or(resource);
@@ -210,7 +208,7 @@ pub(crate) fn without_failures(cib: &Element, resource: &str, node: &str) -> Opt
     Some(cib)
 }
 
-/// The CIB without an attribute of a node, however long that was to last.
+/// Removes a node attribute, whether permanent or transient.
 pub(crate) fn without_node_attribute(cib: &Element, node: &str, name: &str) -> Option<Element> {
     let mut cib = cib.clone();
     let is_it = |pair: &Element| pair.attr("name") == Some(name);

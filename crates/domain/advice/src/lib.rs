@@ -1,10 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an operator wants to know of a configuration before, while or after it does something to the cluster: why a
-//! resource is where it is and what would move it ([`mod@explain`]), what a change would do ([`plan`]), what is dangerous or
-//! doubtful ([`lint`]), whether nodes could be fenced ([`rehearse`]).
+//! Analysis of a CIB for administrators.
 //!
-//! Decides: what is said, and that it is true: it is found by asking the scheduler itself, again where need be. Given: CIBs
-//! and the time. Leaves to others: where the CIBs come from, and how what is said is shown. No I/O, no clock, no chance.
+//! - [`mod@explain`] explains a resource's placement and finds changes that would move it.
+//! - [`plan`] predicts the effect of a configuration change.
+//! - [`lint`] finds risky settings in a valid configuration.
+//! - [`rehearse`] plans and evaluates fence device tests.
+//!
+//! Predictions come from running the real scheduler, on modified copies of the CIB where needed. The crate does no I/O:
+//! callers supply the CIB and the time, and format the results.
+//!
+//! ```
+//! use advice::lint::{Severity, lint};
+//! use std::collections::{BTreeMap, BTreeSet};
+//!
+//! let cib = xml::parse(
+//!     "<cib><configuration>
+//!        <crm_config><cluster_property_set id='cib-bootstrap-options'>
+//!          <nvpair id='no-fencing' name='fencing-enabled' value='false'/>
+//!        </cluster_property_set></crm_config>
+//!        <nodes/><resources/><constraints/>
+//!      </configuration><status/></cib>",
+//! )
+//! .unwrap();
+//! let now = model::WallTime::from_secs(1_767_225_600);
+//! let (agent_metadata, ignored_rules) = (BTreeMap::new(), BTreeSet::new());
+//!
+//! let findings = lint(&cib, now, &agent_metadata, &ignored_rules);
+//! assert_eq!(findings[0].rule.name, "fencing-disabled");
+//! assert_eq!(findings[0].rule.severity, Severity::Danger);
+//! assert_eq!(findings[0].id.as_deref(), Some("no-fencing"));
+//! ```
 
 mod edit;
 pub mod explain;

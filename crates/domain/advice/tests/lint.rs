@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every rule, with a configuration that breaks it and one like it that does not.
+//! Tests every lint rule with a configuration that violates it and a similar one that does not.
 //!
-//! `tests/lint/cases` holds them: a rule's id, `bad` or `good`, and edits of a sound configuration (`tests/lint/sound.xml`),
-//! each a line `- TEXT` that must be there once, and a line `+ TEXT` to stand in its place.
+//! Each case in `tests/lint/cases` has a rule ID, `bad` or `good`, and edits of `tests/lint/sound.xml`. An edit is a
+//! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
 use advice::lint::{self, Advice, Advised, lint};
@@ -10,14 +10,14 @@ use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What the configurations are looked at: 2026-01-01.
+/// 2026-01-01.
 const NOW: WallTime = WallTime::from_secs(1_767_225_600);
 
 fn read(name: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lint").join(name)).unwrap()
 }
 
-/// What the agent of most resources advises.
+/// Returns recommendations for `ocf:pacemaker:Dummy`, which most test resources use.
 fn advice() -> Advice {
     let advised = |action: &str, timeout_ms, interval_ms| Advised {
         action: action.to_owned(),

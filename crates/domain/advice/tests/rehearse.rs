@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has to be tried before one can say that a node would be fenced, and what is made of how that went.
+//! Tests the planning and evaluation of fencing rehearsals.
 #![allow(clippy::unwrap_used)] // a test may
 
 use advice::lint::Severity;
@@ -60,7 +60,7 @@ fn levels_say_what_is_tried_and_else_the_devices() {
     assert_eq!(parts(&cib(&devices, topology), NOW, Some("N2")), levels[1..]);
 }
 
-/// What is said when the device of n2 was tried so.
+/// Evaluates the given test results for n2's device.
 fn told(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
     let cib = cib(&device("a", parameters), "");
     let parts = parts(&cib, NOW, Some("n2"));
@@ -83,14 +83,14 @@ fn what_would_keep_a_node_from_being_fenced_is_named() {
     let texts = |remarks: Vec<Remark>| -> Vec<(Severity, String)> {
         remarks.into_iter().map(|remark| (remark.severity, remark.text)).collect()
     };
-    let nothing = || (Severity::Danger, "nothing there is would fence it".to_owned());
+    let nothing = || (Severity::Danger, "no working device or level can fence it".to_owned());
     assert_eq!(
         texts(told("", &[("n1", failed(), 100), ("n3", failed(), 100)])),
-        [(Severity::Danger, "a does not answer n1, n3: wrong password".to_owned()), nothing()]
+        [(Severity::Danger, "a failed when tested from n1, n3: wrong password".to_owned()), nothing()]
     );
     assert_eq!(
         texts(told("", &[("n1", Outcome::Works, 100), ("n3", failed(), 100)])),
-        [(Severity::Warning, "a does not answer n3: wrong password".to_owned())]
+        [(Severity::Warning, "a failed when tested from n3: wrong password".to_owned())]
     );
     assert_eq!(
         texts(told("", &[("n1", Outcome::Absent, 1), ("n2", Outcome::Works, 100)])),
@@ -99,12 +99,15 @@ fn what_would_keep_a_node_from_being_fenced_is_named() {
     let own = "<nvpair id='p' name='ip' value='192.0.2.2'/>";
     assert_eq!(
         texts(told(own, &[("n1", Outcome::Works, 100)])),
-        [(Severity::Danger, "a is reached at 192.0.2.2, which is n2 itself".to_owned())]
+        [(Severity::Danger, "a uses address 192.0.2.2, which belongs to n2 itself".to_owned())]
     );
     let short = "<nvpair id='p' name='pcmk_off_timeout' value='10s'/>";
     assert_eq!(
         texts(told(short, &[("n1", Outcome::Works, 2_600)])),
-        [(Severity::Warning, "a needs 2.6 s to tell a status, and has 10.0 s for all of fencing".to_owned())]
+        [(
+            Severity::Warning,
+            "a took 2.6 s for a status query, and the fencing timeout is only 10.0 s".to_owned()
+        )]
     );
 }
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is going to be done with a resource, why, and what each action waits for.
-//!
-//! Decides: what of the plan concerns a resource, and what an ordering comes from. Given: a schedule. Leaves to others: the
-//! plan.
+//! Explains a resource's scheduled actions: the reason for each, and the actions that it waits for.
 
 use super::{ActionView, Question, View, Wait};
 use scheduler::{
@@ -10,11 +7,11 @@ use scheduler::{
 };
 use std::collections::BTreeSet;
 
-/// How many actions an action is said to wait for at most.
+/// Maximum number of prerequisites listed for an action.
 const WAITS_MAX: usize = 200;
 
 impl View<'_> {
-    /// The actions of a primitive, in the order of their numbers.
+    /// Returns a primitive's scheduled and blocked actions, ordered by action ID.
     pub(super) fn actions(&self, id: ResourceId, question: &Question) -> Vec<ActionView> {
         let Some(placement) = self.schedule.placements.get(id.index()) else { return Vec::new() };
         let mut ids: Vec<ActionId> = placement.actions.clone();
@@ -50,42 +47,42 @@ impl View<'_> {
 
     // --- why ------------------------------------------------------------------------------------------------------
 
-    /// What an action is good for, by what becomes of its resource.
+    /// Describes an action's purpose, based on its resource's placement.
     fn purpose(&self, id: ResourceId, placement: &Placement, action: &Action) -> String {
         let name = |node: Option<NodeId>| node.map(|node| self.node_name(node)).unwrap_or_default();
         let state = &placement.state;
         let (from, to) = (placement.current, placement.assigned);
         let moves = from.is_some() && to.is_some() && from != to;
         match &*action.task {
-            "start" if from.is_none() => format!("it is stopped, and is to run on {}", name(to)),
+            "start" if from.is_none() => format!("it is stopped and is assigned to {}", name(to)),
             "start" | "stop" if moves && state.failed => {
-                format!("it failed on {}, and is recovered on {}", name(from), name(to))
+                format!("recovery from a failure on {}, by moving to {}", name(from), name(to))
             }
             "start" | "stop" if moves => format!("it moves from {} to {}", name(from), name(to)),
-            "start" | "stop" if to.is_some() && state.failed => "it failed, and is recovered".to_owned(),
+            "start" | "stop" if to.is_some() && state.failed => "recovery from a failure".to_owned(),
             "start" | "stop" if to.is_some() && self.is_misplaced(id, to, action.node) => {
-                format!("it is active on {}, where it is not to be", name(action.node))
+                format!("it is unexpectedly active on {}", name(action.node))
             }
             "start" | "stop" if to.is_some() => "it is restarted".to_owned(),
             "stop" => self.stop_purpose(id),
-            "promote" => format!("it is to be promoted on {}", name(action.node)),
+            "promote" => format!("it is chosen for promotion on {}", name(action.node)),
             "demote" if to.is_none() || moves => format!("before it leaves {}", name(action.node)),
-            "demote" => format!("it is to be promoted no longer on {}", name(action.node)),
+            "demote" => format!("it loses the promoted role on {}", name(action.node)),
             "migrate_to" | "migrate_from" => {
-                format!("it moves live from {} to {}", name(from), name(to))
+                format!("live migration from {} to {}", name(from), name(to))
             }
-            "monitor" if action.interval.as_ms() > 0 => "recurring check while it runs".to_owned(),
-            "monitor" => format!("it is not known whether it runs on {}", name(action.node)),
+            "monitor" if action.interval.as_ms() > 0 => "recurring monitor".to_owned(),
+            "monitor" => format!("its state on {} is unknown", name(action.node)),
             "reload-agent" | "reload" => "its parameters changed, and a reload is enough".to_owned(),
-            "lrm_delete" | "delete" => "its history there is to be forgotten".to_owned(),
-            "clear_failcount" => "its failures there are to be forgotten".to_owned(),
-            "cancel" => "the recurring operation is no longer wanted there".to_owned(),
-            "notify" => "it is told what happens to the other instances".to_owned(),
-            task => format!("{task} is to be done"),
+            "lrm_delete" | "delete" => "its operation history on the node is deleted".to_owned(),
+            "clear_failcount" => "its fail count on the node is cleared".to_owned(),
+            "cancel" => "the recurring operation is no longer needed on the node".to_owned(),
+            "notify" => "clone notification".to_owned(),
+            task => format!("{task} is scheduled"),
         }
     }
 
-    /// It runs where it should, and there as well.
+    /// Whether the resource is multiply active and `at` is not its assigned node.
     fn is_misplaced(&self, id: ResourceId, to: Option<NodeId>, at: Option<NodeId>) -> bool {
         self.cluster.resource(id).state.active_on.len() > 1 && at != to
     }
@@ -106,19 +103,19 @@ impl View<'_> {
         }
     }
 
-    /// The scheduler's own reason, with the constraint it came along.
+    /// Describes the scheduler's reason for an action, naming the constraint involved.
     pub(super) fn reason(&self, action: &Action, reason: &Reason) -> Option<String> {
         Some(match reason {
             Reason::Fencing(reason) => fencing(reason),
-            Reason::NoQuorum => "without quorum it cannot be done".to_owned(),
-            Reason::QuorumFreeze => "without quorum (no-quorum-policy=freeze) it cannot be done".to_owned(),
+            Reason::NoQuorum => "blocked without quorum".to_owned(),
+            Reason::QuorumFreeze => "blocked without quorum (no-quorum-policy=freeze)".to_owned(),
             Reason::NodeAvailability => "no node may run it".to_owned(),
-            Reason::MultiplyActive => "it is active more than once".to_owned(),
+            Reason::MultiplyActive => "it is active on multiple nodes".to_owned(),
             Reason::DefinitionChange => {
                 let changed = action.resource.and_then(|id| self.changed_definition(id));
                 changed.unwrap_or_else(|| "its definition changed since it was started".to_owned())
             }
-            Reason::Colocation { with } => format!("it has to be with {with}, which cannot start"),
+            Reason::Colocation { with } => format!("it is colocated with {with}, which cannot start"),
             Reason::Ordering { loss, resource, task } => {
                 let other = match resource {
                     Some(resource)
@@ -126,7 +123,7 @@ impl View<'_> {
                     {
                         return match loss {
                             Loss::Optional => None,
-                            Loss::Runnable => Some(format!("its {task} cannot be done")),
+                            Loss::Runnable => Some(format!("its {task} is blocked")),
                             Loss::Migratable => {
                                 Some(format!("its {task} cannot be part of a live migration"))
                             }
@@ -139,14 +136,14 @@ impl View<'_> {
                 let by = constraint.map(|id| format!(" ({id})")).unwrap_or_default();
                 match loss {
                     Loss::Optional => format!("{other} requires it{by}"),
-                    Loss::Runnable => format!("{other} cannot be done, so this cannot{by}"),
+                    Loss::Runnable => format!("blocked by unrunnable {other}{by}"),
                     Loss::Migratable => format!("{other} rules out a live migration{by}"),
                 }
             }
         })
     }
 
-    /// The constraint between an action and the one that is its reason.
+    /// Returns the ID of the constraint that orders `action` against `task` of `resource`.
     pub(super) fn constraint_behind(
         &self,
         action: &Action,
@@ -164,9 +161,9 @@ impl View<'_> {
         earlier.or_else(|| after.clone().find_map(|then| self.constraint_between(own, then)))
     }
 
-    // --- what it waits for ----------------------------------------------------------------------------------------
+    // --- prerequisites --------------------------------------------------------------------------------------------
 
-    /// The real actions that come before one: what only stands for others is looked through.
+    /// Returns the real actions that directly precede an action, looking through pseudo-actions.
     fn waits(&self, id: ActionId) -> Vec<Wait> {
         let mut waits: Vec<Wait> = Vec::new();
         let mut seen = BTreeSet::from([id]);
@@ -194,7 +191,7 @@ impl View<'_> {
         waits
     }
 
-    /// An action as people call it.
+    /// Formats an action for display, such as `start of db on n1`.
     pub(crate) fn action_name(&self, action: &Action) -> String {
         let node = action.node.map(|node| self.node_name(node)).unwrap_or_default();
         match (action.resource, &*action.task) {
@@ -231,7 +228,7 @@ impl View<'_> {
         found.map(|ordering| ordering.id.to_string())
     }
 
-    /// What orders two actions if no constraint does.
+    /// Describes the implicit ordering between two actions that no constraint orders.
     fn implied(&self, first: &Action, then: &Action) -> String {
         let (Some(a), Some(b)) = (first.resource, then.resource) else {
             return match &*first.task {
@@ -242,8 +239,8 @@ impl View<'_> {
                     Some(Reason::Fencing(reason)) => format!("fenced first: {}", fencing(reason)),
                     _ => "it may still run there until the node is fenced".to_owned(),
                 },
-                task if task.starts_with("load_stopped") => "room has to be made first".to_owned(),
-                _ => "done first".to_owned(),
+                task if task.starts_with("load_stopped") => "capacity must be freed first".to_owned(),
+                _ => "implicit ordering".to_owned(),
             };
         };
         if a == b {
@@ -251,17 +248,17 @@ impl View<'_> {
                 ("stop", "start") => "stopped before it is started elsewhere or again",
                 ("demote", "stop") => "demoted before it is stopped",
                 ("start", "promote") => "started before it is promoted",
-                ("monitor", _) => "its state has to be known first",
+                ("monitor", _) => "it must be probed first",
                 ("migrate_to", "migrate_from") | ("migrate_from", _) | ("migrate_to", _) => "live migration",
-                ("start", "monitor") => "checked once it runs",
-                ("promote" | "demote", "monitor") => "checked once its role is right",
+                ("start", "monitor") => "monitored once started",
+                ("promote" | "demote", "monitor") => "monitored after the role change",
                 ("cancel", _) | ("clear_failcount", _) | ("lrm_delete", _) => "cleaned up first",
-                _ => "the order of its own operations",
+                _ => "implicit order of its operations",
             }
             .to_owned();
         }
         if *first.task == *"monitor" && first.interval.as_ms() == 0 {
-            return "its state has to be known first".to_owned();
+            return "it must be probed first".to_owned();
         }
         self.implied_by_structure(a, b, first, then)
     }
@@ -269,12 +266,12 @@ impl View<'_> {
     fn implied_by_structure(&self, a: ResourceId, b: ResourceId, first: &Action, then: &Action) -> String {
         let connection = then.node.and_then(|node| self.cluster.node(node).connection);
         if connection == Some(a) || self.cluster.launcher_of(then.node.unwrap_or(NodeId::new(0))) == Some(a) {
-            return "the node is reached through it".to_owned();
+            return "it provides the connection to the node".to_owned();
         }
         if first.node.is_some_and(|node| {
             self.cluster.node(node).connection == Some(b) || self.cluster.launcher_of(node) == Some(b)
         }) {
-            return "the node has to be left before its connection ends".to_owned();
+            return "actions on the node must finish before its connection stops".to_owned();
         }
         let chain: Vec<ResourceId> = self.chain(a).collect();
         let common = self.chain(b).find(|id| chain.contains(id));
@@ -282,7 +279,7 @@ impl View<'_> {
             Some((Variant::Group, id)) => format!("order in group {id}"),
             Some((Variant::Clone, id)) => format!("order of the instances of {id}"),
             Some((Variant::Bundle, id)) => format!("order in bundle {id}"),
-            _ => "ordered by what holds them".to_owned(),
+            _ => "ordered through their parent resources".to_owned(),
         }
     }
 }
@@ -307,7 +304,7 @@ fn same_task(configured: &str, actual: &str) -> bool {
         )
 }
 
-/// Why a node is fenced, in a phrase.
+/// Describes the reason for fencing a node.
 pub(crate) fn fencing(reason: &FenceReason) -> String {
     match reason {
         FenceReason::Lost => "the node is no longer part of the cluster".to_owned(),

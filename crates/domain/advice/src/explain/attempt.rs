@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Trying a change: the scheduler is run on a copy, and so is the command that would make the change.
-//!
-//! Decides: which command is told: one that does just what was tried, and no more. Given: a CIB, and somebody who carries commands
-//! out on a copy. Leaves to others: which changes are tried.
+//! Verifies candidate changes by running the scheduler on a modified copy of the CIB. A command is suggested only if
+//! running it on a copy has the same effect as the verified change.
 
 use super::change::{Candidate, Change, Seeker, Sought};
 use super::knob::Knob;
@@ -12,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
 impl Seeker<'_> {
-    /// Where all resources go with a changed CIB; none if there were too many runs.
+    /// Schedules a modified CIB. Returns `None` if the budget of scheduler runs is exhausted.
     pub(super) fn run(&mut self, cib: &Element) -> Option<Spots> {
         if self.search.runs >= self.budget.runs {
             self.search.cut = true;
@@ -28,7 +26,7 @@ impl Seeker<'_> {
         spots(&cluster, &schedule)
     }
 
-    /// The first of a change's commands that does just that, tried as it is told.
+    /// Returns the first of the candidate's commands that reproduces its constraints and placement.
     fn command(&mut self, candidate: &Candidate, after: &Spots) -> Option<String> {
         let before = self.sought.cib;
         let constraints =
@@ -39,7 +37,7 @@ impl Seeker<'_> {
             let Some(done) = (self.perform)(command, before) else { continue };
             let is_same = |name| section(&done, name) == section(before, name);
             if is_same("configuration") && is_same("status") {
-                // What the nodes do themselves, no copy shows.
+                // The effect of a command that the daemons execute does not show in a CIB copy.
                 if candidate.is_done_by_nodes {
                     return Some(command.clone());
                 }
@@ -57,7 +55,7 @@ impl Seeker<'_> {
         self.outcome(after).is_some_and(|spot| spot.node == node)
     }
 
-    /// What becomes of what is sought: where it is, or where an instance of it is promoted.
+    /// Returns the resource's destination or, when searching for a promotion, that of the promoted instance.
     pub(super) fn outcome<'s>(&self, after: &'s Spots) -> Option<&'s Spot> {
         let Sought { view, resource, leaf, promotion, .. } = self.sought;
         let spot = |id: ResourceId| after.get(&view.resource_id(id)).and_then(Option::as_ref);
@@ -68,7 +66,7 @@ impl Seeker<'_> {
         }
     }
 
-    /// Of what is in several places: the node that is new among them.
+    /// For a resource with several primitives, returns a node that it gains through the change.
     fn news(&self, after: &Spots) -> Option<String> {
         let ids = self.own_ids();
         if ids.len() < 2 || self.sought.promotion.is_some() {
@@ -80,13 +78,13 @@ impl Seeker<'_> {
         nodes(after).difference(&nodes(&self.before)).next().cloned()
     }
 
-    /// The ids of the primitives that are asked about.
+    /// Returns the IDs of the resource's primitives.
     pub(super) fn own_ids(&self) -> Vec<String> {
         let Sought { view, resource, .. } = self.sought;
         view.primitives(resource).into_iter().map(|id| view.resource_id(id)).collect()
     }
 
-    /// Notes a change down that does it.
+    /// Records a verified change with its side effects.
     pub(super) fn keep(&mut self, candidate: &Candidate, after: &Spots, amount: Option<i32>) {
         if self.search.changes.iter().any(|known| known.text == candidate.text) {
             return;
@@ -113,7 +111,7 @@ impl Seeker<'_> {
         }
     }
 
-    /// Finds the smallest number that moves it: first what arithmetic says, then, if that is wrong, by halving.
+    /// Finds the smallest score change that moves the resource: tries the estimate first, then bisects.
     pub(super) fn try_knob(&mut self, knob: &Knob<'_>, node: NodeId) {
         let name = self.sought.view.node_name(node);
         let step = if knob.limit >= knob.from { 1 } else { -1 };

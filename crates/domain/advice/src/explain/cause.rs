@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cause, found by trying: what has to be otherwise, it alone, for a resource to run, or to stay as it is.
-//!
-//! Decides: which of several that would do is named first. Given: what is suspected. Leaves to others: everything that is no
-//! matter of one cause.
+//! Root cause analysis: undoes each suspected cause on its own, and ranks those that let the resource run or stay in
+//! place. Combinations of causes are not tried.
 
 use super::change::Seeker;
 use super::configured_name;
@@ -13,12 +11,12 @@ use model::Role;
 use scheduler::{NodeId, NodeKind, Resource, ResourceId, Variant};
 use std::cmp::Reverse;
 
-/// So many remedies are told.
+/// Maximum number of remedies reported.
 const TOLD_MAX: usize = 4;
-/// So many causes.
+/// Maximum number of causes reported.
 const CAUSES_MAX: usize = 4;
 
-/// A suspect that it was.
+/// A suspected cause that a scheduler run has confirmed.
 struct Proven {
     suspect: Suspect,
     fares: Welfare,
@@ -26,12 +24,12 @@ struct Proven {
 }
 
 impl Seeker<'_> {
-    /// Seeks the cause why the resource does not run, does not stay, or is not on the node that is asked about.
+    /// Finds why the resource does not run, does not stay in place, or is not on node `to`.
     pub(super) fn seek_cause(&mut self, to: Option<NodeId>) {
         let ids = self.own_ids();
         let leaves = self.sought.view.primitives(self.sought.resource);
         let mut homes = homes(self.sought.view, &leaves);
-        // What is going to run nowhere would be well anywhere.
+        // For a resource that will run nowhere, any node is an improvement.
         let is_lost = welfare(&self.before, &ids, &homes).runs == 0;
         if is_lost {
             homes.clear();
@@ -70,8 +68,8 @@ impl Seeker<'_> {
                 proven.push(Proven { suspect, fares, after });
             }
         }
-        // What leaves it most as it is, is the most likely to have been otherwise before. That one resource depends on another is
-        // seldom the fault.
+        // The remedy that disturbs the resource least most likely undoes the latest change. A dependency between
+        // resources is seldom the fault, so those rank last.
         proven.sort_by_key(|proven| (proven.suspect.class == Class::Relation, Reverse(proven.fares)));
         if to.is_none() {
             self.search.causes = causes(&proven);
@@ -88,7 +86,7 @@ impl Seeker<'_> {
         Scene { view: sought.view, cib: sought.cib, related: related.into_iter().collect() }
     }
 
-    /// How it would fare if all were well.
+    /// Returns the best rating that the resource could reach.
     fn best(&self) -> Welfare {
         let view = self.sought.view;
         let leaves = view.primitives(self.sought.resource);
@@ -117,8 +115,8 @@ impl Seeker<'_> {
     }
 }
 
-/// What it comes from, the likeliest first, each told once. Those that matter as much as the first are told in one breath. That
-/// one resource depends on another is no cause: why that one is not as it should be is.
+/// Returns the distinct causes, most likely first; those tied with the first share its entry. Dependencies are omitted,
+/// because the cause is the other resource's state.
 fn causes(proven: &[Proven]) -> Vec<String> {
     let mut all = proven.iter().filter(|proven| proven.suspect.class != Class::Relation);
     let Some(first) = all.next() else { return Vec::new() };

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The smallest single change that would move a resource.
+//! Searches for the smallest single change that would move a resource.
 //!
-//! Decides: which changes are tried, in which order, and which are told. What is told was tried: the scheduler was run on
-//! the changed CIB and did move the resource, and, where a number is named, one less did not. Given: a CIB. Leaves to
-//! others: what is the cause of what is wrong (`cause`), trying (`attempt`), making the change.
+//! Every reported change is verified: the scheduler moved the resource with the modified CIB and, for a score, did not
+//! move it with a change smaller by one.
 
 use super::View;
 use super::spots::{Spots, spots};
@@ -17,12 +16,12 @@ use xml::Element;
 
 pub(super) const INFINITY: i32 = 1_000_000;
 
-/// How much is tried at most.
+/// Limits on the search.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget {
-    /// So many runs of the scheduler.
+    /// Maximum number of scheduler runs.
     pub runs: usize,
-    /// So many nodes, those first that lack least.
+    /// Maximum number of target nodes. Nodes with the fewest bans and highest scores are tried first.
     pub nodes: usize,
 }
 
@@ -32,68 +31,68 @@ impl Default for Budget {
     }
 }
 
-/// A change that does move the resource.
+/// A change that is verified to move the resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// What to change, in words.
+    /// Human-readable description.
     pub text: String,
-    /// A command that does it, where there is one.
+    /// A verified command that makes the change, if there is one.
     pub command: Option<String>,
-    /// Where the resource goes then; none: nowhere.
+    /// The resulting node; `None` if the resource would not run.
     pub to: Option<String>,
-    /// It is promoted there: that it runs there is no news.
+    /// Whether the change promotes an instance on `to`, rather than placing one there.
     pub promotion: bool,
-    /// What else moves, starts or stops then: `RESOURCE: from -> to`.
+    /// Side effects on other resources, as `RESOURCE: from -> to`.
     pub also: Vec<String>,
-    /// By how much a score changes; none for what is no matter of scores.
+    /// The score difference; `None` if the change does not adjust a score.
     pub amount: Option<i32>,
 }
 
-/// Carries out a command on a copy of a CIB: the copy as it then is; none if the command was refused.
+/// Runs a command on a copy of a CIB and returns the copy, or `None` if the command fails.
 pub type Perform<'a> = dyn FnMut(&str, &Element) -> Option<Element> + 'a;
 
-/// What came of the search.
+/// The result of [`smallest_changes`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Search {
-    /// Why the resource does not run, or does not stay as it is: things each of which, were it otherwise, would make that better. The
-    /// one that matters most comes first.
+    /// Reasons why the resource does not run or stay in place, most significant first. Removing any one improves the
+    /// outcome.
     pub causes: Vec<String>,
-    /// What would move it, the smallest first.
+    /// Changes that would move the resource, smallest first.
     pub changes: Vec<Change>,
-    /// How often the scheduler was run.
+    /// Number of scheduler runs used.
     pub runs: usize,
-    /// Not everything could be tried: the runs were used up.
+    /// Whether the search ended early because it reached [`Budget::runs`].
     pub cut: bool,
-    /// So many nodes were not tried: others lacked less.
+    /// Number of nodes skipped because of [`Budget::nodes`].
     pub untried: usize,
-    /// Nodes that no single change was found for, with all that is in the way.
+    /// Nodes for which no single change suffices, each with its obstacles.
     pub barred: Vec<(String, Vec<String>)>,
 }
 
-/// Something to try.
+/// An unverified change.
 pub(super) struct Candidate {
     pub text: String,
-    /// Commands for it, the plainest first.
+    /// Alternative commands that may make the change, simplest first.
     pub commands: Vec<String>,
-    /// The CIB as it would be.
+    /// The CIB with the change applied.
     pub cib: Option<Element>,
-    /// It changes what nodes know, which is in no copy.
+    /// Whether the daemons execute the command, so that it has no effect on a CIB copy.
     pub is_done_by_nodes: bool,
 }
 
-/// What is sought.
+/// The goal of a search.
 #[derive(Clone, Copy)]
 pub(super) struct Sought<'a> {
     pub cib: &'a Element,
     pub view: View<'a>,
     pub resource: ResourceId,
-    /// The primitive whose scores decide: itself, or the first in it.
+    /// The primitive whose scores decide: the resource itself or its first member.
     pub leaf: ResourceId,
-    /// Not that it runs somewhere, but that an instance of it is promoted here.
+    /// The node on which to promote an instance; `None` when searching for a placement.
     pub promotion: Option<NodeId>,
 }
 
-/// A search that is under way.
+/// The state of a running search.
 pub(super) struct Seeker<'a> {
     pub sought: Sought<'a>,
     pub now: WallTime,
@@ -103,25 +102,22 @@ pub(super) struct Seeker<'a> {
     pub perform: &'a mut Perform<'a>,
 }
 
-/// What is asked of a search: whose changes, of which CIB as of when, and how much may be tried.
+/// The input of [`smallest_changes`].
 pub struct Wish<'a> {
-    /// The CIB, with the cluster that was read from it and its schedule.
     pub cib: &'a Element,
-    /// The moment.
+    /// The time at which rules are evaluated.
     pub now: WallTime,
-    /// The cluster.
+    /// The cluster unpacked from `cib`, with reasons.
     pub cluster: &'a Cluster,
-    /// Its schedule.
+    /// The schedule computed from `cluster`.
     pub schedule: &'a Schedule,
-    /// The resource.
     pub resource: ResourceId,
-    /// Only to this node.
+    /// Restricts the search to this target node.
     pub to: Option<NodeId>,
-    /// How much may be tried.
     pub budget: Budget,
 }
 
-/// Seeks the cause of what is wrong with a resource, and the smallest changes that would move it.
+/// Finds the root causes of a resource's problem, and the smallest changes that would move it.
 pub fn smallest_changes<'a>(wish: &Wish<'a>, perform: &'a mut Perform<'a>) -> Search {
     let Wish { cib, now, cluster, schedule, resource, to, budget } = *wish;
     let view = View { cluster, schedule };
@@ -150,7 +146,7 @@ pub fn smallest_changes<'a>(wish: &Wish<'a>, perform: &'a mut Perform<'a>) -> Se
 }
 
 impl Seeker<'_> {
-    /// Tries what would have an instance promoted elsewhere: on nodes where one will run.
+    /// Tries to get an instance promoted on each node that will run an unpromoted one.
     fn seek_promotion(&mut self, to: Option<NodeId>) {
         let view = self.sought.view;
         let leaves = view.primitives(self.sought.resource);
@@ -233,7 +229,8 @@ impl Seeker<'_> {
         }
     }
 
-    /// Constraints that moves left behind keep it where it is, whoever they are about.
+    /// Tries removing each `cli-ban-` or `cli-prefer-` constraint that affects the node's score, whichever resource it
+    /// names.
     fn try_leftovers(&mut self, node: NodeId) {
         let constraints: BTreeSet<String> = self
             .sought
@@ -265,7 +262,7 @@ impl<'a> Sought<'a> {
         self.view.terms(self.leaf, node).unwrap_or_default()
     }
 
-    /// The hard reasons against a node.
+    /// Returns the `-INFINITY` terms that ban the resource from a node.
     pub(super) fn obstacles(&self, node: NodeId) -> Vec<Term> {
         self.view.obstacles(self.leaf, node)
     }

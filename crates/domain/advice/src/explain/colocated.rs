@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who a resource is kept with, in words: where that one will be, and, if a role is asked for, who will have it and why.
-//!
-//! Decides: the words. Given: a colocation, the schedule. Leaves to others: scores, and what could be done about it.
+//! Describes colocations and promotion decisions: where the primary will run, and why an instance is or is not
+//! promoted.
 
 use super::View;
 use super::words::score;
@@ -22,8 +21,8 @@ impl View<'_> {
         }
         let place = match (nodes.is_empty(), promoted) {
             (true, true) if self.is_promotable(with) => match self.unpromoted(with) {
-                Some(why) => format!("of which no instance is going to be promoted: {why}"),
-                None => "of which no instance is going to be promoted".to_owned(),
+                Some(why) => format!("which will have no promoted instance: {why}"),
+                None => "which will have no promoted instance".to_owned(),
             },
             (true, _) => "which runs nowhere".to_owned(),
             (false, true) => format!("which will be promoted on {}", nodes.join(", ")),
@@ -32,12 +31,12 @@ impl View<'_> {
         let with = self.resource_id(with);
         match id {
             "#group-members" => format!("in its group it follows {with}, {place}"),
-            _ if id.starts_with('#') => format!("it belongs with {with}, {place}"),
+            _ if id.starts_with('#') => format!("implicit colocation with {with}, {place}"),
             _ => format!("colocation {id} with {with}, {place}"),
         }
     }
 
-    /// Why none of a clone's instances is going to be promoted, as far as that has one reason; none if one is.
+    /// Explains why no instance will be promoted. Returns `None` if one will be, or if there is no single reason.
     pub(super) fn unpromoted(&self, clone: ResourceId) -> Option<String> {
         let instances = self.instances(clone);
         let is_promoted = |id: &ResourceId| self.destined_role(*id) == Role::Promoted;
@@ -63,11 +62,11 @@ impl View<'_> {
         }
         Some(match instances.iter().filter(runs).all(is_unset) {
             true => "its agent has set no promotion score on any node".to_owned(),
-            false => "the promotion scores are below zero on every node".to_owned(),
+            false => "the promotion score is negative on every node".to_owned(),
         })
     }
 
-    /// Why another instance of a clone is going to be promoted than now, if that is a matter of scores.
+    /// Explains a change of the promoted instance, if promotion scores account for it.
     pub(super) fn promoted_anew(&self, clone: ResourceId) -> Option<String> {
         let is_now = |id: &ResourceId| self.cluster.resource(*id).state.role == Role::Promoted;
         let is_next = |id: &ResourceId| self.destined_role(*id) == Role::Promoted;
@@ -78,7 +77,7 @@ impl View<'_> {
         let Some(old) =
             instances.iter().find(|id| parts(id).iter().any(|part| is_now(part) && !is_next(part)))
         else {
-            // One that runs already is promoted, and nobody has to stand back for it.
+            // A running instance is promoted, and none is demoted.
             let runs = |part: &ResourceId| !self.cluster.resource(*part).state.active_on.is_empty();
             parts(&new).iter().find(|part| runs(part))?;
             let (here, (high, _)) = (self.node_name(place(new)?), self.promotion(*new)?);
@@ -87,11 +86,7 @@ impl View<'_> {
         let (here, there) = (self.node_name(place(new)?), self.node_name(place(old)?));
         let ((high, _), (low, _)) = (self.promotion(*new)?, self.promotion(*old)?);
         (high > low).then(|| {
-            format!(
-                "{here} has the higher promotion score: {} against {} on {there}",
-                score(high),
-                score(low)
-            )
+            format!("{here} has the higher promotion score: {} vs. {} on {there}", score(high), score(low))
         })
     }
 }

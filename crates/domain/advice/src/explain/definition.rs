@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which parameter of a resource has changed since it was started.
+//! Infers from operation digests which parameter has changed since a resource was started.
 //!
-//! Decides: what digests tell of that. Given: a cluster. Leaves to others: what follows from the change (the scheduler).
-//!
-//! Histories hold no values, only digests of them: of all parameters, and of those that take a restart. A parameter that was not
-//! set then is found by leaving each out; of others it can only be said among which the changed one is.
+//! The history holds no values, only digests of all parameters and of those that force a restart. A new parameter is
+//! found by omitting each in turn; a changed value can only be narrowed down to a set of candidates.
 
 use super::View;
 use scheduler::{Digests, NodeId, Parameters, ResourceId};
 use xml::{Element, Escaping, digest_v1_sorted};
 
-/// No more are named.
+/// Maximum number of candidate parameters worth listing.
 const NAMES_MAX: usize = 6;
 
 impl View<'_> {
-    /// What has changed, as far as it can be told.
+    /// Describes the changed parameter; `None` if the digests do not narrow it down.
     pub(super) fn changed_definition(&self, id: ResourceId) -> Option<String> {
         let active_on = &self.cluster.resource(id).state.active_on;
         active_on.iter().find_map(|&node| self.changed_on(id, node))

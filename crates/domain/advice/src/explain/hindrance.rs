@@ -1,34 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What keeps a resource from running at all: the first cause, however many resources away it is.
-//!
-//! Decides: where a resource really will be (its node may be chosen and its start impossible), and which of the reasons lead
-//! on to another resource. Given: a schedule with reasons. Leaves to others: what could be done about it (`release`).
+//! Traces why a resource cannot run, following orderings and colocations to the root cause. Also determines where a
+//! resource ends up, since it may have an assigned node but an unrunnable start.
 
 use super::View;
 use super::words::NO_DEVICE;
 use model::{Role, Score};
 use scheduler::{Action, Cause, Loss, NodeId, NodeKind, Reason, ResourceId, Variant};
 
-/// Further than this nobody would read.
+/// Maximum length of the dependency chain that is followed.
 const STEPS_MAX: usize = 12;
-/// What is between the first steps and the cause is left out.
+/// Longer chains are abbreviated.
 const STEPS_TOLD: usize = 4;
-/// Of so many nodes it is told one by one.
+/// Maximum number of nodes whose reasons are listed.
 const NODES_TOLD: usize = 4;
 
-/// Why a resource is not going to run.
+/// The reason why a resource will not run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Hindrance {
-    /// In words, from the resource to the first cause.
+    /// Description of the chain from the resource to the root cause.
     pub text: String,
-    /// The resources on that way, itself first.
+    /// The resources in the chain, starting with the resource itself.
     pub resources: Vec<ResourceId>,
-    /// Those that wait for one another, if the way comes back to itself.
+    /// The resources that form a dependency cycle, if the chain has one.
     circle: Option<Vec<ResourceId>>,
 }
 
 impl View<'_> {
-    /// Where a primitive will be when all is done that can be done.
+    /// Returns a primitive's node after all runnable actions; `None` if it will be stopped.
     pub(super) fn destination(&self, id: ResourceId) -> Option<NodeId> {
         let placement = self.schedule.placements.get(id.index())?;
         let node = placement.assigned?;
@@ -41,7 +39,7 @@ impl View<'_> {
         placement.current.filter(|_| !leaves)
     }
 
-    /// In which role it will be there.
+    /// Returns a primitive's role after all runnable actions.
     pub(super) fn destined_role(&self, id: ResourceId) -> Role {
         let Some(placement) = self.schedule.placements.get(id.index()) else { return Role::default() };
         let promote = placement.assigned.and_then(|node| self.impossible(id, "promote", node));
@@ -52,18 +50,18 @@ impl View<'_> {
         }
     }
 
-    /// An action that would be needed and cannot be done.
+    /// Finds the action for `task` on `node` if it is blocked.
     fn impossible(&self, id: ResourceId, task: &str, node: NodeId) -> Option<&Action> {
         let placement = self.schedule.placements.get(id.index())?;
         let mut actions = placement.actions.iter().map(|&id| self.schedule.action(id));
-        // What should be done and is in no graph, somebody has left out: what it belongs to is left alone.
+        // A required action is missing from the graph when its resource is unmanaged.
         let left_out = |action: &Action| !action.optional && !action.in_graph && !action.pseudo;
         actions.find(|action| {
             *action.task == *task && action.node == Some(node) && (!action.runnable || left_out(action))
         })
     }
 
-    /// What holds a resource where it is although it is to be elsewhere, or nowhere.
+    /// Explains why a resource that should move or stop cannot be stopped.
     pub(super) fn stuck(&self, id: ResourceId) -> Option<String> {
         let placement = self.schedule.placements.get(id.index())?;
         let current = placement.current.filter(|&node| placement.assigned != Some(node))?;
@@ -80,7 +78,7 @@ impl View<'_> {
         })
     }
 
-    /// Why the cluster leaves a resource alone, if it does.
+    /// Explains why the cluster does not manage a resource; `None` if it does.
     pub(super) fn alone(&self, id: ResourceId) -> Option<String> {
         let state = &self.cluster.resource(id).state;
         let options = &self.cluster.options;
@@ -95,7 +93,7 @@ impl View<'_> {
             return Some(NO_DEVICE.to_owned());
         }
         if state.maintenance {
-            return Some("it is in maintenance, by itself or with its node".to_owned());
+            return Some("it or its node is in maintenance mode".to_owned());
         }
         let own = self.cluster.resource(id).meta.get("is-managed").and_then(|value| model::parse_bool(value));
         let holder = self.chain(id).skip(1).find(|&holder| !self.cluster.resource(holder).state.managed);
@@ -110,7 +108,7 @@ impl View<'_> {
         }
     }
 
-    /// What it is blocked for: the failure after which nothing is done with it any more.
+    /// Describes the failure that blocked the resource.
     fn blocked_words(&self, id: ResourceId) -> String {
         let name = self.resource_id(id);
         let base = name.split(':').next().unwrap_or(&name);
@@ -125,18 +123,18 @@ impl View<'_> {
         let active = &self.cluster.resource(id).state.active_on;
         match worst {
             Some(failed) if task(failed) == "stop" || active.len() < 2 => {
-                format!("it is blocked, as its {} failed on {}", task(failed), failed.node)
+                format!("it is blocked because its {} failed on {}", task(failed), failed.node)
             }
             _ if active.len() > 1 => {
                 let nodes: Vec<String> = active.iter().map(|&node| self.node_name(node)).collect();
                 let nodes = nodes.join(" and ");
-                format!("it is blocked, as it is active on {nodes} at once (multiple-active=block)")
+                format!("it is blocked because it is active on {nodes} (multiple-active=block)")
             }
             _ => "it is blocked after a failure".to_owned(),
         }
     }
 
-    /// What of a resource is not going to run although the whole of it should: a member of a group, or all of a clone.
+    /// Returns the first primitive that will not run. For a clone or bundle, only if none will run.
     pub(super) fn hindered_part(&self, id: ResourceId) -> Option<ResourceId> {
         let parts = self.primitives(id);
         let idle = |part: &ResourceId| self.destination(*part).is_none();
@@ -146,7 +144,7 @@ impl View<'_> {
         }
     }
 
-    /// Why a resource is not going to run; none if it is.
+    /// Explains why a resource will not run; `None` if it will.
     pub(super) fn hindrance(&self, id: ResourceId) -> Option<Hindrance> {
         let part = self.hindered_part(id)?;
         let mut way = Hindrance::default();
@@ -163,7 +161,7 @@ impl View<'_> {
             return format!("{} waits for itself", self.resource_id(id));
         }
         if way.resources.len() >= STEPS_MAX {
-            return "and so on".to_owned();
+            return "further dependencies omitted".to_owned();
         }
         way.resources.push(id);
         let part = self.hindered_part(id).unwrap_or(id);
@@ -177,7 +175,7 @@ impl View<'_> {
         }
     }
 
-    /// Reasons that go in a circle are one.
+    /// Describes a dependency cycle as a single reason.
     fn circle_words(&self, part: ResourceId, circle: &[ResourceId]) -> String {
         let mut names: Vec<String> = Vec::new();
         for name in circle.iter().map(|&id| self.resource_id(id)) {
@@ -198,14 +196,15 @@ impl View<'_> {
         }
     }
 
-    /// Why an action cannot be done.
+    /// Explains why an action is blocked.
     fn follow_action(&self, action: &Action, way: &mut Hindrance) -> String {
         let alone = || action.resource.and_then(|id| self.alone(id));
         let Some(reason) = &action.reason else {
             let lost = || Some(format!("the node {}", self.unfenceable(action.node?)?));
-            return alone().or_else(lost).unwrap_or_else(|| "it cannot be done".to_owned());
+            return alone().or_else(lost).unwrap_or_else(|| "the action is blocked".to_owned());
         };
-        // Being needed because of another's start (the first reason that was found) does not hinder; that start may.
+        // The first recorded reason may be that another start requires this action. That does not block it, but the
+        // other start may.
         let Reason::Ordering { loss: Loss::Runnable | Loss::Optional, resource: Some(other), task } = reason
         else {
             return self.reason(action, reason).unwrap_or_else(|| reason.to_string());
@@ -233,7 +232,7 @@ impl View<'_> {
             }
             _ if role => {
                 way.resources.push(first);
-                format!("no instance of {other} is going to be promoted")
+                format!("no instance of {other} will be promoted")
             }
             Some(earlier) if **task != *"start" && !way.resources.contains(&first) => {
                 way.resources.push(first);
@@ -241,15 +240,15 @@ impl View<'_> {
             }
             _ => self.follow(first, way),
         };
-        // Of a long way the end matters, and how it begins.
+        // Abbreviate a long chain to its root cause.
         if way.resources.len() > STEPS_TOLD {
             return if deeper.starts_with("... ") { deeper } else { format!("... {other}: {deeper}") };
         }
-        format!("{task} of {other} has to come first{by}, and cannot be done: {deeper}")
+        format!("{task} of {other} must come first{by} but is blocked: {deeper}")
     }
 
-    /// Another action before one that cannot be done either, of a resource that was not looked at yet: the first reason that was
-    /// found may lead back to where it came from.
+    /// Finds an unrunnable prerequisite of an unvisited resource, for when the recorded reason leads back into the
+    /// chain.
     fn other_blocker(&self, action: &Action, way: &Hindrance) -> Option<&Action> {
         let mut before = action.before.iter().map(|relation| self.schedule.action(relation.action));
         before.find(|first| {
@@ -259,19 +258,19 @@ impl View<'_> {
     }
 
     fn follow_blocker(&self, action: &Action, way: &mut Hindrance) -> String {
-        let Some(id) = action.resource else { return "it cannot be done".to_owned() };
+        let Some(id) = action.resource else { return "the action is blocked".to_owned() };
         way.resources.push(id);
         let why = self.alone(id).unwrap_or_else(|| self.follow_action(action, way));
         let name = self.resource_id(id);
-        format!("{} of {name} has to come first, and cannot be done: {name}: {why}", action.task)
+        format!("{} of {name} must come first but is blocked: {name}: {why}", action.task)
     }
 
-    /// Why it is on none of the nodes, where that has more than one reason.
+    /// Lists the reason for each node, for when the nodes have none in common.
     fn each_node(&self, id: ResourceId, nodes: &[NodeId]) -> String {
         let mut words: Vec<String> = Vec::new();
         for &node in nodes.iter().take(NODES_TOLD) {
             let why = self.obstacles(id, node).first().map(|term| self.term(id, node, term).text);
-            let why = why.unwrap_or_else(|| "its score is below zero".to_owned());
+            let why = why.unwrap_or_else(|| "its score is negative".to_owned());
             words.push(format!("not on {} ({why})", self.node_name(node)));
         }
         let more = nodes.len().saturating_sub(words.len());
@@ -279,7 +278,7 @@ impl View<'_> {
         format!("{}{more}", words.join(", "))
     }
 
-    /// What bans a resource from all nodes that could run something.
+    /// Explains why a resource is banned from every available node.
     fn follow_bans(&self, id: ResourceId, way: &mut Hindrance) -> String {
         if let Some(why) = self.alone(id) {
             return why;
@@ -288,7 +287,7 @@ impl View<'_> {
             return "stop-all-resources is set".to_owned();
         }
         let nodes = (0..self.cluster.nodes.len()).map(NodeId::new);
-        // In the containers of a bundle runs only what is in it: in a clone that is made for that.
+        // Bundle nodes run only the bundled primitive, which is inside an implicit clone.
         let is_bundle = |id: ResourceId| self.cluster.resource(id).variant == Variant::Bundle;
         let is_content = self.chain(id).skip(2).any(is_bundle);
         let is_apart = |node: NodeId| {
@@ -318,7 +317,7 @@ impl View<'_> {
             return self.each_node(id, &usable);
         }
         let mut text = self.term(id, first, &common).text;
-        // Of another than was asked about: of the one that was named last.
+        // Further down the chain, "its" refers to the resource named last.
         let target = self.cluster.resource(id).meta.get("target-role");
         if let (Cause::Role { .. }, Some(target)) = (&common.cause, target)
             && way.resources.first() != Some(&id)

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What could be changed to get a resource to a node, or promoted there: constraints, stickiness, failures.
-//!
-//! Decides: which numbers are worth turning, and from where. Given: the account of scores. Leaves to others: trying them
-//! (`change`).
+//! Proposes changes that could place or promote a resource on a node: adjusting constraint scores or stickiness,
+//! removing bans, and clearing failures.
 
 use super::change::{Candidate, INFINITY, Sought};
 use super::words::{score, shell_word};
@@ -12,24 +10,24 @@ use model::Score;
 use scheduler::{Cause, NodeId, ResourceId, Term};
 use xml::Element;
 
-/// A number that could be changed.
+/// An adjustable score.
 pub(super) struct Knob<'a> {
-    /// What it is now.
+    /// The current value.
     pub from: i32,
-    /// What arithmetic says it would have to be.
+    /// The required value, estimated from the node scores.
     pub guess: i32,
-    /// The most it can be changed to.
+    /// The furthest value to try.
     pub limit: i32,
-    /// The CIB with another value.
+    /// Builds the CIB for a value.
     pub cib: Box<dyn Fn(i32) -> Option<Element> + 'a>,
-    /// The change to another value, in words.
+    /// Describes the change to a value.
     pub text: Box<dyn Fn(i32) -> String + 'a>,
-    /// The command for it.
+    /// Builds the command that sets a value.
     pub command: Box<dyn Fn(i32) -> String + 'a>,
 }
 
 impl<'a> Sought<'a> {
-    /// How a hard reason against a node could be removed.
+    /// Proposes a change that lifts a ban.
     pub(super) fn removal(&self, term: &Term, node: NodeId) -> Option<Candidate> {
         let name = self.view.node_name(node);
         Some(match &term.cause {
@@ -42,20 +40,20 @@ impl<'a> Sought<'a> {
         })
     }
 
-    /// The numbers that could be changed to get it to a node that it may be on.
+    /// Returns the scores that could move the resource to a node from which it is not banned.
     pub(super) fn knobs(self, node: NodeId) -> Vec<Knob<'a>> {
         let mut knobs = Vec::new();
         let here = self.assigned();
         let best = here.map_or(-1, |here| scheduler::sum(&self.terms(here)));
         let own = scheduler::sum(&self.terms(node));
-        // One more than equal: who is first among equals depends on more than scores.
+        // Add one, because ties are not decided by scores.
         let lacking = best.saturating_sub(own).saturating_add(1).max(1);
         for term in self.terms(node) {
             if let Cause::Location { id, rule: None } = &term.cause {
                 knobs.extend(self.score_knob(id, term.value.saturating_add(lacking), INFINITY, "raise"));
             }
         }
-        // What runs there already could be told to stay.
+        // Stickiness can keep the resource on a node where it is already active.
         if self.view.cluster.resource(self.leaf).state.active_on.contains(&node) {
             let terms = self.terms(node);
             let own = terms.iter().filter(|term| term.cause == Cause::Stickiness).map(|term| term.value);
@@ -127,7 +125,7 @@ impl<'a> Sought<'a> {
         }
     }
 
-    /// The one preference that would get an instance promoted on a node where it will run.
+    /// Proposes a location preference that promotes the instance on `node`.
     pub(super) fn promotion_knob(self, node: NodeId) -> Knob<'a> {
         let priority = |&instance: &ResourceId| self.view.promotion(instance).map_or(-1, |(score, _)| score);
         let instances = self.view.instances(self.resource);
@@ -172,7 +170,7 @@ impl<'a> Sought<'a> {
         }
     }
 
-    /// An id that nothing has, as like to a text as ids can be.
+    /// Derives a valid, unused XML ID from `text`.
     fn new_id(self, text: &str) -> String {
         let plain = |c: char| if c.is_alphanumeric() || "_.-".contains(c) { c } else { '-' };
         let id: String = text.chars().map(plain).collect();

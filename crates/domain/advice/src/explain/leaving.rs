@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a resource does not stay where it is, and where it was to go.
-//!
-//! Decides: what counts as driven away, and what as leaving of its own accord. Given: the account of scores. Leaves to others: how
-//! the new node was chosen (`nodes`).
+//! Explains why a resource leaves its current node, distinguishing a forced move from a preference for another node.
 
 use super::View;
 use super::words::is_left_behind;
 use scheduler::{Cause, NodeId, Placement, ResourceId, Variant};
 
 impl View<'_> {
-    /// Why it does not stay where it is, if it does not: what drives it away, or why it is restarted.
+    /// Returns a sentence prefix that explains a move or restart; empty if there is nothing to explain.
     pub(super) fn left_behind(&self, id: ResourceId, placement: &Placement) -> String {
         let Some(current) = placement.current else { return String::new() };
         let place = self.node_name(current);
@@ -29,13 +26,13 @@ impl View<'_> {
             return String::new();
         }
         if placement.state.failed {
-            return "it failed, and is restarted; ".to_owned();
+            return "it failed and will be restarted; ".to_owned();
         }
         let reason = due.find_map(|action| self.reason(action, action.reason.as_ref()?));
         reason.map(|reason| format!("it is restarted: {reason}; ")).unwrap_or_default()
     }
 
-    /// What of its own keeps it off a node; of a member that follows others, what keeps the first of them off.
+    /// Describes the resource's ban from a node or, if a group member inherits it, the first member's ban.
     fn driven_by(&self, id: ResourceId, node: NodeId) -> Option<String> {
         let against = |id: ResourceId| {
             let obstacles = self.obstacles(id, node);
@@ -47,37 +44,38 @@ impl View<'_> {
         match against(leader).filter(|_| follows && leader != id) {
             Some(term) => {
                 let text = self.term(leader, node, &term).text;
-                Some(format!("{} cannot be there: {text}", self.resource_id(leader)))
+                Some(format!("{} cannot run there: {text}", self.resource_id(leader)))
             }
             None => Some(self.term(id, node, &own).text),
         }
     }
 
-    /// Whether nothing speaks for its staying, neither of its own nor of what is to be with it.
+    /// Whether neither stickiness nor a colocated dependent favours the current node.
     fn is_free(&self, id: ResourceId, current: NodeId) -> bool {
         let terms = self.terms(id, current).unwrap_or_default();
         let keeps = |cause: &Cause| matches!(cause, Cause::Stickiness | Cause::Dependent { .. });
         !terms.iter().any(|term| term.value > 0 && keeps(&term.cause))
     }
 
-    /// What somebody wanted once, and still decides.
+    /// Describes the `crm_resource --move` constraint that favours the chosen node, if any.
     pub(super) fn leftover(&self, id: ResourceId, chosen: NodeId) -> Option<String> {
         let terms = self.terms(id, chosen)?;
         let wants = |term: &&scheduler::Term| {
             matches!(&term.cause, Cause::Location { id, .. } if is_left_behind(id)) && term.value > 0
         };
         let term = terms.iter().find(wants)?;
-        Some(format!(", by {}", self.term(id, chosen, term).text))
+        Some(format!(", due to {}", self.term(id, chosen, term).text))
     }
 
-    /// A member goes where the first of its group can.
+    /// Returns the first member of the resource's group, or the resource itself if it is in no group.
     pub(super) fn leader(&self, id: ResourceId) -> ResourceId {
         let is_group = |id: &ResourceId| self.cluster.resource(*id).variant == Variant::Group;
         let group = self.cluster.resource(id).parent.filter(is_group);
         group.and_then(|group| self.instances(group).first().copied()).unwrap_or(id)
     }
 
-    /// Where location constraints want most what leaves its node though nothing drives it away: there it was to go.
+    /// For an unforced move, returns the node that location constraints prefer over both the current and the assigned
+    /// node.
     pub(super) fn wanted_at(&self, id: ResourceId) -> Option<NodeId> {
         let placement = self.schedule.placements.get(id.index())?;
         let (current, assigned) = (placement.current?, placement.assigned?);

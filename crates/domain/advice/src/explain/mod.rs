@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why a resource is where it is, what is going to be done with it, and what would move it.
+//! Explains a resource's placement and actions from the reasons that the scheduler records.
 //!
-//! Decides: what of the scheduler's reasons concerns a resource. Given: a cluster with its schedule, made with reasons.
-//! Leaves to others: the reasons themselves (`scheduler`), and showing them. The parts: each node (`nodes`), each action
-//! (`actions`), the words for scores (`words`), what keeps it from running at all (`hindrance`), and what would move it
-//! (`change`, with what there is to be tried in `knob` and `release`).
+//! [`explain`] covers one resource, [`overview()`] summarizes the cluster, and [`smallest_changes`] finds root causes
+//! and changes that would move a resource.
 
 mod actions;
 mod attempt;
@@ -31,7 +29,7 @@ pub use overview::{Fortune, Item, Overview, overview};
 
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Variant};
 
-/// What is asked.
+/// Filters for an explanation.
 #[derive(Clone, Debug, Default)]
 pub struct Question {
     /// Only this node.
@@ -40,47 +38,44 @@ pub struct Question {
     pub action: Option<String>,
 }
 
-/// Where something is, and in which role.
+/// A node and the resource's role on it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// The node.
     pub node: String,
-    /// The role.
     pub role: String,
 }
 
 /// A term of a score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Term {
-    /// What kind of cause, as one word for programs.
+    /// Machine-readable kind of cause, such as `location`.
     pub kind: &'static str,
-    /// The constraint, attribute or resource that gave it, if one did.
+    /// The constraint, attribute or resource that contributed the term, if any.
     pub source: Option<String>,
-    /// How much.
     pub value: i32,
-    /// What was said before does not count any more.
+    /// Whether this term overrides all earlier terms instead of adding to them.
     pub replaces: bool,
-    /// For people.
+    /// Human-readable description.
     pub text: String,
 }
 
-/// What a node is to a resource.
+/// A node's eligibility for a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It will be there.
+    /// The resource is assigned to the node.
     Chosen,
-    /// It could be there.
+    /// The node is eligible but was not chosen.
     Possible,
-    /// It may not be there.
+    /// The resource's score on the node is negative.
     Banned,
-    /// Nothing can be there now.
+    /// The node cannot run any resources.
     Unavailable,
-    /// It is not configured to run there.
+    /// The node is not among the resource's allowed nodes.
     Unknown,
 }
 
 impl Verdict {
-    /// As one word.
+    /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Verdict::Chosen => "chosen",
@@ -92,77 +87,72 @@ impl Verdict {
     }
 }
 
-/// A node, seen by a resource.
+/// A resource's score and eligibility on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeView {
-    /// Its name.
     pub node: String,
-    /// What it is to the resource.
     pub verdict: Verdict,
-    /// The score; none if the resource knows nothing of the node.
+    /// `None` if the node is not among the resource's allowed nodes.
     pub score: Option<i32>,
-    /// What keeps the resource off it, the hard reasons first.
+    /// Reasons why the node was not chosen, bans first.
     pub reasons: Vec<String>,
-    /// What the score is made of; the terms add up to it.
+    /// The terms that add up to `score`.
     pub terms: Vec<Term>,
 }
 
-/// What an action waits for.
+/// A prerequisite of an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wait {
-    /// The other action.
+    /// Display name of the action that comes first.
     pub action: String,
-    /// Why.
+    /// The reason for the ordering.
     pub cause: String,
-    /// The constraint that says so, if one does.
+    /// ID of the ordering constraint; `None` for an implicit ordering.
     pub constraint: Option<String>,
 }
 
-/// An action that is to be done, or would be if it could.
+/// A scheduled or blocked action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ActionView {
     /// `start`, `stop`, `monitor` …
     pub task: String,
-    /// Every so many milliseconds; zero: once.
+    /// Zero for a non-recurring action.
     pub interval_ms: u64,
-    /// Where.
     pub node: Option<String>,
-    /// It can be done.
+    /// Whether the action is runnable.
     pub possible: bool,
-    /// Why it is to be done, or cannot be.
+    /// The reason why the action is scheduled or blocked.
     pub why: String,
-    /// What is done first.
+    /// Actions that must complete first.
     pub waits: Vec<Wait>,
 }
 
-/// All there is to say of a resource.
+/// The result of [`explain`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
-    /// Its id.
     pub resource: String,
-    /// What it is: `primitive ocf:heartbeat:IPaddr2`, `group`, …
+    /// Variant and agent, such as `primitive ocf:heartbeat:IPaddr2` or `group`.
     pub kind: String,
-    /// What it is in.
+    /// The parent's variant and ID.
     pub within: Option<String>,
-    /// Where it is.
+    /// Current placement.
     pub now: Vec<Place>,
-    /// Where it will be.
+    /// Placement after the transition.
     pub next: Vec<Place>,
-    /// What is special about it.
+    /// Special conditions, such as maintenance mode or a failure.
     pub notes: Vec<String>,
-    /// How its node was chosen.
+    /// A sentence on how the node was chosen.
     pub choice: Option<String>,
-    /// Every node.
+    /// Scores by node; empty for a collective resource.
     pub nodes: Vec<NodeView>,
-    /// How much it wants to be promoted, if it can be: the score and its terms.
+    /// The promotion score and its terms, for an instance of a promotable clone.
     pub promotion: Option<(i32, Vec<Term>)>,
-    /// What is to be done.
     pub actions: Vec<ActionView>,
-    /// Its members or instances.
+    /// Members or instances.
     pub parts: Vec<Explanation>,
 }
 
-/// A cluster with its schedule, asked about.
+/// Read-only queries over a cluster and its schedule.
 #[derive(Clone, Copy)]
 pub(crate) struct View<'a> {
     pub cluster: &'a Cluster,
@@ -204,7 +194,7 @@ impl View<'_> {
     }
 }
 
-/// The name by which the configuration knows a resource: instances are known by the clone they are of.
+/// Returns the configured ID that commands use for a resource: for an instance, that of its clone or bundle.
 pub(crate) fn configured_name(view: View<'_>, id: ResourceId) -> String {
     let mut named = id;
     let mut at = id;
@@ -217,8 +207,7 @@ pub(crate) fn configured_name(view: View<'_>, id: ResourceId) -> String {
     view.resource_id(named)
 }
 
-/// Explains a resource. The schedule has to have been made of a cluster read by [`scheduler::unpack_with_reasons`]; without
-/// reasons there are no scores to tell of.
+/// Explains a resource. Scores are included only if `cluster` comes from [`scheduler::unpack_with_reasons`].
 pub fn explain(
     cluster: &Cluster,
     schedule: &Schedule,
@@ -252,7 +241,7 @@ impl View<'_> {
         }
     }
 
-    /// Of what has parts: which of them does not run, and why; or else why the first is where it is.
+    /// Explains a collective resource by its first stopped member, or else by its first member's placement.
     fn choice_of_part(&self, id: ResourceId) -> Option<String> {
         if let Some(part) = self.hindered_part(id) {
             let hindrance = self.hindrance(part)?;
@@ -276,7 +265,7 @@ impl View<'_> {
 
     fn now(&self, id: ResourceId) -> Vec<Place> {
         let state = |id: ResourceId| &self.cluster.resource(id).state;
-        // To an agent an instance that is not promoted has just started.
+        // Agents report an unpromoted instance as started.
         let role = |id: ResourceId| match state(id).role {
             model::Role::Started if self.chain(id).any(|id| self.is_promotable(id)) => {
                 model::Role::Unpromoted
@@ -287,7 +276,7 @@ impl View<'_> {
     }
 
     fn next(&self, id: ResourceId) -> Vec<Place> {
-        // What is left alone may be active more than once, and stays so.
+        // An unmanaged resource that is multiply active stays so.
         let is_left = |id: ResourceId| {
             let placement = self.schedule.placements.get(id.index());
             placement.is_some_and(|placement| !placement.state.managed && placement.state.active_on.len() > 1)
@@ -322,7 +311,7 @@ impl View<'_> {
         let state = &resource.state;
         let mut notes = Vec::new();
         if state.removed {
-            notes.push("it is no longer in the configuration, only in the history of what ran".to_owned());
+            notes.push("it was removed from the configuration but still has operation history".to_owned());
         }
         let policy = self.cluster.options.value("no-quorum-policy").unwrap_or("stop");
         if !self.cluster.quorate && resource.parent.is_none() && policy != "ignore" {
@@ -332,22 +321,24 @@ impl View<'_> {
             return notes;
         }
         if state.blocked {
-            notes.push(
-                "it is blocked: nothing is done with it until somebody has looked and cleaned up".to_owned(),
-            );
+            notes.push("it is blocked: the cluster takes no action on it until it is cleaned up".to_owned());
         }
         if self.cluster.options.maintenance_mode {
             notes.push("the whole cluster is in maintenance mode: nothing is started or stopped".to_owned());
         } else if state.maintenance {
-            notes.push("it is in maintenance (by itself or with its node): it is left alone".to_owned());
+            notes.push(
+                "it or its node is in maintenance mode: the cluster does not start or stop it".to_owned(),
+            );
         } else if !state.managed && !state.blocked {
-            notes.push("it is not managed (is-managed=false): it is left alone".to_owned());
+            notes.push(
+                "it is not managed (is-managed=false): the cluster does not start or stop it".to_owned(),
+            );
         }
         if self.cluster.options.fencing_enabled && !self.cluster.has_fencing() {
             notes.push(NO_DEVICE.to_owned());
         }
         if state.failed {
-            notes.push("it has failed and is to be recovered".to_owned());
+            notes.push("it has failed and needs recovery".to_owned());
         }
         if let Some(target) = resource.meta.get("target-role").filter(|role| &***role != "Started") {
             notes.push(format!("target-role is {target}"));
@@ -355,7 +346,7 @@ impl View<'_> {
         if let Some(node) = state.lock_node {
             let how = match self.cluster.node(node).state.online {
                 true => "is being shut down",
-                false => "was shut down: it waits for it (shutdown-lock)",
+                false => "was shut down; it stays stopped until the node rejoins (shutdown-lock)",
             };
             notes.push(format!("it is locked to {}, which {how}", self.node_name(node)));
         }

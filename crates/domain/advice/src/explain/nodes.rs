@@ -1,21 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A resource and the nodes: what each is to it, with the arithmetic, and how one was chosen.
-//!
-//! Decides: which of the terms are hard reasons. Given: the account of scores. Leaves to others: the words of causes.
+//! Explains a resource's score on each node, and how its node was chosen.
 
 use super::words::score;
 use super::{NodeView, Term, Verdict, View};
 use model::Score;
 use scheduler::{Candidate, Cause, ChoiceBy, NodeId, NodeKind, ResourceId, Variant};
 
-/// So many nodes that are ruled out are told with the choice.
+/// Maximum number of excluded nodes listed with the choice.
 const BARRED_TOLD: usize = 3;
 
 impl View<'_> {
-    /// Why nothing can run on a node, if nothing can.
+    /// Explains why a node cannot run resources; `None` if it can.
     pub(super) fn unavailable(&self, node: NodeId) -> Option<String> {
         let known = self.cluster.node(node);
-        // The plan may have found a node to be worse than it looked; connections it may have made better.
+        // Scheduling can change a node's state: mark it unclean, or bring it online by starting its connection.
         let state = self.schedule.nodes.get(node.index()).unwrap_or(&known.state);
         if state.is_available() && !state.pending {
             return None;
@@ -25,7 +23,7 @@ impl View<'_> {
         if let Some(why) = &unfenceable {
             words.push(why);
         } else if state.unclean {
-            words.push("it is unclean and is to be fenced");
+            words.push("it is unclean and will be fenced");
         } else if !state.online {
             words.push("it is offline");
         }
@@ -36,11 +34,12 @@ impl View<'_> {
             words.push("it is still joining");
         }
         let unverified = state.watchdog_problem.as_ref();
-        let unverified = unverified.map(|problem| format!("its only fencing is a watchdog, and {problem}"));
+        let unverified =
+            unverified.map(|problem| format!("it can only be fenced by watchdog, and {problem}"));
         if let Some(why) = &unverified {
             words.push(why);
         } else if state.standby_on_fail {
-            words.push("it is in standby because something failed there (on-fail=standby)");
+            words.push("it is in standby after a resource failure (on-fail=standby)");
         } else if state.standby {
             words.push("it is in standby");
         }
@@ -60,7 +59,7 @@ impl View<'_> {
         state.attr(model::status::FENCE_REASON).filter(|reason| !reason.is_empty())
     }
 
-    /// Why a node that was lost cannot be fenced, if it cannot: what may run there can be recovered nowhere.
+    /// Explains why a lost node cannot be fenced, which blocks recovery of its resources.
     pub(super) fn unfenceable(&self, node: NodeId) -> Option<&'static str> {
         let known = self.cluster.node(node);
         let state = self.schedule.nodes.get(node.index()).unwrap_or(&known.state);
@@ -69,10 +68,10 @@ impl View<'_> {
         }
         let is_guest = self.cluster.launcher_of(node).is_some();
         Some(match (self.cluster.options.fencing_enabled, self.cluster.has_fencing()) {
-            (false, _) => "is unclean and cannot be fenced, as fencing is disabled",
+            (false, _) => "is unclean and cannot be fenced because fencing is disabled",
             (true, false) => "is unclean and cannot be fenced without a fence device",
             (true, true) if !self.cluster.quorate => "is unclean and cannot be fenced without quorum",
-            _ if is_guest => "is unclean, and what it runs in cannot be stopped",
+            _ if is_guest => "is unclean, and its VM or container cannot be stopped",
             _ => "is unclean and cannot be fenced",
         })
     }
@@ -82,12 +81,12 @@ impl View<'_> {
         self.destination(id).is_some_and(|node| self.unfenceable(node).is_some())
     }
 
-    /// What the score of a resource for a node is made of; none if it knows nothing of the node.
+    /// Returns the terms of a resource's score on a node; `None` if the node is not allowed.
     pub(super) fn terms(&self, id: ResourceId, node: NodeId) -> Option<Vec<scheduler::Term>> {
         self.schedule.reasons.as_ref()?.terms(id, node)
     }
 
-    /// The hard reasons against a node.
+    /// Returns the effective `-INFINITY` terms that ban a resource from a node.
     pub(super) fn obstacles(&self, id: ResourceId, node: NodeId) -> Vec<scheduler::Term> {
         let terms = self.terms(id, node).unwrap_or_default();
         let from = terms.iter().rposition(|term| term.replaces).unwrap_or(0);
@@ -123,7 +122,7 @@ impl View<'_> {
         view
     }
 
-    /// What keeps a resource off a node.
+    /// Lists the reasons why a node was not chosen.
     fn against(
         &self,
         id: ResourceId,
@@ -136,7 +135,7 @@ impl View<'_> {
             return Vec::new();
         }
         for term in counting(&view.terms).filter(|term| term.value <= Score::MINUS_INFINITY.value()) {
-            // A node that cannot run anything has said so.
+            // An unavailable node's state is already listed.
             if (term.kind != "node" || reasons.is_empty()) && !reasons.contains(&term.text) {
                 reasons.push(term.text.clone());
             }
@@ -144,13 +143,13 @@ impl View<'_> {
         match view.verdict {
             Verdict::Unknown => {
                 let text = match self.cluster.options.symmetric {
-                    true => "it is not known there".to_owned(),
+                    true => "the node is not among its allowed nodes".to_owned(),
                     false => "no location constraint allows it (symmetric-cluster=false)".to_owned(),
                 };
                 reasons.push(text);
             }
             Verdict::Banned if reasons.is_empty() => {
-                reasons.push("its score is below zero".to_owned());
+                reasons.push("its score is negative".to_owned());
             }
             Verdict::Possible => reasons.push(self.beaten(id, node)),
             _ => {}
@@ -158,7 +157,7 @@ impl View<'_> {
         reasons
     }
 
-    /// Why a node that is possible was not taken.
+    /// Explains why an eligible node was not chosen.
     fn beaten(&self, id: ResourceId, node: NodeId) -> String {
         let choice = self.schedule.reasons.as_ref().and_then(|reasons| reasons.choice(id));
         let assigned = self.schedule.placements.get(id.index()).and_then(|placement| placement.assigned);
@@ -166,7 +165,7 @@ impl View<'_> {
             return match choice.map(|choice| choice.by) {
                 Some(ChoiceBy::StopAll) => "stop-all-resources is set".to_owned(),
                 Some(ChoiceBy::Unmanaged) => "it is not managed".to_owned(),
-                _ => "it is not to run".to_owned(),
+                _ => "it is not scheduled to run".to_owned(),
             };
         };
         if choice.by == ChoiceBy::Unmanaged {
@@ -175,11 +174,11 @@ impl View<'_> {
         let candidate = |wanted: NodeId| choice.candidates.iter().find(|candidate| candidate.node == wanted);
         let better = self.node_name(assigned);
         let (Some(here), Some(there)) = (candidate(node), candidate(assigned)) else {
-            return format!("{better} was taken");
+            return format!("{better} was chosen");
         };
         if here.score < there.score {
             return format!(
-                "{better} has the higher score: {} against {}",
+                "{better} has the higher score: {} vs. {}",
                 score(there.score),
                 score(here.score)
             );
@@ -189,18 +188,18 @@ impl View<'_> {
 
     fn tie(&self, by: ChoiceBy, here: &Candidate, there: &Candidate, better: &str) -> String {
         match by {
-            ChoiceBy::Stays => format!("the score is the same, and it runs on {better} already"),
-            ChoiceBy::Preferred => format!("the score is the same, and {better} was asked for first"),
+            ChoiceBy::Stays => format!("scores are equal, and it is already running on {better}"),
+            ChoiceBy::Preferred => format!("scores are equal, and {better} is the preferred node"),
             _ if there.load < here.load => format!(
-                "the score is the same, and less was placed on {better} before it ({} against {})",
+                "scores are equal, and {better} had fewer resources assigned ({} vs. {})",
                 resources(there.load),
                 resources(here.load)
             ),
-            _ => format!("the score is the same, and {better} comes first among equals"),
+            _ => format!("scores are equal, and {better} wins the tie-break"),
         }
     }
 
-    /// How the node of a primitive was chosen, in one sentence.
+    /// Explains in one sentence how a primitive's node was chosen.
     pub(super) fn choice(&self, id: ResourceId) -> Option<String> {
         let choice = self.schedule.reasons.as_ref()?.choice(id)?;
         let placement = self.schedule.placements.get(id.index())?;
@@ -234,12 +233,12 @@ impl View<'_> {
                 let rival = others.iter().max_by_key(|candidate| candidate.score);
                 match rival {
                     Some(rival) if rival.score == own.score => format!(
-                        "{chosen}, though {} is as good: {}",
+                        "{chosen}, tied with {}: {}",
                         self.node_name(rival.node),
                         self.tie(by, rival, own, &chosen)
                     ),
                     Some(rival) => format!(
-                        "{chosen}: the highest score, {} ({} comes next with {})",
+                        "{chosen}: the highest score, {} (next: {} with {})",
                         score(own.score),
                         self.node_name(rival.node),
                         score(rival.score)
@@ -247,13 +246,13 @@ impl View<'_> {
                     None => format!("{chosen}: the highest score, {}", score(own.score)),
                 }
             }
-            (_, None) => format!("{chosen}: forced there by what it belongs to"),
+            (_, None) => format!("{chosen}: assigned through its parent resource"),
         };
         let wanted = placement.assigned.and_then(|node| self.leftover(id, node)).unwrap_or_default();
         Some(format!("{left}{words}{wanted}{barred}"))
     }
 
-    /// Which nodes it might be on, were it not for their state or something that concerns it in particular.
+    /// Lists the cluster nodes that are excluded by their state or by a ban specific to this resource.
     fn barred(&self, id: ResourceId, assigned: Option<NodeId>) -> String {
         let is_particular = |cause: &Cause| {
             matches!(
@@ -272,7 +271,7 @@ impl View<'_> {
         let others = nodes.filter(|node| Some(*node) != assigned && Some(*node) != current);
         let others = others.filter(|&node| self.cluster.node(node).kind == NodeKind::Cluster);
         let mut others: Vec<NodeId> = others.collect();
-        // Those first that it would have liked best.
+        // Most preferred nodes first.
         let wish = |node: NodeId| -> i32 {
             let terms = self.terms(id, node).unwrap_or_default();
             terms.iter().map(|term| term.value.max(0)).fold(0, i32::saturating_add)
@@ -300,7 +299,7 @@ impl View<'_> {
         if words.is_empty() { String::new() } else { format!(" ({})", words.join("; ")) }
     }
 
-    /// How much an instance of a promotable clone wants to be promoted.
+    /// Returns a clone instance's promotion score and its terms.
     pub(super) fn promotion(&self, id: ResourceId) -> Option<(i32, Vec<Term>)> {
         let resource = self.cluster.resource(id);
         let parent = self.cluster.resource(resource.parent?);
@@ -321,7 +320,7 @@ impl View<'_> {
     }
 }
 
-/// The terms that count: those from the last that replaced all before it.
+/// Returns the effective terms: the last overriding term and all after it.
 pub(crate) fn counting(terms: &[Term]) -> impl Iterator<Item = &Term> {
     let from = terms.iter().rposition(|term| term.replaces).unwrap_or(0);
     terms.iter().skip(from)

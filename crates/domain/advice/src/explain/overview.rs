@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What of a cluster does not run, or is not going to stay as it is, and why.
-//!
-//! Decides: which resources are worth a word; those that have the same cause are told together. Given: a cluster with its schedule.
-//! Leaves to others: everything else there is to say of each.
+//! Summarizes the resources that are stopped, blocked or about to change, each with its cause.
 
 use super::change::{Perform, Wish};
 use super::words::without_quorum;
@@ -11,35 +8,33 @@ use model::WallTime;
 use scheduler::{ActionId, Cluster, NodeId, NodeKind, ResourceId, Schedule, Severity, Variant};
 use xml::Element;
 
-/// What becomes of a resource.
+/// The outlook for a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fortune {
-    /// It does not run, and is not going to.
+    /// Stopped, and will not start.
     Down,
-    /// Something of it is blocked: nothing is done with it any more, whatever happens.
+    /// At least one primitive is blocked.
     Blocked,
-    /// Something of it was on a node that is lost and cannot be fenced: it may still run there, so it is started nowhere else.
+    /// A primitive may still be active on a lost node that cannot be fenced, so it cannot start elsewhere.
     Lost,
-    /// It runs, and is going to be stopped.
     Stops,
-    /// Some instances of it are going to be stopped, and others run on.
+    /// Some instances stop while others keep running.
     Shrinks,
-    /// It goes elsewhere.
+    /// Stops, then starts on another node.
     Moves,
-    /// It goes elsewhere without being stopped.
+    /// Moves by live migration.
     Migrates,
-    /// It is stopped and started where it is.
+    /// Restarts in place.
     Restarts,
-    /// It is going to be started.
     Starts,
-    /// Another instance is going to be promoted.
+    /// An instance is promoted or demoted.
     Changes,
-    /// It runs, and none of its instances is promoted or going to be.
+    /// Running, but no instance will be promoted.
     Unpromoted,
 }
 
 impl Fortune {
-    /// As a phrase.
+    /// Returns the phrase used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Fortune::Down => "does not run",
@@ -57,35 +52,33 @@ impl Fortune {
     }
 }
 
-/// A resource that is worth a word.
+/// A resource that has a problem or is about to change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// Its id.
     pub resource: String,
-    /// What becomes of it.
     pub fortune: Fortune,
-    /// Where it is.
+    /// Current placement.
     pub now: Vec<Place>,
-    /// Where it will be.
+    /// Placement after the transition.
     pub next: Vec<Place>,
-    /// Why, as far as it is known.
+    /// The cause, if known.
     pub why: Option<String>,
 }
 
-/// All of them.
+/// The result of [`overview`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Overview {
-    /// Those that something is or will be the matter with.
+    /// Sorted by outlook, stopped resources first.
     pub items: Vec<Item>,
-    /// How many run and stay as they are.
+    /// Number of resources that are running and stay unchanged.
     pub well: usize,
-    /// What is held up, and by whom: nodes that cannot shut down, a partition that has no quorum.
+    /// Cluster-wide blockers, such as a node that cannot shut down or loss of quorum.
     pub held_up: Vec<String>,
     /// Cluster nodes that cannot run anything, with the reason.
     pub nodes: Vec<(String, String)>,
 }
 
-/// Looks at all resources that are in no other. `runs` is how often the scheduler may be run for all of it.
+/// Summarizes all top-level resources. `runs` limits the total number of scheduler runs.
 pub fn overview(
     (cib, now): (&Element, WallTime),
     cluster: &Cluster,
@@ -125,7 +118,7 @@ pub fn overview(
 }
 
 impl View<'_> {
-    /// What becomes of a resource as a whole; none if it is well and stays so.
+    /// Classifies a resource as a whole; `None` if it is healthy and stays unchanged.
     fn fortune(&self, id: ResourceId) -> Option<Fortune> {
         let (now, next) = (self.now(id), self.next(id));
         let leaves = self.primitives(id);
@@ -150,7 +143,7 @@ impl View<'_> {
                 Some(if self.is_migrated(&leaves) { Fortune::Migrates } else { Fortune::Moves })
             }
             _ if from.iter().any(|node| !to.contains(node)) => Some(Fortune::Shrinks),
-            // That it is also started elsewhere interrupts nobody.
+            // A restart interrupts service, so it outranks an additional start.
             _ if restarts => Some(Fortune::Restarts),
             _ if to.iter().any(|node| !from.contains(node)) => Some(Fortune::Starts),
             _ if leaves.iter().any(|&leaf| self.cluster.resource(leaf).state.blocked) => {
@@ -162,7 +155,7 @@ impl View<'_> {
         }
     }
 
-    /// Whether all of these that move do so live.
+    /// Whether at least one primitive moves, and all moves are live migrations.
     fn is_migrated(&self, leaves: &[ResourceId]) -> bool {
         let placements = leaves.iter().filter_map(|id| self.schedule.placements.get(id.index()));
         let mut moving = placements.filter(|placement| placement.current != placement.assigned).peekable();
@@ -180,7 +173,7 @@ impl View<'_> {
         stops && placement.assigned.is_some() && placement.assigned == placement.current
     }
 
-    /// In one sentence, of what is hindered, or else of what does not stay.
+    /// Explains in one sentence why a resource is blocked or changes.
     fn reason_for_all(&self, id: ResourceId) -> Option<String> {
         if let Some(hindrance) = self.hindrance(id) {
             return Some(hindrance.text);
@@ -202,7 +195,7 @@ impl View<'_> {
             let placement = self.schedule.placements.get(leaf.index());
             placement.is_some_and(|placement| placement.assigned != placement.current)
         };
-        // What is restarted matters more than what is new beside it.
+        // A restarted instance matters more than a new one.
         let restarted = leaves.iter().find(|&&leaf| self.is_restarted(leaf));
         restarted
             .or_else(|| leaves.iter().find(is_touched))

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which resources have to do with one: by colocations and orderings, however many are in between.
-//!
-//! Decides: that, the nearest first. Given: a CIB. Leaves to others: whether they matter (that is tried).
+//! Finds the resources that are transitively linked to a resource by colocation and ordering constraints.
 
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// No more are looked at.
+/// The search stops once it has found this many resources.
 const RESOURCES_MAX: usize = 60;
 
-/// What constraints name a resource by.
+/// Constraint attributes that reference a resource.
 const NAMES: [&str; 4] = ["rsc", "with-rsc", "first", "then"];
 
-/// The ids of configured resources that have to do with one, itself and what it is in first, each with how far away it is.
+/// Returns the IDs of related resources with their distance in constraints, nearest first. Resources under the same
+/// top-level resource have distance 0.
 pub(super) fn related(cib: &Element, id: &str) -> Vec<(String, usize)> {
     let index = Index::new(cib);
     let constraints: Vec<BTreeSet<&str>> = cib
@@ -41,13 +40,13 @@ pub(super) fn related(cib: &Element, id: &str) -> Vec<(String, usize)> {
     found
 }
 
-/// The resources that constraints can mean.
+/// Resolves the references in constraints to resources.
 struct Index<'a> {
     /// The outermost resource of each id.
     tops: BTreeMap<&'a str, &'a str>,
-    /// What tags and templates stand for.
+    /// The resources of each tag and template.
     several: BTreeMap<&'a str, Vec<&'a str>>,
-    /// All ids, by the outermost resource, that first.
+    /// The IDs under each top-level resource, starting with its own.
     within: BTreeMap<&'a str, Vec<&'a str>>,
 }
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where everything is going to be, in a form in which plans can be compared.
-//!
-//! Decides: what counts as the same place, and which of two outcomes is the better one for a resource. Given: a schedule.
-//! Leaves to others: what is tried (`change`, `cause`).
+//! Reduces a schedule to each primitive's destination and rates the result, so that schedules can be compared.
 
 use super::View;
 use model::Role;
@@ -11,14 +8,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Where a primitive is going to be.
+/// A primitive's node and role after the transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Spot {
     pub node: String,
     pub promoted: bool,
-    /// It is there now, and nothing is done with it.
+    /// Whether it is already on the node and is neither stopped nor demoted.
     pub stays: bool,
-    /// Nothing is done with it whatever happens, until somebody has looked.
+    /// Whether it is blocked or on a lost node that cannot be fenced.
     pub blocked: bool,
 }
 
@@ -28,7 +25,7 @@ impl fmt::Display for Spot {
     }
 }
 
-/// Where every primitive is going to be, by its id.
+/// Destinations by primitive ID; `None` for a primitive that will not run.
 pub(super) type Spots = BTreeMap<String, Option<Spot>>;
 
 pub(super) fn spots(cluster: &Cluster, schedule: &Schedule) -> Spots {
@@ -52,10 +49,10 @@ pub(super) fn spots(cluster: &Cluster, schedule: &Schedule) -> Spots {
     leaves.map(|id| (view.resource_id(id), spot(id))).collect()
 }
 
-/// Where the primitives of a resource are, by what they are instances of, and whether promoted.
+/// Reference placements, as (ID without instance number, node, promoted).
 pub(super) type Homes = BTreeSet<(String, String, bool)>;
 
-/// Where primitives are now; or, if they leave that of their own accord, where they were to go.
+/// Returns the primitives' current placements or, for an unforced move, the preferred node.
 pub(super) fn homes(view: View<'_>, ids: &[ResourceId]) -> Homes {
     let places = |&id: &ResourceId| {
         let resource = view.cluster.resource(id);
@@ -71,25 +68,22 @@ fn base_name(id: &str) -> &str {
     id.split(':').next().unwrap_or(id)
 }
 
-/// How well a resource fares. What is blocked could not be recovered if it had to be; else what was there and is no longer
-/// counts most.
+/// Rates a schedule for one resource by counting primitives; greater is better. Fields compare in order: blocked
+/// primitives matter most, since they cannot be recovered, then displaced ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Welfare {
-    /// So much of it is blocked.
     pub blocked: Reverse<usize>,
-    /// On so many nodes it is now and will be.
+    /// Primitives on their reference node.
     pub at_home: usize,
-    /// ... in the same role.
+    /// Primitives on their reference node in an unchanged role.
     pub in_role: usize,
-    /// So much of it will run.
     pub runs: usize,
-    /// So much of it will be promoted.
     pub promoted: usize,
-    /// So much of it need not be touched.
+    /// Primitives that are neither stopped nor demoted.
     pub stays: usize,
 }
 
-/// How the primitives of these ids fare.
+/// Rates the destinations of the primitives `ids`.
 pub(super) fn welfare(spots: &Spots, ids: &[String], homes: &Homes) -> Welfare {
     let own = ids.iter().filter_map(|id| Some((id, spots.get(id)?.as_ref()?)));
     let mut sum = Welfare::default();

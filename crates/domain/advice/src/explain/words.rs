@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What causes are called: a word for programs, a phrase for people.
-//!
-//! Decides: the words. Given: causes. Leaves to others: the numbers beside them.
+//! Maps the scheduler's causes to a machine-readable kind and a human-readable description.
 
 use super::{Term, View};
 use crate::edit;
@@ -9,13 +7,12 @@ use model::{OcfCode, Score};
 use scheduler::{Cause, Cluster, FailureKind, NodeId, QuorumPolicy, ResourceId};
 use std::collections::BTreeSet;
 
-/// How constraints begin that `crm_resource --move` and `--ban` leave behind.
+/// ID prefixes of the constraints that `crm_resource --move` and `--ban` create.
 pub(crate) const LEFT_BEHIND: [&str; 2] = ["cli-ban-", "cli-prefer-"];
 
-/// So many nodes are named.
+/// Maximum number of nodes listed by name.
 const NODES_TOLD: usize = 4;
 
-/// What is said of a cluster that is to fence and cannot.
 pub(super) const NO_DEVICE: &str =
     "fencing is enabled and no fence device is configured, so nothing is started, stopped or moved";
 
@@ -28,19 +25,19 @@ pub(crate) fn shell_word(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\\''"))
 }
 
-/// How the constraints begin by which DRBD keeps others from being promoted until their data are up to date.
+/// ID prefix of the constraints with which DRBD prevents promotion on nodes with stale data.
 const OF_DRBD: &str = "drbd-fence-by-handler-";
 
-/// Whether DRBD has set a constraint, and takes it back itself.
+/// Whether DRBD created the constraint, and will remove it.
 pub(super) fn is_of_drbd(id: &str) -> bool {
     id.starts_with(OF_DRBD)
 }
 
-/// Who has set a location constraint, if it was no configuration of somebody: a phrase that follows its name.
+/// Returns a suffix that names the tool that created a location constraint; empty for ordinary constraints.
 pub(super) fn origin(id: &str) -> &'static str {
     match id {
         _ if is_left_behind(id) => ", left behind by crm_resource --move or --ban",
-        _ if is_of_drbd(id) => ", set by DRBD as other nodes' data may be out of date",
+        _ if is_of_drbd(id) => ", set by DRBD because other nodes' data may be out of date",
         _ => "",
     }
 }
@@ -50,13 +47,13 @@ pub(crate) fn is_left_behind(id: &str) -> bool {
     LEFT_BEHIND.iter().any(|prefix| id.starts_with(prefix))
 }
 
-/// A score as people know it.
+/// Formats a score, including `INFINITY`.
 pub(crate) fn score(value: i32) -> String {
     Score::new(i64::from(value)).to_string()
 }
 
 impl View<'_> {
-    /// A term with its words.
+    /// Adds the description to a score term.
     pub(super) fn term(&self, of: ResourceId, node: NodeId, term: &scheduler::Term) -> Term {
         let (kind, source, text) = self.cause(of, node, &term.cause);
         Term { kind, source, value: term.value, replaces: term.replaces, text }
@@ -88,17 +85,17 @@ impl View<'_> {
                 let from = match role.xml.elements_named("meta_attributes").next().is_some_and(|set| {
                     set.elements().any(|pair| pair.attr("name") == Some("resource-stickiness"))
                 }) {
-                    true => "its own",
+                    true => "set on the resource",
                     false => "inherited or default",
                 };
-                ("stickiness", None, format!("resource-stickiness ({from}), as it runs here"))
+                ("stickiness", None, format!("resource-stickiness ({from}) on its current node"))
             }
             Cause::FailCount { of: failed, count, threshold } => {
                 let who = own(*failed);
-                // A failed start counts as so many.
+                // A failed start sets the fail count to INFINITY.
                 let text = match *count >= Score::INFINITY.value() {
                     true => {
-                        format!("{who} failed here, and may not come back before its failures are cleaned up")
+                        format!("{who} failed here and is banned until its failures are cleaned up")
                     }
                     false => {
                         format!("{who} failed {} here, and migration-threshold is {threshold}", times(*count))
@@ -109,21 +106,21 @@ impl View<'_> {
             Cause::Failure { of: failed, task, rc, kind } => {
                 let what = match kind {
                     FailureKind::NotInstalled => "it is not installed here",
-                    FailureKind::Hard => "it cannot work here",
-                    FailureKind::Fatal => "it cannot work anywhere",
-                    FailureKind::Stop => "a failed stop keeps it off the node",
+                    FailureKind::Hard => "a hard error bans it from this node",
+                    FailureKind::Fatal => "a fatal error bans it from all nodes",
+                    FailureKind::Stop => "a failed stop bans it from this node",
                     FailureKind::Probe => "it cannot run here",
-                    FailureKind::OnFailStop => "on-fail=stop keeps it down",
+                    FailureKind::OnFailStop => "on-fail=stop keeps it stopped",
                 };
                 let code = OcfCode::new(*rc);
                 let text = format!("{task} of {} here returned {rc} ({code}): {what}", own(*failed));
                 ("failure", Some(name(*failed)), text)
             }
             Cause::FailedThere { of: failed } => {
-                ("failure", Some(name(*failed)), format!("{} failed here for good", own(*failed)))
+                ("failure", Some(name(*failed)), format!("{} failed here permanently", own(*failed)))
             }
             Cause::ShutdownLock { to } => {
-                let text = format!("shutdown lock: it waits for {}", self.node_name(*to));
+                let text = format!("shutdown-lock: it is locked to {}", self.node_name(*to));
                 ("shutdown-lock", None, text)
             }
             Cause::Ticket { id, ticket } => {
@@ -133,7 +130,7 @@ impl View<'_> {
             Cause::Removed => ("removed", None, "it is no longer configured".to_owned()),
             Cause::Unmanaged => ("unmanaged", None, "it runs here and is not managed".to_owned()),
             Cause::MultiplyActive => {
-                let text = "it is active more than once, and multiple-active=stop_only".to_owned();
+                let text = "it is active on multiple nodes, and multiple-active=stop_only".to_owned();
                 ("multiple-active", None, text)
             }
             Cause::Colocation { id, with } => {
@@ -142,12 +139,11 @@ impl View<'_> {
             Cause::Dependent { id, of: dependent } => {
                 let text = match &**id {
                     "#group-members" => {
-                        format!("what {}, after it in the group, thinks of the node", name(*dependent))
+                        format!("node preference of later group member {}", name(*dependent))
                     }
-                    _ => format!(
-                        "what {}, which is colocated with it ({id}), thinks of the node",
-                        name(*dependent)
-                    ),
+                    _ => {
+                        format!("node preference of {}, which is colocated with it ({id})", name(*dependent))
+                    }
                 };
                 ("dependent", Some(id.to_string()), text)
             }
@@ -156,7 +152,7 @@ impl View<'_> {
             }
             Cause::InstancesPlaced { of: whole } => {
                 let max = self.cluster.resource(*whole).instances.max;
-                let text = format!("{} has all its instances already ({max})", name(*whole));
+                let text = format!("{} has reached its instance limit ({max})", name(*whole));
                 ("clone-max", Some(name(*whole)), text)
             }
             Cause::Capacity { needs, free } => {
@@ -165,17 +161,17 @@ impl View<'_> {
                     words.collect::<Vec<String>>().join(" ")
                 };
                 let left = match free.is_empty() {
-                    true => "and nothing is configured of the node (utilization)".to_owned(),
+                    true => "but the node has no utilization attributes".to_owned(),
                     false => format!("{} left", list(free)),
                 };
-                ("capacity", None, format!("not enough room: {} needed, {left}", list(needs)))
+                ("capacity", None, format!("insufficient capacity: {} needed, {left}", list(needs)))
             }
             Cause::ClusterNodesOnly => {
-                ("cluster-nodes-only", None, "it cannot be on a remote or guest node".to_owned())
+                ("cluster-nodes-only", None, "it cannot run on a remote or guest node".to_owned())
             }
-            Cause::Container => ("container", None, "it is where its container is".to_owned()),
+            Cause::Container => ("container", None, "it is placed with its container".to_owned()),
             Cause::BundleNode => {
-                ("bundle-node", None, "only what is in the bundle runs on the bundle's node".to_owned())
+                ("bundle-node", None, "a bundle node runs only the bundled resource".to_owned())
             }
             Cause::PromotionScore => {
                 ("promotion-score", None, "promotion score that its agent set for the node".to_owned())
@@ -184,11 +180,9 @@ impl View<'_> {
                 let text = "its agent set no promotion score for the node".to_owned();
                 ("promotion-score", None, text)
             }
-            Cause::PromotionPriority { of: instance } => (
-                "promotion",
-                Some(name(*instance)),
-                format!("how much {} wants to be promoted", name(*instance)),
-            ),
+            Cause::PromotionPriority { of: instance } => {
+                ("promotion", Some(name(*instance)), format!("promotion priority of {}", name(*instance)))
+            }
             Cause::PromotionBarred => {
                 ("ticket", None, "a ticket that promotion needs is not granted".to_owned())
             }
@@ -196,7 +190,8 @@ impl View<'_> {
         }
     }
 
-    /// Which rule, and what the nodes have of the attributes it asks for, as far as they have the same; empty for what is no rule.
+    /// Describes a rule and the values of the attributes it tests, on those nodes that agree with the first. Returns an
+    /// empty string if `id` is not a rule.
     pub(super) fn rule_words(&self, id: &str, nodes: &[NodeId]) -> String {
         let rule = edit::find(&self.cluster.cib, id).filter(|element| element.name() == "rule");
         let Some(rule) = rule else { return String::new() };
@@ -218,7 +213,7 @@ impl View<'_> {
         format!(" (rule {id}: {} on {})", first.join(", "), self.node_names(&alike))
     }
 
-    /// Nodes by their names; of many, how many more there are.
+    /// Formats a list of node names, abbreviating a long one.
     pub(super) fn node_names(&self, nodes: &[NodeId]) -> String {
         let told: Vec<String> = nodes.iter().take(NODES_TOLD).map(|&node| self.node_name(node)).collect();
         match nodes.len().saturating_sub(told.len()) {
@@ -232,7 +227,7 @@ impl View<'_> {
         let words = match (state.online, state.shutdown) {
             (false, _) => "the node is not online",
             (true, true) => "the node is shutting down",
-            (true, false) => "the node by itself",
+            (true, false) => "the node's base score",
         };
         words.to_owned()
     }
@@ -240,7 +235,7 @@ impl View<'_> {
     fn role_words(&self, of: ResourceId, role: model::Role) -> String {
         match self.cluster.resource(of).meta.get("target-role") {
             Some(target) if target.parse() == Ok(role) => format!("target-role is {target}"),
-            _ => format!("it is not to be more than {role}"),
+            _ => format!("its role is limited to {role}"),
         }
     }
 
@@ -260,39 +255,41 @@ impl View<'_> {
         }
         let whole = self.resource_id(whole);
         match terms.per_node {
-            0 | 1 => format!("another instance of {whole} is there, or it must not be"),
-            most => format!("{most} instances of {whole}, as many as may be, are there"),
+            0 | 1 => format!("the node already has an instance of {whole}, or allows none"),
+            most => format!("the node already has the maximum of {most} instances of {whole}"),
         }
     }
 }
 
-/// How often.
+/// Formats a fail count as an adverb.
 pub(super) fn times(count: i32) -> String {
     match count {
         1 => "once".to_owned(),
-        1_000_000.. => "for good".to_owned(),
+        1_000_000.. => "permanently".to_owned(),
         count => format!("{count} times"),
     }
 }
 
-/// What a partition without quorum does and does not, in a sentence; none if it has quorum or needs none.
+/// Describes the effect of `no-quorum-policy`; `None` if the partition has quorum or ignores it.
 pub(crate) fn without_quorum(cluster: &Cluster) -> Option<String> {
     let policy = cluster.options.quorum_policy;
     let what = match policy {
         _ if cluster.quorate => return None,
         QuorumPolicy::Ignore => return None,
-        QuorumPolicy::Freeze => "what runs here stays, nothing else is started, and no lost node is fenced",
-        QuorumPolicy::Stop => "what runs here is stopped, and no lost node is fenced",
-        QuorumPolicy::Demote => {
-            "what is promoted here is demoted, all else stopped, and no lost node is fenced"
+        QuorumPolicy::Freeze => {
+            "active resources keep running, no others are started, and lost nodes are not fenced"
         }
-        QuorumPolicy::Fence => "the nodes here are fenced",
+        QuorumPolicy::Stop => "all resources are stopped, and lost nodes are not fenced",
+        QuorumPolicy::Demote => {
+            "promoted resources are demoted, others are stopped, and lost nodes are not fenced"
+        }
+        QuorumPolicy::Fence => "all nodes in the partition are fenced",
     };
     let configured = cluster.options.value("no-quorum-policy").unwrap_or("stop");
     Some(format!("the partition has no quorum (no-quorum-policy={configured}): {what}"))
 }
 
-/// What holds for all resources alike, and keeps the cluster from what it would do.
+/// Lists the cluster-wide conditions that block actions.
 pub(crate) fn held_back(cluster: &Cluster) -> Vec<String> {
     let maintenance = cluster.options.maintenance_mode;
     let maintenance =

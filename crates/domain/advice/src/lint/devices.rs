@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is known of fence devices from their configuration, for those who try them.
+//! Reads the fence device settings that `rehearse` needs.
 
 use super::Advice;
 use super::facts::{Facts, ms};
@@ -8,21 +8,20 @@ use model::WallTime;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Parameters by which agents are told where their device is.
+/// Fence agent parameters that hold the device's address.
 const ADDRESSES: [&str; 5] = ["ip", "ipaddr", "ipport", "hostname", "host"];
-/// What fencing may take unless configured otherwise.
+/// The default of `fencing-timeout`.
 const TIMEOUT_MS: i64 = 60_000;
 
-/// A device, and for whom it is.
+/// A fence device and the nodes it can fence.
 #[derive(Debug)]
 pub(crate) struct FenceTargets {
     pub id: String,
     pub agent: String,
-    /// In small letters; none if only the device knows.
+    /// Lowercase node names; `None` if the device must be queried.
     pub targets: Option<BTreeSet<String>>,
 }
 
-/// All devices.
 pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
     let advice = Advice::new();
     let facts = Facts::new(cib, now, &advice);
@@ -48,7 +47,7 @@ pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
     facts.cluster.options.have_watchdog && ms(timeout).is_some_and(|ms| ms != 0)
 }
 
-/// How long a device may take for all of it.
+/// Returns the shorter of the device's reboot and off timeouts, or else `fencing-timeout`.
 pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> u64 {
     let advice = Advice::new();
     let facts = Facts::new(cib, now, &advice);
@@ -59,7 +58,7 @@ pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> 
     u64::try_from(whole).unwrap_or(0)
 }
 
-/// Where a device is said to be.
+/// Returns a device's configured addresses in lowercase.
 pub(crate) fn device_addresses(cib: &Element, now: WallTime, device: &str) -> Vec<String> {
     let advice = Advice::new();
     let facts = Facts::new(cib, now, &advice);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What rules ask of a configuration, found out once.
-//!
-//! Decides: nothing. Given: a CIB. Leaves to others: what is wrong with it.
+//! An indexed view of the CIB, built once and shared by all lint rules.
 
 use super::{Advice, Advised, AgentName, Found};
 use model::lenient::timeout_ms;
@@ -10,16 +8,16 @@ use scheduler::{Cluster, Variant};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// A configuration.
+/// The input of every rule.
 pub(super) struct Facts<'a> {
     pub cib: &'a Element,
     pub now: WallTime,
-    /// What agents advise.
+    /// Recommended timeouts and intervals from agent metadata.
     pub advice: &'a Advice,
     pub cluster: Cluster,
     /// Configured elements by their ids.
     pub by_id: BTreeMap<&'a str, &'a Element>,
-    /// What each resource is in (group, clone, bundle), by ids.
+    /// The enclosing group, clone or bundle, by resource ID.
     pub parents: BTreeMap<&'a str, &'a Element>,
 }
 
@@ -34,7 +32,7 @@ impl<'a> Facts<'a> {
         let (cluster, _) = scheduler::unpack(cib, now);
         let mut facts = Facts { cib, now, advice, cluster, by_id: BTreeMap::new(), parents: BTreeMap::new() };
         if let Some(configuration) = cib.child("configuration") {
-            // What only refers to something has that one's id.
+            // The `id` of a reference is that of its target.
             let is_reference = |name: &str| matches!(name, "obj_ref" | "resource_ref" | "role");
             for element in configuration.descendants().filter(|element| !is_reference(element.name())) {
                 if let Some(id) = element.id() {
@@ -62,7 +60,7 @@ impl<'a> Facts<'a> {
         sets.flat_map(Element::elements).filter(|pair| pair.name() == "nvpair")
     }
 
-    /// A cluster option as configured, by today's name or one of old.
+    /// Finds a cluster option's nvpair by its current name or its alias.
     pub fn property(&self, name: &str) -> Option<&'a Element> {
         let alias = model::options::cluster_option(name).and_then(|option| option.alias);
         self.properties().find(|pair| {
@@ -85,7 +83,7 @@ impl<'a> Facts<'a> {
         self.cluster.nodes.iter().filter(cluster).map(|node| &*node.name).collect()
     }
 
-    /// Resources of all kinds, as configured, templates not among them.
+    /// Returns the configured resources of all variants, excluding templates.
     pub fn resources(&self) -> impl Iterator<Item = &'a Element> {
         let all = self.section("resources").into_iter().flat_map(Element::descendants);
         all.filter(|element| is_resource(element))
@@ -106,7 +104,7 @@ impl<'a> Facts<'a> {
         class.unwrap_or_default()
     }
 
-    /// What the agent of a primitive advises.
+    /// Returns the recommendations of a primitive's agent; empty if unknown.
     pub fn advised(&self, primitive: &'a Element) -> &'a [Advised] {
         let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
         let agent = agent(primitive).or_else(|| agent(template?));
@@ -130,7 +128,7 @@ impl<'a> Facts<'a> {
         self.value(resource, "meta_attributes", name).and_then(|pair| pair.attr("value"))
     }
 
-    /// The operations of a primitive, its template's that it does not have itself included.
+    /// Returns a primitive's operations, including those inherited from its template.
     pub fn operations(&self, primitive: &'a Element) -> Vec<Operation<'a>> {
         let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
         let own = primitive.elements_named("operations").flat_map(|list| list.elements_named("op"));
@@ -154,7 +152,7 @@ impl<'a> Facts<'a> {
         self.section("constraints").into_iter().flat_map(move |section| section.elements_named(name))
     }
 
-    /// What a resource is in, outermost last.
+    /// Returns a resource's ancestors, outermost last.
     pub fn holders(&self, id: &str) -> Vec<&'a Element> {
         let mut holders = Vec::new();
         let mut at = self.parents.get(id).copied();
@@ -165,7 +163,7 @@ impl<'a> Facts<'a> {
         holders
     }
 
-    /// The resource that is in no other and holds this one.
+    /// Returns the ID of the top-level ancestor, or `id` if there is none.
     pub fn top(&self, id: &'a str) -> &'a str {
         self.holders(id).last().and_then(|holder| holder.id()).unwrap_or(id)
     }
@@ -175,7 +173,7 @@ impl<'a> Facts<'a> {
         Some(self.cluster.resource(resource).variant)
     }
 
-    /// The scored pairs that colocations without sets name: dependent, primary, the element.
+    /// Returns the values of the attributes `first` and `then`, and the element, for each constraint that has both.
     pub fn pairs(
         &self,
         constraint: &'a str,
@@ -218,7 +216,7 @@ pub(super) fn is_false(value: Option<&str>) -> bool {
     value.and_then(parse_bool) == Some(false)
 }
 
-/// A duration in milliseconds, as operations have it.
+/// Parses a timeout or interval into milliseconds.
 pub(super) fn ms(text: Option<&str>) -> Option<i64> {
     text.and_then(timeout_ms)
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is dangerous or doubtful in a configuration that is otherwise valid.
+//! Finds risky settings in a valid configuration. Each rule has a stable ID and a check function in `rules`.
 //!
-//! Decides: the rules there are, each with its id for ever, and in which order findings are told. Given: a CIB. Leaves to
-//! others: what is no valid configuration at all (`cib::schema`), what the scheduler cannot use (`crm_verify`), and where
-//! in a file an element is. Every rule is a small function in `rules`.
+//! Schema violations are reported by `cib::schema`, and settings that the scheduler rejects by `crm_verify`.
 
 mod devices;
 mod facts;
@@ -16,19 +14,18 @@ use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// How bad it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// Worth knowing; may well be meant.
+    /// Possibly intentional.
     Notice,
-    /// Will probably not do what was meant.
+    /// Probably does not work as intended.
     Warning,
     /// Data or service is at risk.
     Danger,
 }
 
 impl Severity {
-    /// As one word.
+    /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Severity::Notice => "notice",
@@ -38,23 +35,21 @@ impl Severity {
     }
 }
 
-/// A rule.
+/// A lint check with its documentation.
 #[derive(Debug)]
 pub struct Rule {
-    /// Its id, which never changes and is never used again: `SL001`.
+    /// Stable ID, such as `SL001`; never reused.
     pub id: &'static str,
-    /// Its name, for people: `fencing-disabled`.
+    /// Readable name, such as `fencing-disabled`.
     pub name: &'static str,
-    /// How bad it is if broken.
     pub severity: Severity,
-    /// What may come of it.
+    /// The risk of leaving a finding unfixed.
     pub consequence: &'static str,
-    /// How to mend it.
     pub remedy: &'static str,
     check: fn(&Facts<'_>, &mut Vec<Found>),
 }
 
-/// What a rule found: where, and what in particular.
+/// A [`Finding`] without its rule, as produced by a check function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Found {
     element: String,
@@ -62,16 +57,15 @@ struct Found {
     text: String,
 }
 
-/// A broken rule.
+/// A rule violation.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// Which.
     pub rule: &'static Rule,
-    /// The name of the element it is about.
+    /// The XML tag of the offending element.
     pub element: String,
-    /// That element's id (of a node, its name), if it has one.
+    /// The element's ID (for a node, its name), if it has one.
     pub id: Option<String>,
-    /// What in particular.
+    /// Description of this violation, with the names and values involved.
     pub text: String,
 }
 
@@ -80,26 +74,25 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
     rules::ALL.iter().flat_map(|group| group.iter())
 }
 
-/// The rule of an id or name.
+/// Looks up a rule by ID (case-insensitive) or name.
 pub fn rule(name: &str) -> Option<&'static Rule> {
     rules().find(|rule| rule.id.eq_ignore_ascii_case(name) || rule.name == name)
 }
 
-/// What an agent advises for one of its actions, as its meta-data has it.
+/// An agent's recommendation for one action, from its metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Advised {
-    /// The action's name.
     pub action: String,
-    /// The time it should be given at least, in milliseconds.
+    /// Recommended minimum timeout.
     pub timeout_ms: Option<i64>,
-    /// The time that should be between two of it at least, in milliseconds.
+    /// Recommended minimum interval.
     pub interval_ms: Option<i64>,
 }
 
-/// Which agent a primitive has, by the names of class, provider and type.
+/// An agent's (class, provider, type).
 pub type AgentName = (String, Option<String>, String);
 
-/// What is known of agents. Of those that are not in it nothing is said.
+/// Recommendations by agent. Rules that need them skip agents that are missing here.
 pub type Advice = BTreeMap<AgentName, Vec<Advised>>;
 
 /// The agents of a configuration's primitives.
@@ -108,7 +101,7 @@ pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
     resources.into_iter().flat_map(Element::descendants).filter_map(facts::agent).collect()
 }
 
-/// Looks for everything, but for the rules of these ids or names. The worst comes first, then in the order of the rules.
+/// Runs all rules whose ID or name is not in `ignored`. Findings are sorted by descending severity, then rule ID.
 pub fn lint(cib: &Element, now: WallTime, advice: &Advice, ignored: &BTreeSet<String>) -> Vec<Finding> {
     let facts = Facts::new(cib, now, advice);
     let mut findings = Vec::new();

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What would happen without the change as well, told apart from what the change does.
-//!
-//! Decides: which of what happens is due to the change. Given: what becomes of everything with the change, and without it. Leaves
-//! to others: finding out either.
+//! Separates the effects of a change from the baseline: the actions that the cluster would take without it.
 
 use super::Outcome;
 use super::fate::Fate;
 
-/// From where to where one instance goes.
+/// The source and destination nodes of one instance.
 type Passage = (Option<String>, Option<String>);
 
 fn passages(outcome: &Outcome) -> Vec<Passage> {
@@ -15,7 +12,7 @@ fn passages(outcome: &Outcome) -> Vec<Passage> {
     (0..count).map(|at| (outcome.from.get(at).cloned(), outcome.to.get(at).cloned())).collect()
 }
 
-/// Splits what happens with the change into what is due anyway and what is not.
+/// Splits each outcome into the part that the baseline shares and the part that the change causes.
 pub(super) fn told_apart(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
     let mut all = Vec::new();
     for outcome in with {
@@ -46,7 +43,7 @@ pub(super) fn told_apart(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome
     all
 }
 
-/// What interrupts the same instance without the change.
+/// Finds the baseline outcome that interrupts the same instance.
 fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
     without.iter().find(|known| {
         known.resource == outcome.resource
@@ -56,7 +53,7 @@ fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outc
     })
 }
 
-/// What the change spares: interruptions that are due without it.
+/// Returns the baseline interruptions that the change avoids.
 pub(super) fn spared(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
     let is_spared = |outcome: &Outcome| {
         outcome.interrupts()

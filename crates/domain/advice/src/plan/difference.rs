@@ -1,31 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is different between two configurations, in pieces that can be taken back one by one.
+//! Compares two configurations and yields differences that can be reverted individually.
 //!
-//! Decides: the pieces. An element that both have and that differs in its attributes is one; one that only one of them
-//! has is one, with all in it. Elements are told apart by their names and ids. Leaves to others: what comes of them.
+//! Elements are matched by tag and ID. One difference is an element's changed attributes, or an added or removed
+//! subtree.
 
 use crate::edit;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// How deep configurations are compared; no valid one is nearly as deep.
+/// Comparison depth limit, far above the depth of any valid CIB.
 const DEPTH_MAX: usize = 64;
-/// So many settings of a set are told.
+/// Maximum number of nvpairs listed for a set.
 const SETTINGS_TOLD: usize = 4;
 
-/// What kind of difference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Only the new one has it.
     Added,
-    /// Only the old one had it.
     Removed,
-    /// Both have it, with other attributes.
+    /// The element's attributes differ.
     Changed,
 }
 
 impl Kind {
-    /// As one word.
+    /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Kind::Added => "added",
@@ -35,22 +32,20 @@ impl Kind {
     }
 }
 
-/// A difference.
+/// An added, removed or changed configuration element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// What kind.
     pub kind: Kind,
-    /// The element's name.
+    /// The XML tag.
     pub element: String,
-    /// The element's id, if it has one.
     pub id: Option<String>,
-    /// In words.
+    /// Human-readable description.
     pub text: String,
-    /// The element as it was, if it was.
+    /// The previous element; `None` if it was added.
     old: Option<Element>,
-    /// The id (or, without one, the name) of what it is in.
+    /// The parent's ID, or its tag if it has none.
     parent: String,
-    /// Its place there.
+    /// The index within the parent.
     place: usize,
 }
 
@@ -69,7 +64,7 @@ fn label(element: &Element) -> String {
     }
 }
 
-/// All differences, in the order of the new configuration; what is gone comes where it was.
+/// Returns all differences in document order, with each parent's removals first.
 pub(super) fn differences(old: &Element, new: &Element) -> Vec<Difference> {
     let mut found = Vec::new();
     if let (Some(old), Some(new)) = (old.child("configuration"), new.child("configuration")) {
@@ -108,7 +103,7 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
     }
     for (place, child) in new.elements().enumerate() {
         let Some(was) = old.elements().find(|other| key(other) == key(child)) else {
-            // A section that is new with what is in it (`rsc_defaults`, `operations`) says nothing by itself.
+            // For a new wrapper element (`rsc_defaults`, `operations`), report its contents.
             if child.id().is_none()
                 && child.attributes().iter().next().is_none()
                 && child.first_element().is_some()
@@ -132,7 +127,7 @@ fn compare(old: &Element, new: &Element, owners: &mut Vec<String>, found: &mut V
     }
 }
 
-/// With what it says: people know their settings, not the ids of the sets that these are in.
+/// Describes an element by its settings, which users recognize more readily than set IDs.
 fn described(element: &Element) -> String {
     let setting = |pair: &Element| Some(format!("{}={}", pair.attr("name")?, pair.attr("value")?));
     let settings: Vec<String> = match element.name() {
@@ -153,10 +148,10 @@ fn described(element: &Element) -> String {
     format!("{told}{more} ({} {})", element.name(), element.id().unwrap_or_default())
 }
 
-/// What a constraint asks for, if it does so in its own attributes.
+/// Summarizes a constraint; `None` if it uses sets or rules.
 fn constrained(element: &Element) -> Option<String> {
     let of = |name: &str| element.attr(name);
-    // Every role is Started, as far as nothing else is said.
+    // Started is the default role.
     let role = |name: &str| of(name).filter(|role| *role != "Started").map(|role| format!("{role} "));
     let role = |name: &str| role(name).unwrap_or_default();
     let action = |name: &str| of(name).map(|action| format!("{action} ")).unwrap_or_default();
@@ -184,7 +179,7 @@ fn constrained(element: &Element) -> Option<String> {
     })
 }
 
-/// What differs between the attributes of two elements.
+/// Describes the attributes that differ between two elements.
 fn changes(old: &Element, new: &Element) -> Vec<String> {
     let names: BTreeSet<&str> = old
         .attributes()
@@ -202,7 +197,7 @@ fn changes(old: &Element, new: &Element) -> Vec<String> {
 }
 
 impl Difference {
-    /// The new CIB without this difference.
+    /// Returns the new CIB with this difference reverted.
     pub(super) fn taken_back(&self, new: &Element) -> Option<Element> {
         match (self.kind, &self.old) {
             (Kind::Added, _) => edit::without(new, self.id.as_deref()?),

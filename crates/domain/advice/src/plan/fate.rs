@@ -1,39 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What becomes of a resource: compared is where it is at the beginning and in the end, and what is done in between.
-//!
-//! Decides: the word for it, and whether it interrupts a service. Instances that are all the same go by one name, and what
-//! becomes of them is told node by node.
+//! Classifies a plan's effect on each resource from its initial placement, final placement and actions. Anonymous clone
+//! instances share one name and are compared node by node.
 
 use super::{Causes, Deed};
 use model::Role;
 use scheduler::{Cluster, ResourceId, Variant};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What becomes of it.
+/// The effect of a plan on a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fate {
-    /// It is stopped and stays so.
     Stopped,
-    /// It is stopped and started where it was.
+    /// Stopped and started on the same node.
     Restarted,
-    /// It is stopped and started elsewhere.
+    /// Stopped, then started on another node.
     Moved,
-    /// It is promoted no longer.
     Demoted,
-    /// It moves without being stopped.
+    /// Moved by live migration.
     Migrated,
-    /// It is told of new parameters while it runs.
+    /// Given new parameters without a restart.
     Reloaded,
-    /// It is started.
     Started,
-    /// It is promoted.
     Promoted,
-    /// Nothing is done with it.
     Untouched,
 }
 
 impl Fate {
-    /// As one word.
+    /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
             Fate::Stopped => "stopped",
@@ -48,49 +41,48 @@ impl Fate {
         }
     }
 
-    /// Whether it ends what was going on, for a moment or for good.
+    /// Whether the effect interrupts service, briefly or permanently.
     pub const fn interrupts(self) -> bool {
         matches!(self, Fate::Stopped | Fate::Restarted | Fate::Moved | Fate::Demoted)
     }
 }
 
-/// What becomes of one resource.
+/// One effect on one resource, with the nodes involved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
-    /// Its id; instances that are all the same go by one.
+    /// The resource ID; without the instance number for an anonymous clone.
     pub resource: String,
-    /// What becomes of it.
     pub fate: Fate,
-    /// Where it was (or, if it stays, is).
+    /// Nodes before the change.
     pub from: Vec<String>,
-    /// Where it will be.
+    /// Nodes after the change.
     pub to: Vec<String>,
-    /// The differences it comes from.
+    /// The configuration differences that cause the effect.
     pub causes: Vec<String>,
-    /// It would happen without the change as well.
+    /// Whether the effect also occurs without the change.
     pub anyway: bool,
-    /// What would interrupt it without the change, if something else would.
+    /// The interruption that would occur instead without the change, if any.
     pub instead: Option<String>,
-    /// It is a fence device, which nobody uses but the cluster.
+    /// Whether the resource is a fence device, whose restart interrupts no service.
     pub is_device: bool,
 }
 
 impl Outcome {
-    /// Whether whoever uses it notices.
+    /// Whether clients of the resource see an interruption.
     pub fn interrupts(&self) -> bool {
         self.fate.interrupts() && !self.is_device
     }
 
-    /// Whether they notice because of the change: it is not just what is due without it.
+    /// Whether there is an interruption that would not occur without the change.
     pub fn is_interrupted_by_change(&self) -> bool {
         self.interrupts() && !self.anyway
     }
 }
 
-/// Where a resource is, with its role there.
+/// A resource's role on each node where it is active.
 pub(super) type Standing = BTreeMap<String, Role>;
 
-/// The name a primitive goes by: instances that are all the same share one.
+/// Returns a primitive's ID, without the instance number for an anonymous clone.
 pub(super) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
     let resource = cluster.resource(id);
     let id = &*resource.id;
@@ -102,7 +94,7 @@ pub(super) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
     }
 }
 
-/// Where all primitives are.
+/// Returns the current roles of all primitives.
 pub(super) fn standing(cluster: &Cluster) -> BTreeMap<String, Standing> {
     let mut all: BTreeMap<String, Standing> = BTreeMap::new();
     for (index, resource) in cluster.resources.iter().enumerate() {
@@ -118,7 +110,7 @@ pub(super) fn standing(cluster: &Cluster) -> BTreeMap<String, Standing> {
     all
 }
 
-/// What becomes of every resource: first what begins first, what is untouched last.
+/// Returns all outcomes, ordered by each resource's first action, with untouched resources last.
 pub(super) fn outcomes(
     begin: &BTreeMap<String, Standing>,
     end: &BTreeMap<String, Standing>,
@@ -180,7 +172,7 @@ fn by_resource<'a>(deeds: impl IntoIterator<Item = &'a Deed>) -> BTreeMap<&'a St
 
 type Places = (Vec<String>, Vec<String>);
 
-/// The fates of a resource, each with the nodes concerned.
+/// Returns the effects on a resource, each with its source and destination nodes.
 fn fates(from: &Standing, to: &Standing, deeds: &[&Deed]) -> BTreeMap<Fate, Places> {
     let did = |task: &str, node: &str| deeds.iter().any(|(_, did, at)| did == task && at == node);
     let mut fates: BTreeMap<Fate, Places> = BTreeMap::new();
@@ -191,7 +183,7 @@ fn fates(from: &Standing, to: &Standing, deeds: &[&Deed]) -> BTreeMap<Fate, Plac
         places.0.extend(from.cloned());
         places.1.extend(to.cloned());
     };
-    // One that leaves and one that comes are one that moves.
+    // A stop on one node and a start on another count as a move.
     let moving = left.len().min(come.len());
     for (&old, &new) in left.iter().zip(&come) {
         let live = did("migrate_to", old) || did("migrate_from", new);

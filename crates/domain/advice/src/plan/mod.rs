@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What applying a change of the configuration would do, resource by resource.
+//! Predicts the effect of a configuration change on each resource, by simulating transitions until the cluster settles.
 //!
-//! Decides: what becomes of each resource, what interrupts a service, and which difference it comes from. Given: the CIB as
-//! it is (with its status), as it would be, and somebody who carries a graph out in simulation. Leaves to others: the
-//! simulation, and showing the plan.
-//!
-//! What a difference causes is found by taking it back, it alone: whatever is then not done was done because of it.
+//! To attribute effects, each difference is reverted on its own: the actions that then change are caused by it.
 
 mod anyway;
 mod difference;
@@ -23,61 +19,57 @@ use scheduler::{Cluster, Options, Reason, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// How often the cluster may look again before it is said not to come to rest.
+/// Number of transitions after which the cluster is considered not to settle.
 const ROUNDS_MAX: usize = 10;
-/// How many differences are taken back, each alone.
+/// Maximum number of differences that are reverted for attribution.
 const DIFFERENCES_MAX: usize = 60;
 
-/// Carries out a graph in simulation: the CIB as it then is; none if the graph cannot be carried out.
+/// Simulates a transition graph and returns the resulting CIB, or `None` if the graph cannot complete.
 pub type Execute<'a> = dyn FnMut(&Cluster, TransitionGraph, Element) -> Option<Element> + 'a;
 
 /// A node that would be fenced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fenced {
-    /// Its name.
     pub node: String,
-    /// Why.
     pub reason: String,
-    /// The differences it comes from.
+    /// The configuration differences that cause the fencing.
     pub causes: Vec<String>,
-    /// It would happen without the change as well.
+    /// Whether the node is also fenced without the change.
     pub anyway: bool,
 }
 
-/// What would be done.
+/// The predicted effect of a configuration change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
-    /// What is different.
     pub differences: Vec<Difference>,
-    /// What becomes of each resource, in the order in which it begins; untouched ones last.
+    /// Ordered by each resource's first action, with untouched resources last.
     pub outcomes: Vec<Outcome>,
-    /// Nodes that are fenced.
     pub fenced: Vec<Fenced>,
-    /// Everything that is done, in order, the checks of a running resource left out.
+    /// Actions in execution order, excluding monitors, notifications and cleanups.
     pub steps: Vec<String>,
-    /// Of these, what would be done without the change as well.
+    /// The actions that would run without the change.
     pub due_steps: BTreeSet<String>,
-    /// Interruptions that are due without the change, and not with it.
+    /// Interruptions that the change avoids.
     pub spared: Vec<Outcome>,
-    /// What keeps the cluster, with the change, from doing more: no quorum, no fence device, maintenance.
+    /// Cluster-wide blockers after the change: no quorum, no fence device, or maintenance mode.
     pub held_back: Vec<String>,
-    /// How often the cluster has to look again until all is done.
+    /// Number of transitions simulated.
     pub rounds: usize,
-    /// It comes to rest.
+    /// Whether the cluster settles with the change.
     pub complete: bool,
-    /// It comes to rest without the change.
+    /// Whether the cluster settles without the change.
     pub complete_without: bool,
-    /// Not all differences could be taken back to see what comes of them.
+    /// Whether there were too many differences to attribute effects to all of them.
     pub cut: bool,
 }
 
-/// What is done, as far as it can be compared: resource (empty: fencing), task, node.
+/// Identifies an action across schedules: (resource, task, node). The resource is empty for fencing.
 type Deed = (String, String, String);
 
-/// All that is done.
 type Deeds = BTreeSet<Deed>;
 
-/// The CIB as it would be: a new CIB or configuration with the status that there is, if it has none of its own.
+/// Builds the proposed CIB from a `cib` or `configuration` element, using the status of `old` if `new` has none.
+/// Returns `None` for any other element.
 pub fn combined(old: &Element, new: &Element) -> Option<Element> {
     let mut combined = match new.name() {
         "cib" => new.clone(),
@@ -91,7 +83,7 @@ pub fn combined(old: &Element, new: &Element) -> Option<Element> {
     let is_empty = combined.child("status").is_none_or(|status| status.first_element().is_none());
     if is_empty && let Some(status) = old.child("status") {
         *combined.child_or_insert("status") = status.clone();
-        // What is known of the moment goes with the status.
+        // These attributes are runtime state, so they go with the status.
         for name in ["have-quorum", "dc-uuid", "execution-date", "no-quorum-panic"] {
             combined.set_attr_opt(name, old.attr(name));
         }
@@ -100,7 +92,7 @@ pub fn combined(old: &Element, new: &Element) -> Option<Element> {
 }
 
 impl Plan {
-    /// Whether the change, and nothing that is due anyway, interrupts a service.
+    /// Whether the change itself interrupts a service.
     pub fn interrupts(&self) -> bool {
         self.outcomes.iter().any(Outcome::is_interrupted_by_change)
     }
@@ -110,7 +102,7 @@ impl Plan {
         self.fenced.iter().any(|fenced| !fenced.anyway)
     }
 
-    /// Whether the cluster does not come to rest because of the change.
+    /// Whether the change keeps an otherwise stable cluster from settling.
     pub const fn is_restless(&self) -> bool {
         !self.complete && self.complete_without
     }
@@ -128,7 +120,7 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     let with = future(new, now, &causes, execute);
     let without = future(old, now, &Causes::new(), execute);
     plan.rounds = with.rounds;
-    // What never comes to rest as it is does not because of the change.
+    // The change is not to blame if the cluster does not settle without it either.
     plan.complete = with.complete;
     plan.complete_without = without.complete;
     plan.steps = with.steps;
@@ -143,7 +135,7 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     plan
 }
 
-/// What only a later transition does, no difference could be tried for: it comes of what the first one does.
+/// Fills in missing causes. Attribution covers only the first transition; later ones are its consequences.
 fn name_consequences(plan: &mut Plan, first: &Deeds) {
     let only = match &*plan.differences {
         [only] => Some(&only.text),
@@ -154,12 +146,12 @@ fn name_consequences(plan: &mut Plan, first: &Deeds) {
     };
     for outcome in plan.outcomes.iter_mut().filter(unnamed) {
         let is_later = !first.iter().any(|(resource, ..)| *resource == outcome.resource);
-        let later = is_later.then(|| "what is done before it".to_owned());
+        let later = is_later.then(|| "the preceding actions".to_owned());
         outcome.causes.extend(only.cloned().or(later));
     }
 }
 
-/// What becomes of everything, from one CIB on.
+/// The result of simulating one CIB.
 #[derive(Default)]
 struct Future {
     outcomes: Vec<Outcome>,
@@ -193,7 +185,7 @@ fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
     (cluster, schedule)
 }
 
-/// Carries out one transition after the other until nothing is left to do; says how all is then.
+/// Simulates transitions until the cluster settles, and returns the final roles.
 fn run(
     cib: &Element,
     now: WallTime,
@@ -233,7 +225,7 @@ fn run(
     }
 }
 
-/// The actions of a graph in the order in which they are done if all take the same time.
+/// Returns the action IDs in execution order, assuming equal durations.
 fn walked(graph: &TransitionGraph) -> Vec<i32> {
     use graph::walk::{Limits, Outcome as Result, Output, Walk};
     let mut walk = Walk::new(graph.clone(), Limits::default());
@@ -247,7 +239,7 @@ fn walked(graph: &TransitionGraph) -> Vec<i32> {
     order
 }
 
-/// What an action does, if it is more than a check of what runs.
+/// Returns an action's key; `None` unless it fences a node or changes a resource's state.
 fn deed(view: View<'_>, action: &scheduler::Action) -> Option<Deed> {
     let node = action.node.map(|node| view.node_name(node)).unwrap_or_default();
     if action.pseudo {
@@ -271,10 +263,10 @@ fn deeds(view: View<'_>) -> Deeds {
     graphed.filter_map(|action| deed(view, action)).collect()
 }
 
-/// What each difference has to do with: by resource (empty: fencing), the nodes concerned, and the difference.
+/// Maps a resource (empty for fencing) to pairs of affected nodes and the responsible difference.
 type Causes = BTreeMap<String, Vec<(BTreeSet<String>, String)>>;
 
-/// A difference is taken back, it alone: whatever is done differently then has to do with it.
+/// Reverts each difference on its own, and attributes the changed actions to it.
 fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &Deeds) -> Causes {
     let mut causes = Causes::new();
     plan.cut = plan.differences.len() > DIFFERENCES_MAX;
@@ -301,7 +293,7 @@ fn fenced(view: View<'_>, causes: &Causes) -> Vec<Fenced> {
         let reason = match &action.reason {
             Some(Reason::Fencing(reason)) => fencing(reason),
             Some(reason) => reason.to_string(),
-            None => "it has to be".to_owned(),
+            None => "fencing is required".to_owned(),
         };
         let of_node =
             |(nodes, text): &(BTreeSet<String>, String)| nodes.contains(&node).then(|| text.clone());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether what was tried is enough to fence a node.
+//! Evaluates fence device tests to decide whether each node could be fenced.
 
 use super::{Outcome, Part, Prop, Step, Trial, WATCHDOG};
 use crate::lint::{self, Severity};
@@ -7,25 +7,23 @@ use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// A fence agent that turns a node off asks for its status before, while it waits, and after.
+/// Estimated status queries per fencing action: an agent polls before, during and after powering off.
 const STATUS_PER_ACTION: u64 = 4;
 
-/// Something that would keep fencing from working, or may.
+/// A problem that prevents fencing, or may.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remark {
-    /// How bad it is.
     pub severity: Severity,
-    /// The node that is to be fenced.
+    /// The node to fence.
     pub target: String,
-    /// What is wrong.
     pub text: String,
-    /// How to mend it.
     pub remedy: &'static str,
-    /// As it is, nothing would fence the node.
+    /// Whether this is the conclusion that the node cannot be fenced at all.
     pub is_final: bool,
 }
 
-/// What there is to say about trials. `addresses`: by which names and addresses each node is known.
+/// Returns the problems that the tests reveal, most severe first. `addresses` holds each node's host names and IP
+/// addresses.
 pub fn judge(
     cib: &Element,
     now: WallTime,
@@ -41,11 +39,11 @@ pub fn judge(
         }
         if !part.steps.iter().any(|step| judged.step_works(step)) {
             let text = if part.steps.is_empty() {
-                "there is no device for it".to_owned()
+                "no fence device is configured for it".to_owned()
             } else {
-                "nothing there is would fence it".to_owned()
+                "no working device or level can fence it".to_owned()
             };
-            let remedy = "until one of its devices works, nothing it may run is recovered when it is lost";
+            let remedy = "provide a working fence device; until then, the node's resources are not recovered if it is lost";
             let (severity, target) = (Severity::Danger, part.target.clone());
             remarks.push(Remark { severity, target, text, remedy, is_final: true });
         }
@@ -68,7 +66,7 @@ impl<'a> Judged<'a> {
         self.trials.iter().filter(of_device).collect::<Vec<_>>().into_iter()
     }
 
-    /// A device must be usable by somebody else than the target; its watchdog is its own.
+    /// Whether a node other than the target can use the device. A watchdog is used by the target itself.
     fn device_works(&self, device: &Prop) -> bool {
         self.of(&device.id).any(|trial| {
             trial.outcome == Outcome::Works && (device.id == WATCHDOG || trial.host != self.target)
@@ -94,43 +92,43 @@ impl<'a> Judged<'a> {
             }
         }
         const CHECK: &str =
-            "look at its address, login, keys and plug in the configuration, and whether the node reaches it";
+            "check the device's address, credentials and plug, and that the node can reach it";
         let severity = if works.is_empty() { Severity::Danger } else { Severity::Warning };
         for (why, hosts) in failed {
-            let text = format!("{id} does not answer {}: {why}", hosts.join(", "));
+            let text = format!("{id} failed when tested from {}: {why}", hosts.join(", "));
             remarks.push(self.remark(severity, text, CHECK));
         }
         if id != WATCHDOG && !works.is_empty() && works.iter().all(|trial| trial.host == self.target) {
             let text = format!("only {} itself can use {id}", self.target);
-            const OTHERS: &str =
-                "let other nodes use it: a location constraint, or its parameters there, keep them from it";
+            const OTHERS: &str = "allow other nodes to use the device: check its location constraints and node-specific parameters";
             remarks.push(self.remark(Severity::Danger, text, OTHERS));
         }
         if let Some(address) = self.own_address(id) {
-            let text = format!("{id} is reached at {address}, which is {} itself", self.target);
+            let text = format!("{id} uses address {address}, which belongs to {} itself", self.target);
             const ELSEWHERE: &str =
-                "give the address of the device: what runs on the node is gone when it is needed";
+                "configure the device's own address; the node's address is unreachable when the node fails";
             remarks.push(self.remark(Severity::Danger, text, ELSEWHERE));
         }
         let slowest = works.iter().map(|trial| trial.took_ms).max().unwrap_or(0);
         let allowed = lint::fencing_timeout_ms(self.cib, self.now, id);
         if slowest.saturating_mul(STATUS_PER_ACTION) > allowed {
             let (took, allowed) = (seconds(slowest), seconds(allowed));
-            let text = format!("{id} needs {took} to tell a status, and has {allowed} for all of fencing");
+            let text =
+                format!("{id} took {took} for a status query, and the fencing timeout is only {allowed}");
             const LONGER: &str =
                 "raise fencing-timeout, and pcmk_reboot_timeout and pcmk_off_timeout if they are set";
             remarks.push(self.remark(Severity::Warning, text, LONGER));
         }
     }
 
-    /// The address that a device is told, if it is one of the target.
+    /// Returns the device's configured address if it belongs to the target.
     fn own_address(&self, device: &str) -> Option<String> {
         let own = self.addresses.get(self.target)?;
         lint::device_addresses(self.cib, self.now, device).into_iter().find(|address| own.contains(address))
     }
 }
 
-/// A span, as reports have it.
+/// Formats milliseconds as seconds, truncated to one decimal.
 pub fn seconds(ms: u64) -> String {
     format!("{}.{} s", ms / 1000, ms % 1000 / 100)
 }

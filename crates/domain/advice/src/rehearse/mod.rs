@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has to be tried so that one knows whether nodes could be fenced, and what it means how that went.
-//!
-//! Decides: which devices are for which node, in which levels; whether that is enough. Given: the CIB, and what came of each
-//! trial. Leaves to others: trying (fencers do, on their nodes), and the time it takes.
+//! Plans and evaluates a fencing rehearsal: which devices and topology levels apply to each node, and whether enough of
+//! them work. The fencers run the tests.
 
 mod judge;
 
@@ -14,74 +12,66 @@ use scheduler::NodeKind;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// The device that is a node's own watchdog.
+/// The device ID for watchdog self-fencing.
 pub const WATCHDOG: &str = "watchdog";
-/// The attribute of a node that says when it was last fenced to see whether that works, in seconds since the epoch.
+/// The node attribute with the time of the last real fencing test, in seconds since the epoch.
 pub const PROOF: &str = "fencing-proof";
 
-/// Everything that can fence one node.
+/// All ways to fence one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// The node.
     pub target: String,
-    /// What is tried one after the other: levels, or, without any, each device.
+    /// Alternatives in the order tried: topology levels or, without a topology, single devices.
     pub steps: Vec<Step>,
 }
 
 /// Devices that have to succeed together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The level's number; without levels, none.
+    /// The topology level; `None` without a topology.
     pub level: Option<u32>,
-    /// The devices.
     pub devices: Vec<Prop>,
 }
 
-/// A device.
+/// A fence device to test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prop {
-    /// Its id.
     pub id: String,
-    /// Its agent.
     pub agent: String,
-    /// The configuration does not say for which nodes it is: it has to be asked.
+    /// Whether the device has no static targets and must be queried with `list`.
     pub must_list: bool,
 }
 
-/// How a trial ended.
+/// The result of a device test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The device has answered.
     Works,
-    /// It has not, or it was not understood: why.
+    /// The device failed or returned an invalid response, with the reason.
     Failed(String),
-    /// The node does not have the device, or the device not the target.
+    /// The device is not registered on the node, or cannot fence the target.
     Absent,
 }
 
-/// A device was tried, on a node that might have to use it.
+/// One test of a device, from a node that might have to use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trial {
-    /// For whom.
+    /// The node to fence.
     pub target: String,
-    /// Which device.
     pub device: String,
-    /// On which node.
+    /// The node that ran the test.
     pub host: String,
-    /// How long it took.
     pub took_ms: u64,
-    /// What came of it.
     pub outcome: Outcome,
 }
 
-/// The nodes whose fencers can be asked.
+/// Returns the online cluster nodes, whose fencers can run tests.
 pub fn hosts(cib: &Element, now: WallTime) -> Vec<String> {
     let (cluster, _) = scheduler::unpack(cib, now);
     let is_there = |node: &&scheduler::Node| node.kind == NodeKind::Cluster && node.state.online;
     cluster.nodes.iter().filter(is_there).map(|node| node.name.to_string()).collect()
 }
 
-/// What there is to try, for all nodes or for one.
+/// Returns the devices to test for each cluster and remote node, or for the node `only`.
 pub fn parts(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Part> {
     let (cluster, _) = scheduler::unpack(cib, now);
     let devices = lint::fence_targets(cib, now);
@@ -128,12 +118,12 @@ fn topology(cib: &Element, now: WallTime) -> Topology {
         (node.to_string(), own.collect())
     });
     let mut topology = Topology::default();
-    // A pattern that is none is told of by `lint`.
+    // Reporting invalid target patterns is not the rehearsal's job.
     let _wrong = topology.set_from_cib(levels.unwrap_or_default(), attributes.collect::<NodeAttributes>());
     topology
 }
 
-/// Why a node cannot be fenced just to see whether it works; `None` if nothing would be lost.
+/// Returns the reason why a real fencing test of `node` is unsafe or impossible; `None` if it may proceed.
 pub fn why_not_for_real(cib: &Element, now: WallTime, node: &str) -> Option<String> {
     let (cluster, _) = scheduler::unpack(cib, now);
     let Some(id) = cluster.node_named(node) else { return Some(format!("there is no node {node}")) };
@@ -142,7 +132,7 @@ pub fn why_not_for_real(cib: &Element, now: WallTime, node: &str) -> Option<Stri
         return Some(format!("{node} is not online"));
     }
     if !state.standby {
-        return Some(format!("{node} is not in standby: 'crm_standby --node {node} --update on' empties it"));
+        return Some(format!("{node} is not in standby: run 'crm_standby --node {node} --update on' first"));
     }
     let runs: Vec<&str> = state.running.iter().map(|resource| &*cluster.resource(*resource).id).collect();
     if !runs.is_empty() {
@@ -150,7 +140,9 @@ pub fn why_not_for_real(cib: &Element, now: WallTime, node: &str) -> Option<Stri
     }
     let others = cluster.nodes.iter().filter(|other| other.kind == NodeKind::Cluster && other.state.online);
     if others.count() < 2 || !cluster.quorate {
-        return Some("nobody else is there, with quorum, to fence it and to see that it is off".to_owned());
+        return Some(
+            "another online node with quorum is required to fence it and confirm the result".to_owned(),
+        );
     }
     None
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints as possible causes: what a move or a ban left behind, locations, tickets, colocations, orderings.
-//!
-//! Decides: the words, and how each is taken back. Given: the scene. Leaves to others: whether one is the cause.
+//! Location, ticket, colocation and ordering constraints as suspected causes.
 
 use super::{Class, Scene, Suspect};
 use crate::edit;
@@ -11,7 +9,7 @@ use scheduler::NodeId;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Takes a constraint back.
+/// Proposes removing a constraint.
 pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     let element = edit::find(cib, id);
     let name = element.map_or("constraint", Element::name);
@@ -23,8 +21,8 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
         _ => "constraint",
     };
     if is_of_drbd(id) {
-        // Whoever removes it by hand may promote old data.
-        let text = format!("have DRBD synchronise the other nodes: it then removes {id} itself");
+        // Removing it manually risks promoting stale data.
+        let text = format!("let DRBD resynchronize the other nodes; it then removes {id} itself");
         return Candidate {
             text,
             commands: Vec::new(),
@@ -61,7 +59,7 @@ impl Scene<'_> {
             let named = named.chain(members.filter_map(Element::id));
             let Some(distance) = named.filter_map(|id| self.related.get(id)).min() else { continue };
             let kind = if constraint.name() == "rsc_order" { "ordering" } else { "colocation" };
-            // What keeps resources apart bans as a location constraint does.
+            // An anti-colocation acts like a location ban.
             let is_apart =
                 kind == "colocation" && constraint.attr("score").is_some_and(|score| score.starts_with('-'));
             let pair = constraint.attr("rsc").zip(constraint.attr("with-rsc"));
@@ -96,7 +94,7 @@ impl Scene<'_> {
             let mut nodes: Vec<NodeId> = nodes.map(|(node, _)| *node).collect();
             nodes.sort_unstable();
             let attributes = self.view.rule_words(&location.id, &nodes);
-            // What a rule asks of nodes names them.
+            // The rule's description already names the nodes.
             let place = lowest
                 .filter(|_| attributes.is_empty())
                 .map(|value| format!(" ({resource} on {}: {})", self.view.node_names(&nodes), score(value)));
@@ -131,7 +129,7 @@ impl Scene<'_> {
                 true => ("is in standby", format!("activate ticket {name}"), "--activate"),
                 false => (
                     "is not granted",
-                    format!("grant ticket {name} to this cluster (if no other has it)"),
+                    format!("grant ticket {name} to this cluster (only if no other site holds it)"),
                     "--grant",
                 ),
             };

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What failed where, as a possible cause.
-//!
-//! Decides: the words, and how it is forgotten. Given: the scene. Leaves to others: whether it is the cause.
+//! Failed operations as suspected causes.
 
 use super::{Class, Scene, Suspect};
 use crate::edit;
@@ -12,7 +10,7 @@ use scheduler::{Cause, NodeId};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Forgets that a resource failed on a node.
+/// Proposes cleaning up a resource's failures on a node.
 pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> Candidate {
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
@@ -28,7 +26,7 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
 
 impl Scene<'_> {
     pub(super) fn failures(&self) -> Vec<Suspect> {
-        // By what failed where: how far away it is, and in words.
+        // Maps (resource, node) to (distance, description).
         let mut found: BTreeMap<(String, String), (usize, String)> = BTreeMap::new();
         for failed in &self.view.cluster.failed {
             let base = failed.resource.split(':').next().unwrap_or(&failed.resource);
@@ -68,7 +66,7 @@ impl Scene<'_> {
         found.into_iter().map(suspect).collect()
     }
 
-    /// What failed with which result; a stop that failed leaves everything open, unless the node is fenced.
+    /// Describes a failed operation. Without fencing, a failed stop leaves the resource's state unknown.
     fn words(&self, resource: &str, node: &str, operation: &Element) -> String {
         let task = operation.attr("operation").unwrap_or("an operation");
         let rc = operation.attr("rc-code").and_then(|rc| rc.parse().ok());
@@ -78,7 +76,7 @@ impl Scene<'_> {
         let options = &self.view.cluster.options;
         match (task, options.fencing_enabled && self.view.cluster.has_fencing()) {
             ("stop", false) => format!(
-                "{text}, and without fencing nobody can make sure that it does not run there any more: enable fencing"
+                "{text}, and without fencing the cluster cannot confirm that it has stopped: enable fencing"
             ),
             _ => text,
         }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What may be the cause if a resource does not run, or does not stay as it is: everything that is not as it is when all is well.
-//!
-//! Decides: what is suspected, and in which order. Given: a cluster, and which resources have to do with the one asked about.
-//! Leaves to others: trying whether it is so (`cause`). The parts: the cluster and its nodes here, what is set of resources
-//! (`setting`), what failed (`failure`), constraints (`constraint`).
+//! Collects and ranks the suspected causes of a resource not running or not staying in place; `cause` verifies them.
+//! This file covers cluster options and node states.
 
 mod constraint;
 mod failure;
@@ -20,23 +17,22 @@ use scheduler::{NodeId, NodeKind, ResourceId};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// So many nodes are suspected: if more are gone, it is not for one of them.
+/// Maximum number of unavailable nodes to try. With more, a single node is unlikely to be the cause.
 const NODES_MAX: usize = 12;
 
-/// How usual a cause is: what is a state comes before what is meant to last.
+/// The kind of cause, most likely first: temporary state ranks before permanent configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Class {
-    /// It holds everything up.
+    /// A cluster option, or loss of quorum.
     Cluster,
-    /// Somebody has said so of a resource.
+    /// A resource's meta-attribute.
     Setting,
-    /// A move or a ban left it behind.
+    /// A constraint from `crm_resource --move` or `--ban`.
     Leftover,
-    /// Something failed.
     Failure,
-    /// A ticket is not here.
+    /// A ticket is revoked or in standby.
     Ticket,
-    /// An attribute of a node makes a rule ban it.
+    /// A location rule on a node attribute.
     Attribute,
     /// A node cannot run anything.
     Node,
@@ -46,34 +42,34 @@ pub(super) enum Class {
     Relation,
 }
 
-/// Something that may be the cause.
+/// An unverified cause.
 pub(super) struct Suspect {
     pub class: Class,
-    /// How many constraints are between it and the resource asked about.
+    /// Number of constraints between the cause and the resource being explained.
     pub distance: usize,
-    /// What is the matter, as a clause.
+    /// Description of the cause, as a clause.
     pub why: String,
-    /// How to have it otherwise.
+    /// The change that undoes the cause.
     pub remedy: Candidate,
 }
 
-/// Who is looked at.
+/// The part of the cluster that is searched for causes.
 pub(super) struct Scene<'a> {
     pub view: View<'a>,
     pub cib: &'a Element,
-    /// The configured resources that have to do with the one asked about, with their distances.
+    /// IDs of related resources, with their distances.
     pub related: BTreeMap<String, usize>,
 }
 
 impl Scene<'_> {
-    /// How far away a resource (or what it is an instance of) is; none if it has nothing to do with the one asked about.
+    /// Returns the distance of a resource or clone instance; `None` if it is unrelated.
     fn distance(&self, id: ResourceId) -> Option<usize> {
         let name = self.view.resource_id(id);
         let base = name.split(':').next().unwrap_or(&name);
         self.related.get(&name).or_else(|| self.related.get(base)).copied()
     }
 
-    /// Everything suspected, the likeliest first.
+    /// Returns all suspected causes, most likely first.
     pub fn suspects(&self) -> Vec<Suspect> {
         let mut all = self.of_cluster();
         all.extend(self.of_nodes());
@@ -95,7 +91,7 @@ impl Scene<'_> {
                 continue;
             }
             let remedy = Candidate {
-                text: format!("remove {option}=true of the cluster"),
+                text: format!("remove the cluster option {option}=true"),
                 commands: vec![format!("crm_attribute --name {option} --delete")],
                 cib: edit::without_option(self.cib, option),
                 is_done_by_nodes: false,
@@ -111,7 +107,7 @@ impl Scene<'_> {
                 is_done_by_nodes: false,
             };
             let off = Candidate {
-                text: format!("set {name}=false, for trying things out only"),
+                text: format!("set {name}=false (test clusters only)"),
                 commands: vec![format!("crm_attribute --name {name} --update false")],
                 cib: edit::with_option(self.cib, name, "false"),
                 is_done_by_nodes: false,
@@ -123,7 +119,7 @@ impl Scene<'_> {
             let policy = cluster.options.value("no-quorum-policy").unwrap_or("stop");
             let mut cib = self.cib.clone();
             cib.set_attr("have-quorum", "1");
-            let text = "get quorum back: bring nodes up, or let them see each other".to_owned();
+            let text = "restore quorum: start more nodes, or repair the network between them".to_owned();
             let remedy = Candidate { text, commands: Vec::new(), cib: Some(cib), is_done_by_nodes: false };
             found.push(suspect(format!("the partition has no quorum (no-quorum-policy={policy})"), remedy));
         }

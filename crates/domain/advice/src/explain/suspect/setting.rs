@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is set of a resource so that it is not started, or left alone.
-//!
-//! Decides: which settings, and how each is taken back. Given: the scene. Leaves to others: whether one is the cause.
+//! Resource meta-attributes and their defaults as suspected causes.
 
 use super::{Class, Scene, Suspect};
 use crate::edit;
@@ -11,7 +9,7 @@ use scheduler::{ResourceId, Variant};
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Meta-attributes, the value that holds a resource up, and one that does not.
+/// Each entry is (meta-attribute, values that block a resource, value that unblocks it).
 const HOLDS: [(&str, &[&str], &str); 3] = [
     ("target-role", &["Stopped", "Unpromoted", "Slave"], "Started"),
     ("is-managed", &["false"], "true"),
@@ -44,8 +42,7 @@ impl Scene<'_> {
         found
     }
 
-    /// Clones that wait for all instances of what they follow, not only for the one on their node: something that changes on one
-    /// node restarts them on all.
+    /// Finds clones that restart on all nodes after a change on one, because they are not interleaved.
     fn clones(&self) -> Vec<Suspect> {
         let view = self.view;
         let clones = view.schedule.top.iter().copied().filter(|&id| {
@@ -63,10 +60,10 @@ impl Scene<'_> {
                 class: Class::Setting,
                 distance: self.distance(id).unwrap_or(0),
                 why: format!(
-                    "{name} is not interleaved: if what it follows changes on one node, it is restarted on all"
+                    "{name} is not interleaved: a change to its dependency on one node restarts it on all nodes"
                 ),
                 remedy: Candidate {
-                    text: format!("set interleave=true of {name}"),
+                    text: format!("set interleave=true on {name}"),
                     commands: vec![format!(
                         "crm_resource --resource {word} --meta --set-parameter interleave --parameter-value true"
                     )],
@@ -89,7 +86,7 @@ impl Scene<'_> {
         let own = edit::find(self.cib, name).and_then(|element| own_value(element, meta));
         let inherited = resource.meta.get(meta).map(|value| &**value);
         let value = own.or(inherited).filter(|value| holds_up(meta, value, holds))?;
-        // What it is in says so, and is suspected itself.
+        // A value inherited from the parent is reported for the parent.
         let is_inherited = own.is_none();
         let from_parent = resource.parent.is_some_and(|parent| {
             let parent = self.view.cluster.resource(parent).meta.get(meta);
@@ -104,12 +101,12 @@ impl Scene<'_> {
             format!("crm_resource --resource {word} --meta --set-parameter {meta} --parameter-value {free}");
         let (text, commands, cib) = match is_inherited {
             false => (
-                format!("remove {meta}={value} of {name}"),
+                format!("remove {meta}={value} from {name}"),
                 vec![delete, set],
                 edit::with_meta(self.cib, name, meta, None),
             ),
             true => (
-                format!("set {meta}={free} of {name}"),
+                format!("set {meta}={free} on {name}"),
                 vec![set],
                 edit::with_meta(self.cib, name, meta, Some(free)),
             ),
@@ -127,7 +124,7 @@ impl Scene<'_> {
         })
     }
 
-    /// What is said of all resources at once.
+    /// Finds blocking values in `rsc_defaults`.
     fn defaults(&self) -> Vec<Suspect> {
         let sets = self.cib.descend(&["configuration", "rsc_defaults"]);
         let pairs = sets.into_iter().flat_map(Element::elements).flat_map(Element::elements);
@@ -139,7 +136,7 @@ impl Scene<'_> {
                     distance: 0,
                     why: format!("{name} is {value} for all resources (rsc_defaults)"),
                     remedy: Candidate {
-                        text: format!("remove {name}={value} from the defaults of resources"),
+                        text: format!("remove {name}={value} from rsc_defaults"),
                         commands: vec![format!("crm_attribute --type rsc_defaults --name {name} --delete")],
                         cib: pair.id().and_then(|id| edit::without(self.cib, id)),
                         is_done_by_nodes: false,

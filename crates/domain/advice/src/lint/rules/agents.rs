@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What well-known agents need of the configuration around them, and do not get.
-//!
-//! Which agents these are is known from their own documentation and refusals.
+//! Lint rules for the requirements of well-known agents, taken from the agents' documentation and validation errors.
 
 use crate::lint::facts::{Facts, agent, at, is_true, name};
 use crate::lint::{Found, Rule, Severity};
@@ -13,43 +11,43 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL080",
         name: "agent-needs-notifications",
         severity: Severity::Danger,
-        consequence: "the agent refuses to work: it has to be told what happens to the other instances",
-        remedy: "put it into a clone with promotable=true and notify=true",
+        consequence: "the agent requires clone notifications and fails without them",
+        remedy: "put the resource in a clone with promotable=true and notify=true",
         check: not_notified,
     },
     Rule {
         id: "SL081",
         name: "local-filesystem-cloned",
         severity: Severity::Danger,
-        consequence: "such a file system cannot be mounted on two nodes at once: the agent refuses, or the data is destroyed",
-        remedy: "do not clone it; or use a cluster file system; or, if each node has a disk of its own, set force_clones=true",
+        consequence: "mounting a local file system on two nodes corrupts it, unless the agent refuses to start",
+        remedy: "remove the clone or use a cluster file system; if each node has its own disk, set force_clones=true",
         check: local_cloned,
     },
     Rule {
         id: "SL082",
         name: "one-thing-twice",
         severity: Severity::Warning,
-        consequence: "each takes what the other has started for its own: both are stopped, or run on two nodes",
-        remedy: "keep one of the resources, and let others be colocated with it",
+        consequence: "both resources control the same address or mount, so they stop each other or activate it on two nodes",
+        remedy: "keep one of the resources, and colocate the dependent resources with it",
         check: twice,
     },
     Rule {
         id: "SL083",
         name: "remote-connection-tied",
         severity: Severity::Warning,
-        consequence: "when the other resource stops, moves or fails, the connection ends, and everything on the remote node is stopped",
-        remedy: "leave the connection out of groups, colocations and orders; tie what runs on the remote node instead",
+        consequence: "if the other resource stops, moves or fails, the connection and all resources on the remote node stop",
+        remedy: "remove the connection from groups, colocations and orderings; constrain the remote node's resources instead",
         check: connection_tied,
     },
 ];
 
-/// Agents that have to be told.
+/// Agents that require clone notifications.
 const NOTIFIED: [&str; 2] = ["drbd", "pgsqlms"];
 
-/// File systems for one node at a time.
+/// File systems that only one node may mount at a time.
 const LOCAL: [&str; 10] = ["ext2", "ext3", "ext4", "xfs", "btrfs", "reiserfs", "jfs", "vfat", "f2fs", "zfs"];
 
-/// Agents, with the parameters that together are the thing there is only one of.
+/// Agents, with the parameters that together identify the object they manage.
 const UNIQUE: [(&str, &[&str]); 3] =
     [("IPaddr2", &["ip", "nic"]), ("IPaddr", &["ip", "nic"]), ("Filesystem", &["device", "directory"])];
 
@@ -74,7 +72,7 @@ fn not_notified(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let promotable =
             clone.is_some_and(|clone| clone.name() == "master" || is_true(facts.meta(clone, "promotable")));
         let missing = match clone {
-            None => "in no clone",
+            None => "not in a clone",
             Some(_) if !promotable => "in a clone that is not promotable",
             Some(clone) if !is_true(facts.meta(clone, "notify")) => "in a clone without notify=true",
             Some(_) => continue,
@@ -90,7 +88,10 @@ fn local_cloned(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let forced = is_true(facts.parameter(primitive, "force_clones"));
         let one = facts.meta(clone, "clone-max") == Some("1");
         if LOCAL.contains(&kind) && !forced && !one {
-            found.push(at(primitive, format!("{} is {kind}, and in clone {}", name(primitive), name(clone))));
+            found.push(at(
+                primitive,
+                format!("{} has fstype={kind} but is in clone {}", name(primitive), name(clone)),
+            ));
         }
     }
 }
@@ -113,7 +114,7 @@ fn twice(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// The connection to a remote node stands for the node: what holds it up holds up all that runs there.
+/// Anything that blocks a remote connection also blocks every resource on that node.
 fn connection_tied(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let is_connection = |primitive: &&Element| {
         agent(primitive)
@@ -123,10 +124,7 @@ fn connection_tied(facts: &Facts<'_>, found: &mut Vec<Found>) {
         facts.primitives().filter(is_connection).filter_map(Element::id).collect();
     for &id in &connections {
         if let Some(group) = facts.holders(id).into_iter().find(|holder| holder.name() == "group") {
-            found.push(at(
-                group,
-                format!("{id}, the connection to a remote node, is in group {}", name(group)),
-            ));
+            found.push(at(group, format!("remote connection {id} is in group {}", name(group))));
         }
     }
     for constraint in facts.constraints("rsc_colocation").chain(facts.constraints("rsc_order")) {
@@ -134,7 +132,7 @@ fn connection_tied(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let members = constraint.descendants().filter(|element| element.name() == "resource_ref");
         let mut named = named.chain(members.filter_map(Element::id));
         if let Some(id) = named.find(|id| connections.contains(id)) {
-            found.push(at(constraint, format!("{id} is the connection to a remote node")));
+            found.push(at(constraint, format!("the constraint references remote connection {id}")));
         }
     }
 }

@@ -1,22 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Starts that wait for one another.
-//!
-//! Decides: which start waits for which, by order constraints (plain, or with sets) and by the order of members in groups.
-//! Given: a configuration. Leaves to others: actions other than starts, and what the cluster does about a circle.
+//! Detects cycles among start actions, through ordering constraints (including sets) and the order of group members.
 
 use crate::lint::Found;
 use crate::lint::facts::{Facts, at, is_resource};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// What waits, and what is told of that.
+/// An edge of the ordering graph.
 #[derive(Clone, Copy)]
 struct Step<'a> {
-    /// The primitive that waits, or a set that only stands between others.
+    /// The primitive that starts later, or a resource set that serves as an intermediate vertex.
     to: &'a str,
-    /// The constraint; none if they are in a group.
+    /// The constraint; `None` for the order within a group.
     by: Option<&'a Element>,
-    /// The names that the constraint has for what is first, and for what waits.
+    /// The `first` and `then` IDs as written in the constraint.
     names: (Option<&'a str>, Option<&'a str>),
 }
 
@@ -68,7 +65,7 @@ fn steps<'a>(facts: &Facts<'a>) -> Steps<'a> {
                 (Some(first), Some(last)) if in_turn => (vec![*first], vec![*last]),
                 _ => (members.clone(), members.clone()),
             };
-            // Between two sets stands the second by its own id, so that not each of one has to be tied to each of the other.
+            // Link two sets through one vertex, the second set's ID, to avoid a quadratic number of edges.
             if let Some(between) = set.id().filter(|_| !before.is_empty()) {
                 before.iter().for_each(|&id| add(id, between, (Some(id), None)));
                 first.iter().for_each(|&id| add(between, id, (None, Some(id))));
@@ -82,13 +79,13 @@ fn steps<'a>(facts: &Facts<'a>) -> Steps<'a> {
     steps
 }
 
-/// Starts that wait for one another in a circle, each circle once.
+/// Reports each ordering cycle once.
 pub(super) fn order_loop(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let steps = steps(facts);
-    // Done ones lead to no circle that was not told.
+    // Every cycle reachable from a finished vertex is already reported.
     let mut done: BTreeSet<&str> = BTreeSet::new();
     for &start in steps.keys() {
-        // Where we are, how many of its steps were taken, and the step that led there.
+        // Depth-first stack of (vertex, edges visited, incoming edge).
         let mut path: Vec<(&str, usize, Option<Step<'_>>)> = vec![(start, 0, None)];
         while let Some((here, taken, _)) = path.last().copied() {
             let step = steps.get(here).and_then(|steps| steps.get(taken)).copied();
@@ -114,7 +111,7 @@ pub(super) fn order_loop(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// A circle in the names that the constraints have; it is found at the last of them.
+/// Reports a cycle at its last constraint, using the IDs as written in the constraints.
 fn tell(circle: &[Step<'_>], found: &mut Vec<Found>) {
     let mut names: Vec<&str> = Vec::new();
     for name in circle.iter().flat_map(|step| [step.names.0, step.names.1]).flatten() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cluster as a whole: quorum, options and their names, ACLs, the schema.
+//! Lint rules for quorum, cluster options, ACLs and the schema version.
 
 use crate::lint::facts::{Facts, at, is_true, ms, overall};
 use crate::lint::{Found, Rule, Severity};
@@ -11,15 +11,15 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL010",
         name: "quorum-ignored",
         severity: Severity::Danger,
-        consequence: "each part of a split cluster starts everything: without fencing both run it, with fencing they fence each other",
-        remedy: "remove no-quorum-policy=ignore; a two-node cluster gets its quorum from the cluster layer (two_node)",
+        consequence: "in a split brain, every partition starts all resources or, with fencing, the partitions fence each other",
+        remedy: "remove no-quorum-policy=ignore; for a two-node cluster, set two_node in corosync.conf",
         check: quorum_ignored,
     },
     Rule {
         id: "SL011",
         name: "obsolete-schema",
         severity: Severity::Notice,
-        consequence: "newer settings are refused, and whoever schedules upgrades the configuration again each time",
+        consequence: "newer syntax is rejected, and the scheduler must upgrade the configuration on every run",
         remedy: "run 'cibadmin --upgrade --force'",
         check: obsolete_schema,
     },
@@ -27,23 +27,23 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL012",
         name: "unknown-option",
         severity: Severity::Warning,
-        consequence: "the option is ignored: what it was to do is not done",
-        remedy: "correct the name, or remove the option ('crm_attribute --list-options=cluster' lists those there are)",
+        consequence: "the option has no effect",
+        remedy: "correct the name or remove the option (see 'crm_attribute --list-options=cluster')",
         check: unknown_option,
     },
     Rule {
         id: "SL013",
         name: "obsolete-option",
         severity: Severity::Notice,
-        consequence: "it may stop working with a later release",
-        remedy: "use today's name",
+        consequence: "the option may stop working in a later release",
+        remedy: "use the current name, or remove a deprecated option",
         check: obsolete_option,
     },
     Rule {
         id: "SL014",
         name: "acls-without-users",
         severity: Severity::Warning,
-        consequence: "nobody but root and hacluster may do or see anything",
+        consequence: "only root and hacluster can read or modify the CIB",
         remedy: "define acl_role and acl_target elements, or set enable-acl=false",
         check: acls_without_users,
     },
@@ -51,7 +51,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL015",
         name: "acl-dead-role",
         severity: Severity::Warning,
-        consequence: "the user or group has fewer rights than the configuration seems to say",
+        consequence: "the user or group lacks the permissions that the role was meant to grant",
         remedy: "define the role, or remove the reference",
         check: acl_dead_role,
     },
@@ -59,7 +59,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL016",
         name: "no-schema",
         severity: Severity::Warning,
-        consequence: "mistakes in the configuration are not refused but ignored",
+        consequence: "invalid configuration is ignored instead of rejected",
         remedy: "set validate-with to a version ('cibadmin --upgrade')",
         check: no_schema,
     },
@@ -67,7 +67,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL017",
         name: "fencing-by-watchdog",
         severity: Severity::Danger,
-        consequence: "a node on which SBD does not run leaves the cluster: the others would take it for dead while it lives",
+        consequence: "a node without SBD leaves the cluster, because its peers would treat it as fenced while it is still running",
         remedy: "start SBD on every node, or set fencing-watchdog-timeout=0",
         check: by_watchdog,
     },
@@ -80,9 +80,9 @@ fn quorum_ignored(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     let nodes = facts.node_names().len();
     if nodes > 2 {
-        found.push(at(pair, format!("quorum is ignored, and there are {nodes} nodes")));
+        found.push(at(pair, format!("no-quorum-policy is ignore in a cluster of {nodes} nodes")));
     } else if !facts.is_fencing_enabled() {
-        found.push(at(pair, "quorum is ignored, and fencing is off"));
+        found.push(at(pair, "no-quorum-policy is ignore, and fencing is disabled"));
     }
 }
 
@@ -92,7 +92,7 @@ fn version(facts: &Facts<'_>) -> Option<SchemaVersion> {
 
 fn obsolete_schema(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let Some(claimed) = version(facts) else { return };
-    // Series 3 is what the clusters of old releases can read as well.
+    // The 3.x schemas are not reported, because older releases need them.
     if claimed.to_string().starts_with("pacemaker-1") || claimed.to_string().starts_with("pacemaker-2") {
         found.push(overall("cib", format!("validate-with is {claimed}")));
     }
@@ -100,11 +100,11 @@ fn obsolete_schema(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn no_schema(facts: &Facts<'_>, found: &mut Vec<Found>) {
     if facts.cib.attr("validate-with").is_none_or(|value| value == "none") {
-        found.push(overall("cib", "the configuration is not held against any schema"));
+        found.push(overall("cib", "schema validation is disabled"));
     }
 }
 
-/// What the cluster writes itself, or other programs keep beside the options.
+/// Properties that the cluster or other tools store among the cluster options.
 const KNOWN: [&str; 8] = [
     "cluster-infrastructure",
     "dc-version",
@@ -119,7 +119,7 @@ const KNOWN: [&str; 8] = [
 fn unknown_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let sets = facts.section("crm_config").into_iter().flat_map(Element::elements);
     for set in sets.filter(|set| set.name() == "cluster_property_set") {
-        // Sets of other names are their owners' business.
+        // Property sets with other IDs belong to other tools.
         if set.id().is_some_and(|id| !id.starts_with("cib-bootstrap")) && !has_known(set) {
             continue;
         }
@@ -131,7 +131,7 @@ fn unknown_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
             {
                 continue;
             }
-            let mut text = format!("there is no cluster option '{name}'");
+            let mut text = format!("unknown cluster option '{name}'");
             if let Some(near) = nearest(name) {
                 text += &format!("; did you mean '{near}'?");
             }
@@ -177,9 +177,9 @@ fn obsolete_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for pair in facts.properties() {
         let Some(name) = pair.attr("name") else { continue };
         let Some(option) = model::options::cluster_option(name) else { continue };
-        // The names with "stonith" are those that all releases before 3.0.2 know.
+        // Releases before 3.0.2 accept only the "stonith" names.
         if option.alias == Some(name) && !name.starts_with("stonith") {
-            found.push(at(pair, format!("{name} is called {} today", option.name)));
+            found.push(at(pair, format!("{name} has been renamed to {}", option.name)));
         } else if option.audience == model::options::Audience::Deprecated {
             found.push(at(pair, format!("{name} is deprecated")));
         }
@@ -193,10 +193,7 @@ fn by_watchdog(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     let value = pair.attr("value").unwrap_or_default();
     if value.trim_start().starts_with('-') || ms(Some(value)).is_some_and(|ms| ms != 0) {
-        found.push(at(
-            pair,
-            format!("nodes are to be fenced by their watchdogs within {value}, and SBD does not run"),
-        ));
+        found.push(at(pair, format!("fencing-watchdog-timeout is {value}, but SBD is not running")));
     }
 }
 
@@ -205,7 +202,7 @@ fn acls_without_users(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let users = facts.section("acls").into_iter().flat_map(Element::elements);
     let any = users.into_iter().any(|user| matches!(user.name(), "acl_target" | "acl_group"));
     if is_true(pair.attr("value")) && !any {
-        found.push(at(pair, "ACLs are enabled, and no user has any role"));
+        found.push(at(pair, "ACLs are enabled, but no user or group has a role"));
     }
 }
 
@@ -214,7 +211,7 @@ fn acl_dead_role(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let is_role = |id: &str| acls.elements_named("acl_role").any(|role| role.id() == Some(id));
     for user in acls.elements().filter(|user| matches!(user.name(), "acl_target" | "acl_group")) {
         for role in user.elements_named("role").filter_map(Element::id).filter(|id| !is_role(id)) {
-            found.push(at(user, format!("there is no role '{role}'")));
+            found.push(at(user, format!("ACL role '{role}' does not exist")));
         }
     }
 }

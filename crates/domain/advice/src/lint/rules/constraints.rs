@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints that contradict each other, say a thing twice, or say half of what was meant.
+//! Lint rules for contradictory, redundant or incomplete constraints, and for utilization.
 
 use crate::lint::facts::{Facts, at, name, overall};
 use crate::lint::{Found, Rule, Severity};
@@ -13,7 +13,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL050",
         name: "group-members-colocated",
         severity: Severity::Warning,
-        consequence: "members of a group are together and in order already; a second constraint can only contradict that",
+        consequence: "group members are already colocated and ordered, so the constraint is redundant or conflicts with the group",
         remedy: "remove the constraint",
         check: members_constrained,
     },
@@ -21,23 +21,23 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL051",
         name: "colocated-not-ordered",
         severity: Severity::Notice,
-        consequence: "both start at the same time: what needs the other may start before it is there, and fail",
-        remedy: "add an order constraint, if one of them needs the other",
+        consequence: "the resources start in parallel, so the dependent may start too early and fail",
+        remedy: "add an ordering constraint if one resource depends on the other",
         check: not_ordered,
     },
     Rule {
         id: "SL052",
         name: "ordered-not-colocated",
         severity: Severity::Notice,
-        consequence: "the two may run on different nodes",
-        remedy: "add a colocation constraint, if one of them needs the other on its node",
+        consequence: "the resources may run on different nodes",
+        remedy: "add a colocation constraint if they must run on the same node",
         check: not_colocated,
     },
     Rule {
         id: "SL053",
         name: "contradicting-colocations",
         severity: Severity::Danger,
-        consequence: "they cannot be together and apart: one of them will not run",
+        consequence: "the constraints cannot both be satisfied, so one of the resources will not run",
         remedy: "remove one of the constraints",
         check: contradicting,
     },
@@ -45,7 +45,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL054",
         name: "order-loop",
         severity: Severity::Danger,
-        consequence: "each waits for the next: the cluster has to break the loop somewhere, or none of them starts",
+        consequence: "none of the resources can start unless the scheduler breaks the ordering cycle",
         remedy: "remove one of the constraints",
         check: super::circles::order_loop,
     },
@@ -53,23 +53,23 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL055",
         name: "ticket-without-loss-policy",
         severity: Severity::Notice,
-        consequence: "when the ticket is lost resources are stopped in good order, which can take longer than the other site waits",
-        remedy: "say what is to be done: loss-policy=fence, stop, demote or freeze",
+        consequence: "on ticket loss the resources are stopped gracefully, which can take longer than the other site waits",
+        remedy: "set loss-policy to fence, stop, demote or freeze",
         check: no_loss_policy,
     },
     Rule {
         id: "SL056",
         name: "rule-never-matches",
         severity: Severity::Warning,
-        consequence: "the constraint does nothing",
-        remedy: "check the names and values of attributes in the rule ('crm_mon --include=attributes' shows those of nodes)",
+        consequence: "the constraint has no effect",
+        remedy: "compare the rule's attribute names and values with 'crm_mon --include=attributes'",
         check: never_matches,
     },
     Rule {
         id: "SL057",
         name: "no-room",
         severity: Severity::Warning,
-        consequence: "the resource can run nowhere: no node has as much as it needs",
+        consequence: "the resource cannot run, because no node has enough capacity",
         remedy: "set the utilization attributes of nodes, or lower those of the resource",
         check: no_room,
     },
@@ -77,7 +77,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL058",
         name: "utilization-unused",
         severity: Severity::Notice,
-        consequence: "utilization is not looked at: nodes may be overloaded",
+        consequence: "placement ignores utilization, so nodes may be overloaded",
         remedy: "set placement-strategy to utilization, minimal or balanced",
         check: utilization_unused,
     },
@@ -85,8 +85,8 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL059",
         name: "banned-everywhere",
         severity: Severity::Warning,
-        consequence: "the resource can run nowhere",
-        remedy: "remove or lower some of the location constraints with -INFINITY",
+        consequence: "the resource cannot run on any node",
+        remedy: "remove one of the -INFINITY location constraints, or raise its score",
         check: banned_everywhere,
     },
 ];
@@ -113,7 +113,7 @@ fn members_constrained(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// The pairs of top resources that something orders, either way.
+/// Returns the ordered pairs of top-level resources, in both directions.
 fn ordered_pairs<'a>(facts: &Facts<'a>) -> BTreeSet<(&'a str, &'a str)> {
     let mut pairs = BTreeSet::new();
     for (first, then, _) in facts.pairs("rsc_order", "first", "then") {
@@ -124,7 +124,7 @@ fn ordered_pairs<'a>(facts: &Facts<'a>) -> BTreeSet<(&'a str, &'a str)> {
     pairs
 }
 
-/// The pairs of top resources in sets of one constraint.
+/// Returns the pairs of top-level resources that appear in the sets of the same constraint.
 fn set_pairs<'a>(facts: &Facts<'a>, constraint: &'a str) -> Vec<(&'a str, &'a str)> {
     let mut pairs = Vec::new();
     for element in facts.constraints(constraint) {
@@ -155,7 +155,10 @@ fn not_ordered(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for (dependent, primary, element) in facts.pairs("rsc_colocation", "rsc", "with-rsc") {
         let (a, b) = (facts.top(dependent), facts.top(primary));
         if score(element) == Some(Score::INFINITY.value()) && a != b && !ordered.contains(&(a, b)) {
-            found.push(at(element, format!("{dependent} is kept with {primary}, and no order is given")));
+            found.push(at(
+                element,
+                format!("{dependent} is colocated with {primary} but not ordered with it"),
+            ));
         }
     }
 }
@@ -166,10 +169,10 @@ fn not_colocated(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let (a, b) = (facts.top(first), facts.top(then));
         let mandatory =
             element.attr("kind").is_none_or(|kind| kind == "Mandatory") && score(element) != Some(0);
-        // Clones are on many nodes, so those that follow them are near one anyway.
+        // A clone runs on many nodes, so its dependents usually have a local instance.
         let single = |id: &str| matches!(facts.variant(id), Some(Variant::Primitive | Variant::Group));
         if mandatory && a != b && single(a) && single(b) && !colocated.contains(&(a, b)) {
-            found.push(at(element, format!("{then} starts after {first}, wherever that runs")));
+            found.push(at(element, format!("{then} is ordered after {first} but not colocated with it")));
         }
     }
 }
@@ -193,7 +196,8 @@ fn contradicting(facts: &Facts<'_>, found: &mut Vec<Found>) {
         if infinite(element, Score::MINUS_INFINITY.value())
             && let Some(other) = together.get(&(*a, *b))
         {
-            let text = format!("{} keeps {a} and {b} apart, {} together", name(element), name(other));
+            let text =
+                format!("{} keeps {a} and {b} apart, but {} colocates them", name(element), name(other));
             found.push(at(element, text));
         }
     }
@@ -222,8 +226,7 @@ fn never_matches(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// Whether a rule asks for what no node has at all, not only not now: an attribute that nobody sets, or a node that is none.
-/// Rules within rules are not looked into.
+/// Whether a rule requires an attribute that no node has, or a node that does not exist. Nested rules are not examined.
 fn is_hopeless(facts: &Facts<'_>, rule: &Element) -> bool {
     let hopeless = |part: &Element| {
         let operation = part.attr("operation").unwrap_or_default();
@@ -234,7 +237,7 @@ fn is_hopeless(facts: &Facts<'_>, rule: &Element) -> bool {
             let value = part.attr("value").unwrap_or_default();
             return operation == "eq" && facts.cluster.node_named(value).is_none();
         }
-        // What is not there is not equal, and is not defined.
+        // These operations match a missing attribute.
         let matches_nothing = matches!(operation, "not_defined" | "ne");
         !matches_nothing && !facts.cluster.nodes.iter().any(|node| node.attributes.contains_key(attribute))
     };
@@ -269,7 +272,10 @@ fn no_room(facts: &Facts<'_>, found: &mut Vec<Found>) {
         {
             let needs: Vec<String> =
                 resource.utilization.iter().map(|(name, value)| format!("{name}={value}")).collect();
-            found.push(at(primitive, format!("{id} needs {}, and no node has that", needs.join(" "))));
+            found.push(at(
+                primitive,
+                format!("{id} requires {}, which exceeds every node's capacity", needs.join(" ")),
+            ));
         }
     }
 }
@@ -282,7 +288,7 @@ fn utilization_unused(facts: &Facts<'_>, found: &mut Vec<Found>) {
     if uses > 0 {
         found.push(overall(
             "crm_config",
-            format!("{uses} resources say what they take, and placement-strategy is default"),
+            format!("utilization is set on {uses} of the resources, but placement-strategy is default"),
         ));
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencing: whether every node can be fenced, and both at once not.
+//! Lint rules for fencing: every node must be fenceable, without fence races.
 
 use crate::lint::facts::{Facts, at, is_true, ms, name, overall};
 use crate::lint::{Found, Rule, Severity};
@@ -11,7 +11,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL001",
         name: "fencing-disabled",
         severity: Severity::Danger,
-        consequence: "a node that is lost may still run what is started elsewhere: two writers on one disk corrupt it",
+        consequence: "resources are recovered while a lost node may still be running them, which can corrupt shared data",
         remedy: "configure a fence device for every node, then set fencing-enabled=true",
         check: disabled,
     },
@@ -19,7 +19,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL002",
         name: "no-fence-device",
         severity: Severity::Danger,
-        consequence: "fencing is required but cannot be done: after a node is lost nothing it may run is recovered",
+        consequence: "a lost node cannot be fenced, so its resources are not recovered",
         remedy: "configure a fence device (class stonith) for every node",
         check: no_device,
     },
@@ -27,15 +27,15 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL003",
         name: "node-without-fence-device",
         severity: Severity::Danger,
-        consequence: "when this node is lost it cannot be fenced, and nothing it may run is recovered",
-        remedy: "add the node to pcmk_host_list or pcmk_host_map of a device that can reach it, or configure one more device",
+        consequence: "if this node is lost, it cannot be fenced and its resources are not recovered",
+        remedy: "add the node to pcmk_host_list or pcmk_host_map of a device that can fence it, or add a device",
         check: node_without_device,
     },
     Rule {
         id: "SL004",
         name: "fence-targets-unknown",
         severity: Severity::Notice,
-        consequence: "which nodes the device can fence is only known when it is asked, which may be too late",
+        consequence: "the device is queried for its targets at run time, so a missing node may go unnoticed until fencing fails",
         remedy: "set pcmk_host_list or pcmk_host_map, and test with 'stonith_admin --list NODE'",
         check: targets_unknown,
     },
@@ -43,16 +43,16 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL005",
         name: "two-nodes-without-delay",
         severity: Severity::Warning,
-        consequence: "when the two nodes lose sight of each other, each fences the other at the same moment, and both go down",
-        remedy: "set priority-fencing-delay (with priorities of resources), or different values of pcmk_delay_base for the two nodes",
+        consequence: "in a split brain, the nodes can fence each other simultaneously (fence race), and both go down",
+        remedy: "set priority-fencing-delay with resource priorities, or a different pcmk_delay_base for each node",
         check: symmetric_delays,
     },
     Rule {
         id: "SL006",
         name: "fence-device-without-monitor",
         severity: Severity::Warning,
-        consequence: "that the device does not answer any more is only noticed when it is needed",
-        remedy: "add a monitor operation, for instance every 60 s or more",
+        consequence: "a device failure goes undetected until fencing is needed",
+        remedy: "add a monitor operation, for example with an interval of 60s or more",
         check: unmonitored_device,
     },
     Rule {
@@ -60,22 +60,22 @@ pub(super) const RULES: &[Rule] = &[
         name: "fencing-level-dead-reference",
         severity: Severity::Danger,
         consequence: "the level cannot be used, so fencing of its target may fail",
-        remedy: "name devices and nodes that exist in fencing-level, or remove the level",
+        remedy: "correct the devices and target of the fencing-level, or remove it",
         check: dead_levels,
     },
     Rule {
         id: "SL008",
         name: "fencing-timeout-too-short",
         severity: Severity::Warning,
-        consequence: "the cluster gives up fencing before the device can have finished",
-        remedy: "raise fencing-timeout above the device's timeout with its delays",
+        consequence: "fencing may time out before the device has finished",
+        remedy: "raise fencing-timeout above the device's timeout plus its delay",
         check: short_timeout,
     },
     Rule {
         id: "SL009",
         name: "startup-fencing-off",
         severity: Severity::Danger,
-        consequence: "nodes that have not been seen since the cluster came up are taken to run nothing, though they may",
+        consequence: "nodes not seen since cluster startup are assumed to be down, but may be running resources",
         remedy: "remove startup-fencing=false",
         check: no_startup_fencing,
     },
@@ -86,7 +86,7 @@ fn disabled(facts: &Facts<'_>, found: &mut Vec<Found>) {
         return;
     }
     if let Some(pair) = facts.property("fencing-enabled") {
-        found.push(at(pair, "fencing is switched off"));
+        found.push(at(pair, "fencing is disabled"));
     }
 }
 
@@ -101,11 +101,11 @@ fn no_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
         && !has_watchdog(facts)
         && facts.primitives().next().is_some()
     {
-        found.push(overall("resources", "there is no fence device"));
+        found.push(overall("resources", "no fence device is configured"));
     }
 }
 
-/// The nodes a device says it can fence; none if it does not say.
+/// Returns a device's configured targets; `None` if they are determined at run time.
 pub(in crate::lint) fn targets<'a>(facts: &Facts<'a>, device: &'a Element) -> Option<BTreeSet<String>> {
     if facts.parameter(device, "pcmk_host_check") == Some("none") {
         return Some(facts.node_names().into_iter().map(str::to_owned).collect());
@@ -115,7 +115,7 @@ pub(in crate::lint) fn targets<'a>(facts: &Facts<'a>, device: &'a Element) -> Op
 
 fn node_without_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let devices: Vec<_> = facts.devices().map(|device| targets(facts, device)).collect();
-    // One that does not say may be able to.
+    // A device with dynamic targets may be able to fence any node.
     if !facts.is_fencing_enabled() || devices.is_empty() || devices.contains(&None) || has_watchdog(facts) {
         return;
     }
@@ -132,7 +132,7 @@ fn node_without_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn targets_unknown(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for device in facts.devices().filter(|device| targets(facts, device).is_none()) {
-        found.push(at(device, format!("{} does not say which nodes it can fence", name(device))));
+        found.push(at(device, format!("{} has no static list of targets", name(device))));
     }
 }
 
@@ -161,8 +161,12 @@ fn symmetric_delays(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     // Equal delays, or one device with one delay for both.
     if let Some(device) = devices.first() {
-        let what = if any_base { "the same delay for both nodes" } else { "no delay for either node" };
-        found.push(at(device, format!("two nodes, and {what}")));
+        let what = if any_base {
+            "the same fencing delay for both nodes"
+        } else {
+            "no fencing delay for either node"
+        };
+        found.push(at(device, format!("two-node cluster with {what}")));
     }
 }
 
@@ -173,7 +177,7 @@ fn unmonitored_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
                 && ms(operation.xml.attr("interval")).is_some_and(|ms| ms > 0)
         });
         if !monitored {
-            found.push(at(device, format!("{} is never checked", name(device))));
+            found.push(at(device, format!("{} has no recurring monitor", name(device))));
         }
     }
 }
@@ -185,13 +189,13 @@ fn dead_levels(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let names = level.attr("devices").unwrap_or_default().split(',').map(str::trim);
         for device in names.filter(|device| !device.is_empty() && *device != "watchdog") {
             if !devices.contains(device) {
-                found.push(at(level, format!("there is no fence device {device}")));
+                found.push(at(level, format!("fence device {device} does not exist")));
             }
         }
         if let Some(target) = level.attr("target")
             && facts.cluster.node_named(target).is_none()
         {
-            found.push(at(level, format!("there is no node {target}")));
+            found.push(at(level, format!("node {target} does not exist")));
         }
     }
 }

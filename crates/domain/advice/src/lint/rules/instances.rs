@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clones and promotable clones.
+//! Lint rules for clones and promotable clones.
 
 use crate::lint::facts::{Facts, at, is_true, ms, name};
 use crate::lint::{Found, Rule, Severity};
@@ -12,15 +12,15 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL040",
         name: "clone-not-interleaved",
         severity: Severity::Warning,
-        consequence: "when one instance of what it follows starts or stops on any node, all its instances everywhere are restarted",
-        remedy: "set interleave=true on the clone that follows",
+        consequence: "starting or stopping one instance of the first clone restarts the dependent clone on all nodes",
+        remedy: "set interleave=true on the dependent clone",
         check: not_interleaved,
     },
     Rule {
         id: "SL041",
         name: "promotable-without-role-monitors",
         severity: Severity::Warning,
-        consequence: "a failure in the role without a monitor is never noticed",
+        consequence: "failures in the unmonitored role go undetected",
         remedy: "add one monitor with role=Promoted and one with role=Unpromoted, with different intervals",
         check: role_monitors,
     },
@@ -28,7 +28,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL042",
         name: "anonymous-clone-crowded",
         severity: Severity::Warning,
-        consequence: "instances that are all the same cannot be told apart on one node: only one runs there",
+        consequence: "anonymous instances are indistinguishable, so only one runs per node",
         remedy: "set clone-node-max=1, or globally-unique=true if the agent supports that",
         check: crowded,
     },
@@ -36,8 +36,8 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL043",
         name: "clone-without-stickiness",
         severity: Severity::Notice,
-        consequence: "instances are shuffled between nodes whenever anything changes",
-        remedy: "leave resource-stickiness of clones unset (they get 1) or set it above zero",
+        consequence: "instances may move between nodes on any cluster change",
+        remedy: "unset the clone's resource-stickiness (default: 1), or set a positive value",
         check: no_stickiness,
     },
     Rule {
@@ -52,7 +52,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL045",
         name: "more-promoted-than-instances",
         severity: Severity::Notice,
-        consequence: "fewer are promoted than promoted-max says",
+        consequence: "fewer than promoted-max instances can be promoted",
         remedy: "lower promoted-max",
         check: too_many_promoted,
     },
@@ -88,7 +88,7 @@ fn not_interleaved(facts: &Facts<'_>, found: &mut Vec<Found>) {
         }
         if told.insert(name(follower)) {
             let text = format!(
-                "{} follows {} ({}) and is not interleaved",
+                "{} is ordered after {} ({}) but is not interleaved",
                 name(follower),
                 name(leader),
                 name(order)
@@ -114,7 +114,7 @@ fn role_monitors(facts: &Facts<'_>, found: &mut Vec<Found>) {
                     _ => unpromoted = true,
                 }
             }
-            // Without any, another rule says so.
+            // SL020 reports a resource with no monitor at all.
             if any && !(promoted && unpromoted) {
                 let missing = if promoted { "unpromoted" } else { "promoted" };
                 found.push(at(primitive, format!("{} is not monitored while {missing}", name(primitive))));
@@ -157,7 +157,7 @@ fn too_many(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let per_node = number(facts, clone, &["clone-node-max"]).unwrap_or(1);
         if nodes > 0 && max > nodes.saturating_mul(per_node) {
             let text = format!(
-                "{} has clone-max={max}, and there are {nodes} nodes with room for {per_node} each",
+                "{} has clone-max={max}, but there are {nodes} nodes and clone-node-max={per_node}",
                 name(clone)
             );
             found.push(at(clone, text));

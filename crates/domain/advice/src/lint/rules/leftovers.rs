@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What somebody once set for a while, and forgot.
+//! Lint rules for temporary settings that may have been forgotten, such as bans, standby and maintenance mode.
 
 use crate::lint::facts::{Facts, at, is_false, is_true, name};
 use crate::lint::{Found, Rule, Severity};
@@ -10,55 +10,55 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL030",
         name: "left-behind-constraint",
         severity: Severity::Warning,
-        consequence: "it keeps the resource off the node (or draws it there) for good, whatever happens",
-        remedy: "run 'crm_resource --clear --resource RESOURCE' once the reason for the move is gone",
+        consequence: "the resource stays banned from the node, or pinned to it, until the constraint is cleared",
+        remedy: "run 'crm_resource --clear --resource RESOURCE' when the move or ban is no longer needed",
         check: left_behind,
     },
     Rule {
         id: "SL031",
         name: "maintenance-mode",
         severity: Severity::Warning,
-        consequence: "nothing is started, stopped or recovered anywhere",
-        remedy: "set maintenance-mode=false when the work is done",
+        consequence: "no resource is started, stopped or recovered",
+        remedy: "set maintenance-mode=false after maintenance",
         check: maintenance_mode,
     },
     Rule {
         id: "SL032",
         name: "stop-all-resources",
         severity: Severity::Warning,
-        consequence: "nothing runs",
-        remedy: "set stop-all-resources=false when the work is done",
+        consequence: "no resource can run",
+        remedy: "set stop-all-resources=false after maintenance",
         check: stop_all,
     },
     Rule {
         id: "SL033",
         name: "unmanaged-resource",
         severity: Severity::Warning,
-        consequence: "a failure of it is not recovered, and it does not move off a node that leaves",
-        remedy: "remove is-managed=false (or maintenance=true) when the work is done",
+        consequence: "the resource is not recovered after a failure, or moved when its node leaves",
+        remedy: "remove is-managed=false (or maintenance=true) after maintenance",
         check: unmanaged,
     },
     Rule {
         id: "SL034",
         name: "stopped-resource",
         severity: Severity::Notice,
-        consequence: "it does not run, and neither does what needs it",
-        remedy: "run 'crm_resource --resource RESOURCE --meta --delete-parameter target-role' if it is to run",
+        consequence: "the resource and its dependents stay stopped",
+        remedy: "run 'crm_resource --resource RESOURCE --meta --delete-parameter target-role' to start it",
         check: stopped,
     },
     Rule {
         id: "SL035",
         name: "node-out-of-service",
         severity: Severity::Notice,
-        consequence: "the node takes over nothing: the cluster has less reserve than it seems",
-        remedy: "run 'crm_standby --node NODE --delete' (or end the node's maintenance) when the work is done",
+        consequence: "resources cannot fail over to the node, which reduces redundancy",
+        remedy: "run 'crm_standby --node NODE --delete', or take the node out of maintenance mode",
         check: node_out,
     },
     Rule {
         id: "SL036",
         name: "expired-rule",
         severity: Severity::Notice,
-        consequence: "the rule never applies again; it only makes the configuration harder to read",
+        consequence: "the rule can never apply again and clutters the configuration",
         remedy: "remove it ('crm_resource --clear --expired' removes expired moves)",
         check: expired_rule,
     },
@@ -66,29 +66,29 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL037",
         name: "maintenance-until-reboot",
         severity: Severity::Warning,
-        consequence: "if the cluster restarts on the node, the maintenance is over: what was stopped by hand is recovered, or the node fenced",
-        remedy: "run 'crm_attribute --node NODE --name maintenance --update true', which lasts",
+        consequence: "restarting the cluster on the node ends maintenance: manually stopped resources are recovered, or the node is fenced",
+        remedy: "run 'crm_attribute --node NODE --name maintenance --update true' to make the attribute permanent",
         check: transient_maintenance,
     },
     Rule {
         id: "SL038",
         name: "managed-within-unmanaged",
         severity: Severity::Warning,
-        consequence: "the parts are planned to be started and never are: what holds them is left alone",
-        remedy: "remove is-managed from the parts, and is-managed=false from what holds them when the work is done",
+        consequence: "starts of the members are scheduled but never run, because their parent is unmanaged",
+        remedy: "remove is-managed from the members, and remove is-managed=false from the parent after maintenance",
         check: managed_within,
     },
     Rule {
         id: "SL039",
         name: "failed-stop-without-fencing",
         severity: Severity::Danger,
-        consequence: "it may still run there, and nobody can make sure that it does not: it stays down everywhere, whatever on-fail of a monitor says",
-        remedy: "enable fencing; now: stop it by hand, then run 'crm_resource --cleanup --resource RESOURCE --node NODE'",
+        consequence: "the resource may still be active on the node, so it is not started elsewhere, regardless of the monitor's on-fail",
+        remedy: "stop the resource manually, run 'crm_resource --cleanup --resource RESOURCE --node NODE', and enable fencing",
         check: failed_stop,
     },
 ];
 
-/// Set in the status, and not in the configuration.
+/// Reports a `maintenance` node attribute that is transient only.
 fn transient_maintenance(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let states = facts.cib.child("status").into_iter().flat_map(|status| status.elements_named("node_state"));
     for state in states {
@@ -114,7 +114,10 @@ fn managed_within(facts: &Facts<'_>, found: &mut Vec<Found>) {
             .find(|holder| own_meta(holder, "is-managed").any(|pair| is_false(pair.attr("value"))));
         let Some(holder) = holder else { continue };
         for pair in own_meta(resource, "is-managed").filter(|pair| is_true(pair.attr("value"))) {
-            found.push(at(pair, format!("{} is managed, and {} is not", name(resource), name(holder))));
+            found.push(at(
+                pair,
+                format!("{} is managed, but its parent {} is not", name(resource), name(holder)),
+            ));
         }
     }
 }
@@ -158,7 +161,7 @@ fn stop_all(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// The meta-attributes of a resource itself, of one name.
+/// Returns the nvpairs that set `meta` directly on a resource.
 fn own_meta<'a>(resource: &'a Element, meta: &'a str) -> impl Iterator<Item = &'a Element> {
     let sets = resource.elements_named("meta_attributes");
     sets.flat_map(Element::elements).filter(move |pair| pair.attr("name") == Some(meta))
@@ -180,7 +183,7 @@ fn stopped(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let is_stopped =
             |pair: &&Element| pair.attr("value").is_some_and(|v| v.eq_ignore_ascii_case("stopped"));
         for pair in own_meta(resource, "target-role").filter(is_stopped) {
-            found.push(at(pair, format!("{} is told to be stopped", name(resource))));
+            found.push(at(pair, format!("{} has target-role=Stopped", name(resource))));
         }
     }
 }
@@ -215,7 +218,7 @@ fn expired_rule(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let over = if any { conditions.iter().all(is_over) } else { conditions.iter().any(is_over) };
         if over && !conditions.is_empty() {
             let end = conditions.iter().find(|c| is_over(c)).and_then(|c| c.attr("end")).unwrap_or_default();
-            found.push(at(rule, format!("it ended on {end}")));
+            found.push(at(rule, format!("the rule expired on {end}")));
         }
     }
 }

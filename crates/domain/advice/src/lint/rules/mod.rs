@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The rules, a file for each kind. Ids are grouped by tens and never used twice.
+//! The lint rules, one file per topic. IDs are allocated in blocks of ten and never reused.
 
 mod agents;
 mod circles;
@@ -15,7 +15,7 @@ mod roles;
 
 use super::Rule;
 
-/// All of them, in the order of their ids.
+/// All rules, in ID order.
 pub(super) const ALL: &[&[Rule]] = &[
     fencing::RULES,
     cluster::RULES,

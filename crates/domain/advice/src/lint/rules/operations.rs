@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Operations: monitors that are missing or cannot work, and traps of on-fail.
+//! Lint rules for operations: monitors, timeouts and `on-fail`.
 
 use crate::lint::facts::{Facts, Operation, at, ms, name};
 use crate::lint::{Found, Rule, Severity};
@@ -11,7 +11,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL020",
         name: "no-monitor",
         severity: Severity::Warning,
-        consequence: "a failure of the service is never noticed, so nothing is recovered",
+        consequence: "failures of the resource are not detected or recovered",
         remedy: "add a monitor operation with an interval",
         check: no_monitor,
     },
@@ -19,31 +19,31 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL021",
         name: "duplicate-monitor",
         severity: Severity::Danger,
-        consequence: "operations of the same name and interval overwrite each other: one of them is not run",
-        remedy: "give each monitor an interval of its own (for roles: 10 s and 11 s, say)",
+        consequence: "operations are identified by name and interval, so only one of them runs",
+        remedy: "give each monitor a different interval (for example 10s and 11s for the two roles)",
         check: duplicate_monitor,
     },
     Rule {
         id: "SL022",
         name: "timeout-exceeds-interval",
         severity: Severity::Notice,
-        consequence: "checks that hang follow each other without a pause, and a failure is noticed late",
-        remedy: "make the interval at least as long as the timeout, or keep to what the agent's meta-data advises",
+        consequence: "a hung monitor outlasts its interval, so failures are detected late",
+        remedy: "make the interval at least as long as the timeout, or use the values in the agent's metadata",
         check: timeout_exceeds_interval,
     },
     Rule {
         id: "SL023",
         name: "timeout-too-short",
         severity: Severity::Warning,
-        consequence: "the operation is taken to have failed before it can have finished; for a stop that means fencing",
-        remedy: "raise the timeout to what the agent's meta-data advises, or at least to some seconds",
+        consequence: "the operation may time out although the resource is healthy; a stop timeout causes fencing",
+        remedy: "raise the timeout to the value in the agent's metadata, or at least to 3s",
         check: timeout_too_short,
     },
     Rule {
         id: "SL024",
         name: "failed-stop-ignored",
         severity: Severity::Danger,
-        consequence: "what could not be stopped is started elsewhere while it may still run: two writers on one disk",
+        consequence: "after a failed stop the resource is started elsewhere while it may still be active, which can corrupt shared data",
         remedy: "use on-fail=fence for stop operations (the default where fencing is enabled)",
         check: failed_stop_ignored,
     },
@@ -51,7 +51,7 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL025",
         name: "failed-stop-blocks",
         severity: Severity::Warning,
-        consequence: "after a failed stop the resource is left as it is until somebody looks, though fencing could recover it",
+        consequence: "a failed stop blocks the resource until manual cleanup, although fencing could recover it",
         remedy: "use on-fail=fence for stop operations",
         check: failed_stop_blocks,
     },
@@ -59,15 +59,15 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL026",
         name: "on-fail-fence-without-fencing",
         severity: Severity::Danger,
-        consequence: "on-fail=fence cannot be done, so the failure is answered by stopping the resource instead",
-        remedy: "enable fencing, or use another on-fail",
+        consequence: "on failure the resource is stopped, and the node is not fenced",
+        remedy: "enable fencing, or choose another on-fail value",
         check: fence_without_fencing,
     },
     Rule {
         id: "SL027",
         name: "threshold-without-timeout",
         severity: Severity::Notice,
-        consequence: "failures count for ever: after enough of them, years apart, the node is banned until somebody cleans up",
+        consequence: "failures never expire, so even rare ones eventually ban the resource from the node until it is cleaned up",
         remedy: "set failure-timeout, or clean up after failures",
         check: threshold_without_timeout,
     },
@@ -75,21 +75,21 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL028",
         name: "failure-ignored",
         severity: Severity::Notice,
-        consequence: "the cluster notices the failure and does nothing",
-        remedy: "remove on-fail=ignore, unless the check is for display only",
+        consequence: "failures are detected but not recovered",
+        remedy: "remove on-fail=ignore, unless the operation is only informational",
         check: failure_ignored,
     },
     Rule {
         id: "SL029",
         name: "against-advice",
         severity: Severity::Warning,
-        consequence: "the agent may need more time, or fewer checks, than are configured: what works is taken to have failed",
-        remedy: "use at least what the agent's meta-data advises (crm_resource --show-metadata ocf:PROVIDER:AGENT)",
+        consequence: "with too short a timeout or interval, a healthy resource may be treated as failed",
+        remedy: "use at least the values in the agent's metadata (crm_resource --show-metadata ocf:PROVIDER:AGENT)",
         check: against_advice,
     },
 ];
 
-/// What an operation is given that nothing is configured for.
+/// The timeout of an operation that has none configured.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
 
 fn against_advice(facts: &Facts<'_>, found: &mut Vec<Found>) {
@@ -114,15 +114,15 @@ fn against_advice(facts: &Facts<'_>, found: &mut Vec<Found>) {
                 if 0 < interval && interval < pause {
                     let (every, pause) = (seconds(interval), seconds(pause));
                     let text =
-                        format!("{}: {task} every {every}, where {pause} are advised", name(primitive));
+                        format!("{}: {task} interval is {every} (recommended: {pause})", name(primitive));
                     found.push(at(operation.xml, text));
                 }
             }
-            // These are done whether they are configured or not.
+            // Start and stop run even if they are not configured.
             if !configured && matches!(&**task, "start" | "stop") && default < minimum {
                 found.push(at(
                     primitive,
-                    less(primitive, task, default, minimum) + " (nothing is configured for it)",
+                    less(primitive, task, default, minimum) + "; the default timeout applies",
                 ));
             }
         }
@@ -130,7 +130,7 @@ fn against_advice(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn less(primitive: &Element, task: &str, timeout: i64, minimum: i64) -> String {
-    format!("{}: {task} has {}, where {} are advised", name(primitive), seconds(timeout), seconds(minimum))
+    format!("{}: {task} timeout is {} (recommended: {})", name(primitive), seconds(timeout), seconds(minimum))
 }
 
 fn seconds(ms: i64) -> String {
@@ -176,7 +176,7 @@ fn duplicate_monitor(facts: &Facts<'_>, found: &mut Vec<Found>) {
 fn timeout_exceeds_interval(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for operation in facts.all_operations().iter().filter(|operation| is_monitor(operation)) {
         let Some(timeout) = ms(operation.xml.attr("timeout")) else { continue };
-        // Agents advise such times themselves; only who goes beyond that may not have meant it.
+        // Agents often recommend a timeout above the interval, so report only values beyond the recommendation.
         let monitors = facts.advised(operation.resource).iter().filter(|advised| advised.action == "monitor");
         let advised = monitors.map(|advised| (advised.timeout_ms, advised.interval_ms));
         let Some((longest, shortest)) = advised.reduce(|a, b| (a.0.max(b.0), a.1.min(b.1))) else { continue };
@@ -184,7 +184,7 @@ fn timeout_exceeds_interval(facts: &Facts<'_>, found: &mut Vec<Found>) {
             && shortest.is_none_or(|shortest| interval(operation.xml) >= shortest);
         if timeout > interval(operation.xml) && !is_advised {
             let text = format!(
-                "{}: monitor every {} s may take {} s",
+                "{}: monitor interval is {} s, but its timeout is {} s",
                 name(operation.resource),
                 interval(operation.xml) / 1000,
                 timeout / 1000
@@ -194,7 +194,7 @@ fn timeout_exceeds_interval(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// Nothing that talks to a service is sure to be done within less.
+/// The shortest timeout in which an operation on a service can reliably finish.
 const SECONDS_MIN: i64 = 3;
 
 fn timeout_too_short(facts: &Facts<'_>, found: &mut Vec<Found>) {
@@ -205,7 +205,7 @@ fn timeout_too_short(facts: &Facts<'_>, found: &mut Vec<Found>) {
         };
         if matches!(task, "start" | "stop" | "promote" | "demote" | "monitor") && timeout < SECONDS_MIN * 1000
         {
-            let text = format!("{}: {task} has only {timeout} ms", name(operation.resource));
+            let text = format!("{}: {task} timeout is only {timeout} ms", name(operation.resource));
             found.push(at(operation.xml, text));
         }
     }
@@ -241,7 +241,7 @@ fn fence_without_fencing(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     for operation in with_on_fail(facts, "fence") {
         let task = operation.xml.attr("name").unwrap_or_default();
-        let text = format!("{}: {task} with on-fail=fence, and fencing is off", name(operation.resource));
+        let text = format!("{}: {task} has on-fail=fence, but fencing is disabled", name(operation.resource));
         found.push(at(operation.xml, text));
     }
 }
@@ -256,7 +256,7 @@ fn failure_ignored(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
 }
 
-/// Where a meta-attribute of resources is set: each resource that has it, and the defaults.
+/// Returns the nvpairs that set `meta`, in `rsc_defaults` or on any resource.
 fn holders<'a>(facts: &Facts<'a>, meta: &str) -> Vec<&'a Element> {
     let defaults = facts.section("rsc_defaults").into_iter().flat_map(Element::elements);
     let own = facts.resources().flat_map(|resource| resource.elements_named("meta_attributes"));
@@ -273,6 +273,6 @@ fn threshold_without_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
     };
     if let Some(pair) = holders(facts, "migration-threshold").into_iter().find(finite) {
         let value = pair.attr("value").unwrap_or_default();
-        found.push(at(pair, format!("migration-threshold is {value}, and there is no failure-timeout")));
+        found.push(at(pair, format!("migration-threshold is {value}, but failure-timeout is not set")));
     }
 }

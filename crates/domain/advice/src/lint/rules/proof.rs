@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether what was proven once still holds.
+//! The lint rule for the age of each node's last fencing test.
 
 use crate::lint::facts::Facts;
 use crate::lint::{Found, Rule, Severity};
@@ -9,7 +9,7 @@ pub(super) const RULES: &[Rule] = &[Rule {
     id: "SL018",
     name: "fencing-proof-old",
     severity: Severity::Warning,
-    consequence: "passwords, cables and firmware have changed since, and nobody knows whether the node can still be fenced",
+    consequence: "changes to passwords, cabling or firmware may have broken fencing since the last test",
     remedy: "put the node in standby and run 'systole rehearse --for-real NODE'",
     check: old_proof,
 }];
@@ -26,7 +26,7 @@ fn old_proof(facts: &Facts<'_>, found: &mut Vec<Found>) {
             found.push(Found {
                 element: "node".to_owned(),
                 id: Some(node.name.to_string()),
-                text: format!("{} was last seen to be fenced {days} days ago", node.name),
+                text: format!("fencing of {} was last tested {days} days ago", node.name),
             });
         }
     }

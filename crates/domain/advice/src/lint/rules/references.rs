@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names that lead nowhere.
+//! Lint rules for references to resources and nodes that do not exist.
 
 use crate::lint::facts::{Facts, at, name};
 use crate::lint::{Found, Rule, Severity};
@@ -10,23 +10,23 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL060",
         name: "unknown-resource",
         severity: Severity::Danger,
-        consequence: "the constraint is ignored: what it was to keep apart, together or in order is not",
-        remedy: "name a resource that exists, or remove the constraint",
+        consequence: "the constraint is ignored, so its placement or ordering is not enforced",
+        remedy: "correct the resource ID, or remove the constraint",
         check: unknown_resource,
     },
     Rule {
         id: "SL061",
         name: "unknown-node",
         severity: Severity::Warning,
-        consequence: "the constraint does nothing",
-        remedy: "name a node that exists, or remove the constraint",
+        consequence: "the constraint has no effect",
+        remedy: "correct the node name, or remove the constraint",
         check: unknown_node,
     },
     Rule {
         id: "SL062",
         name: "empty-tag",
         severity: Severity::Notice,
-        consequence: "constraints that name the tag do not reach what it seems to stand for",
+        consequence: "constraints that use the tag do not apply to the intended resource",
         remedy: "correct or remove the reference in the tag",
         check: dead_tag,
     },
@@ -43,7 +43,7 @@ fn unknown_resource(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let sets = constraint.elements_named("resource_set");
         let members = sets.flat_map(|set| set.elements_named("resource_ref")).filter_map(Element::id);
         for resource in named.chain(members).filter(|id| !exists(id)) {
-            found.push(at(constraint, format!("there is no resource {resource}")));
+            found.push(at(constraint, format!("resource {resource} does not exist")));
         }
     }
 }
@@ -55,7 +55,7 @@ fn unknown_node(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for constraint in facts.constraints("rsc_location") {
         let Some(node) = constraint.attr("node") else { continue };
         if facts.cluster.node_named(node).is_none() {
-            found.push(at(constraint, format!("{}: there is no node {node}", name(constraint))));
+            found.push(at(constraint, format!("{}: node {node} does not exist", name(constraint))));
         }
     }
 }
@@ -64,7 +64,7 @@ fn dead_tag(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for tag in facts.section("tags").into_iter().flat_map(|tags| tags.elements_named("tag")) {
         for id in tag.elements_named("obj_ref").filter_map(Element::id) {
             if !facts.by_id.contains_key(id) {
-                found.push(at(tag, format!("tag {} names {id}, which does not exist", name(tag))));
+                found.push(at(tag, format!("tag {} references {id}, which does not exist", name(tag))));
             }
         }
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints with roles and clones that say something else than was meant.
+//! Lint rules for constraints that involve roles and clones.
 
 use crate::lint::facts::{Facts, at, is_true, name};
 use crate::lint::{Found, Rule, Severity};
@@ -13,54 +13,54 @@ pub(super) const RULES: &[Rule] = &[
         id: "SL070",
         name: "after-promoted-not-with-it",
         severity: Severity::Warning,
-        consequence: "it starts when one is promoted, and then on any node: an address may lead to one that is not promoted",
-        remedy: "add a colocation constraint with with-rsc-role=Promoted, if it is to be on the node of the promoted instance",
+        consequence: "the resource may start on any node, so an IP address may point to an unpromoted instance",
+        remedy: "add a colocation constraint with with-rsc-role=Promoted if the resource must run with the promoted instance",
         check: after_not_with,
     },
     Rule {
         id: "SL071",
         name: "with-promoted-not-after-it",
         severity: Severity::Warning,
-        consequence: "it is only ordered after the start: it may run before the instance that it needs is promoted",
-        remedy: "set first-action=promote and then-action=start in the order constraint",
+        consequence: "the resource may start before the instance that it depends on is promoted",
+        remedy: "set first-action=promote and then-action=start in the ordering constraint",
         check: with_not_after,
     },
     Rule {
         id: "SL072",
         name: "promotion-score-missing-among-alike",
         severity: Severity::Warning,
-        consequence: "the nodes are alike for the constraint, and not for the agent: the wrong instance may be promoted, or none",
-        remedy: "see why the agent sets no promotion score there ('crm_mon --include=attributes'), or name nodes that can do it",
+        consequence: "the constraint allows nodes on which the agent cannot promote, so the wrong instance, or none, may be promoted",
+        remedy: "check why the agent sets no promotion score there ('crm_mon --include=attributes'), or allow only nodes that have one",
         check: score_missing,
     },
     Rule {
         id: "SL073",
         name: "colocated-with-itself",
         severity: Severity::Warning,
-        consequence: "the constraint is without effect: instances of a clone cannot be kept together so",
-        remedy: "remove it; use location constraints with role=Promoted to say where instances are promoted",
+        consequence: "the constraint has no effect: it cannot keep a clone's instances together",
+        remedy: "remove the constraint; control promotion with location constraints that have role=Promoted",
         check: with_itself,
     },
     Rule {
         id: "SL074",
         name: "clone-with-single",
         severity: Severity::Warning,
-        consequence: "a clone that follows a single resource runs only where that is: on one node",
-        remedy: "swap rsc and with-rsc, so that the single resource follows the clone",
+        consequence: "a clone that is colocated with a primitive or group runs on only one node",
+        remedy: "swap rsc and with-rsc, so that the primitive or group is placed with the clone",
         check: clone_with_single,
     },
     Rule {
         id: "SL075",
         name: "role-never-taken",
         severity: Severity::Warning,
-        consequence: "the constraint is without effect: what cannot be promoted never has that role",
-        remedy: "name the role at the promotable clone (a colocation's rsc-role is that of rsc, with-rsc-role that of with-rsc), or \
-                 set promotable=true of the clone",
+        consequence: "the constraint has no effect, because the resource is never promoted",
+        remedy: "set the role on the promotable clone's side (rsc-role applies to rsc, with-rsc-role to with-rsc), or \
+                 set promotable=true on the clone",
         check: never_taken,
     },
 ];
 
-/// Where constraints name a role or an action, and whose it is.
+/// Each entry is (constraint tag, role or action attribute, attribute with the resource it applies to).
 const ROLES: [(&str, &str, &str); 5] = [
     ("rsc_colocation", "rsc-role", "rsc"),
     ("rsc_colocation", "with-rsc-role", "with-rsc"),
@@ -75,7 +75,7 @@ fn role(element: &Element, attribute: &str) -> Option<Role> {
 
 fn is_infinite(element: &Element) -> bool {
     let score = element.attr("score").map(|score| score.parse::<Score>().ok().map(Score::value));
-    // Without a score, it is for good.
+    // A missing score counts as INFINITY.
     score.is_none_or(|score| score == Some(Score::INFINITY.value()))
 }
 
@@ -97,7 +97,7 @@ fn is_single(facts: &Facts<'_>, id: &str) -> bool {
     matches!(facts.variant(facts.top(id)), Some(Variant::Primitive | Variant::Group))
 }
 
-/// Everything that colocations keep together, however far.
+/// Builds the undirected colocation graph of top-level resources.
 fn together<'a>(facts: &Facts<'a>) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
     let mut near: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     let mut join = |a: &'a str, b: &'a str| {
@@ -142,7 +142,10 @@ fn after_not_with(facts: &Facts<'_>, found: &mut Vec<Found>) {
             && is_single(facts, then)
             && !are_together(&near, clone, facts.top(then))
         {
-            found.push(at(order, format!("{then} is ordered after {first}, but not kept with it")));
+            found.push(at(
+                order,
+                format!("{then} is ordered after promotion of {first} but not colocated with it"),
+            ));
         }
     }
 }
@@ -163,13 +166,13 @@ fn with_not_after(facts: &Facts<'_>, found: &mut Vec<Found>) {
             let order = own[0];
             found.push(at(
                 order,
-                format!("{dependent} is to be with the promoted {primary}, and only waits for its start"),
+                format!("{dependent} is colocated with promoted {primary} but ordered only after its start"),
             ));
         }
     }
 }
 
-/// The promotion score of a clone's primitive on a node, if its agent has set one.
+/// Whether any primitive of the clone has a promotion score on the node.
 fn has_score(facts: &Facts<'_>, clone: &str, node: &scheduler::Node) -> bool {
     let inner = facts.by_id.get(clone).into_iter().flat_map(|clone| clone.descendants());
     let primitives = inner.filter(|element| element.name() == "primitive").filter_map(Element::id);
@@ -201,7 +204,7 @@ fn score_missing(facts: &Facts<'_>, found: &mut Vec<Found>) {
         if !nodes.is_empty() {
             let nodes = nodes.join(", ");
             let text = format!(
-                "{dependent} is to be promoted where {attribute} is as for {primary}, and has no promotion score on {nodes}"
+                "{dependent} must be promoted on a node with the same {attribute} as {primary}, but has no promotion score on {nodes}"
             );
             found.push(at(colocation, text));
         }
@@ -216,7 +219,7 @@ fn with_itself(facts: &Facts<'_>, found: &mut Vec<Found>) {
         if whole(dependent) == whole(primary)
             && (dependent == primary || clone(dependent).is_none() || clone(primary).is_none())
         {
-            found.push(at(colocation, format!("{} is to be with itself", whole(dependent))));
+            found.push(at(colocation, format!("{} is colocated with itself", whole(dependent))));
         }
     }
 }
@@ -225,7 +228,7 @@ fn clone_with_single(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for (dependent, primary, colocation) in facts.pairs("rsc_colocation", "rsc", "with-rsc") {
         let top = facts.top(dependent);
         let is_clone = facts.variant(top) == Some(Variant::Clone);
-        // That one of its instances is promoted there, or not, is usual.
+        // Colocating only one role is common.
         let by_role = role(colocation, "rsc-role").is_some_and(|role| role != Role::Started);
         let one = facts.by_id.get(top).is_some_and(|clone| facts.meta(clone, "clone-max") == Some("1"));
         let by_name = colocation.attr("node-attribute").is_none_or(|attribute| attribute == "#uname");
@@ -243,13 +246,13 @@ fn never_taken(facts: &Facts<'_>, found: &mut Vec<Found>) {
                 "rsc_order" => matches!(value, "promote" | "demote"),
                 _ => value.parse() == Ok(Role::Promoted),
             };
-            // What is in a bundle may be promoted, too; what is no resource may be a tag or a template.
+            // A bundle can be promotable, and an unknown ID may be a tag or template.
             let can_be = match facts.variant(facts.top(id)) {
                 None | Some(Variant::Bundle) => true,
                 Some(_) => promotable(facts, id).is_some(),
             };
             if is_promoted && !can_be {
-                found.push(at(constraint, format!("{what} is {value}, and {id} cannot be promoted")));
+                found.push(at(constraint, format!("{what} is {value}, but {id} is not promotable")));
             }
         }
     }
