@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Man pages and shell completion, made from the tools' own command lines.
+//! Generates man pages and shell completion from the tools' clap definitions.
 
 use crate::programs::{self, Program};
 use crate::{manual, pager};
@@ -10,12 +10,11 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
 use tools::{names, terminal};
 
-/// The program of all others.
+/// The name of the multi-call binary.
 const ALL: &str = "systole";
 const SHELLS: [&str; 5] = ["bash", "elvish", "fish", "powershell", "zsh"];
 
-/// `man [NAME]`: the page, or the names that have one. On a terminal it is there to be read; elsewhere it is the page's
-/// source, as it is installed.
+/// Runs `man [NAME]`: shows a man page, or lists the pages. Output is formatted on a terminal, and roff otherwise.
 pub fn man(arguments: &[OsString]) -> ExitCode {
     let Some(name) = arguments.get(1) else {
         return print(pages().map(|page| page.to_owned() + "\n").collect::<String>().as_bytes());
@@ -31,15 +30,15 @@ pub fn man(arguments: &[OsString]) -> ExitCode {
     let text = manual::rendered(&source, terminal::columns(), terminal::has_colours());
     match pager::show(&text) {
         Ok(()) => ExitCode::OK,
-        // Without a pager it is at least there.
+        // No pager is available.
         Err(_) => print(text.as_bytes()),
     }
 }
 
-/// `completion SHELL [NAME]`; without a name, for `systole` and everything that it calls.
+/// Runs `completion SHELL [NAME]`. The default is `systole` with all its subcommands.
 pub fn completion(arguments: &[OsString]) -> ExitCode {
     let usage = |problem: &str| {
-        // If nobody can be told, the exit code has to do.
+        // If stderr is closed, the exit code still reports the error.
         let _ = writeln!(
             io::stderr(),
             "systole: {problem}\nUsage: systole completion {} [NAME]",
@@ -47,9 +46,9 @@ pub fn completion(arguments: &[OsString]) -> ExitCode {
         );
         ExitCode::USAGE
     };
-    let Some(shell) = arguments.get(1) else { return usage("no shell is named") };
+    let Some(shell) = arguments.get(1) else { return usage("missing SHELL argument") };
     let Some(shell) = shell.to_str().and_then(|shell| shell.parse::<Shell>().ok()) else {
-        return usage(&format!("there is no completion for a shell '{}'", shell.display()));
+        return usage(&format!("unsupported shell '{}'", shell.display()));
     };
     let name = arguments.get(2).cloned().unwrap_or_else(|| ALL.into());
     let command = if name == ALL { Some(all_commands()) } else { command_of(&name) };
@@ -60,7 +59,7 @@ pub fn completion(arguments: &[OsString]) -> ExitCode {
     print(&script)
 }
 
-/// What has a page.
+/// Returns the names of all man pages.
 fn pages() -> impl Iterator<Item = &'static str> {
     let documented = programs::ALL.iter().filter(|program| program.command.is_some());
     documented.map(|program| program.page).chain([ALL])
@@ -69,7 +68,7 @@ fn pages() -> impl Iterator<Item = &'static str> {
 fn command_of(name: &OsString) -> Option<Command> {
     let name = name.to_str()?;
     if name == ALL {
-        let about = "High-availability cluster stack: all its programs in one";
+        let about = "High-availability cluster stack (multi-call binary)";
         let usage = "systole NAME [ARGUMENT]...";
         return Some(
             Command::new(ALL)
@@ -109,15 +108,12 @@ fn unknown(name: &OsString) -> ExitCode {
     let name = name.to_string_lossy();
     let known: Vec<&str> = programs::ALL.iter().map(|program| program.name).chain(pages()).collect();
     let meant = names::meant(&name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
-    // If nobody can be told, the exit code has to do.
-    let _ = writeln!(
-        io::stderr(),
-        "systole: there is no page on '{name}'{meant} ('systole man' lists those there are)"
-    );
+    // If stderr is closed, the exit code still reports the error.
+    let _ = writeln!(io::stderr(), "systole: no man page for '{name}'{meant} (run 'systole man' for a list)");
     ExitCode::NOSUCH
 }
 
-/// Prints it, for people or programs.
+/// Writes to stdout, and maps a write error to an exit code.
 pub fn print(text: &[u8]) -> ExitCode {
     terminal::printing(|out| {
         let written = out.write_all(text).and_then(|()| out.flush());
@@ -146,7 +142,7 @@ mod tests {
                 let long = argument.get_long().map(|long| format!("--{long}"));
                 long.or_else(|| argument.get_short().map(|short| format!("-{short}")))
             };
-            // Some have none.
+            // Some tools have no options.
             let option = command().get_arguments().find_map(written);
             let option = option.as_deref().unwrap_or(name);
             assert!(page.contains(&option.replace('-', "\\-")) && page.contains(name), "{name}: {page}");

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One binary that answers to every daemon's and tool's name.
+//! The multi-call binary that contains every daemon and tool.
 //!
-//! Called as `pacemaker-based` it is that daemon; called as `systole` it takes the name as its first argument. The
-//! installation lays hard links, not symbolic ones, so that `/proc/PID/exe` shows the name it was started by.
+//! It dispatches on `argv[0]` or, when run as `systole`, on the first argument. Installed names are hard links rather
+//! than symbolic links, so that `/proc/PID/exe` identifies the daemon.
 
 mod documents;
 mod manual;
@@ -29,7 +29,7 @@ fn dispatch(mut arguments: Vec<OsString>) -> ExitCode {
     if let Some(program) = called_as.and_then(programs::find) {
         return (program.main)(arguments);
     }
-    // Not one of the names: the first argument says which.
+    // `argv[0]` is not a program name, so dispatch on the first argument.
     if !arguments.is_empty() {
         arguments.remove(0);
     }
@@ -56,7 +56,7 @@ fn dispatch(mut arguments: Vec<OsString>) -> ExitCode {
 }
 
 fn refuse(text: &str) -> ExitCode {
-    // If nobody can be told, the exit code has to do.
+    // If stderr is closed, the exit code still reports the error.
     let _ = io::stderr().write_all(text.as_bytes());
     ExitCode::USAGE
 }
@@ -65,7 +65,7 @@ fn unknown(name: &str) -> String {
     let inner = programs::INNER.iter().map(|(name, ..)| *name);
     let known: Vec<&str> = programs::ALL.iter().map(|program| program.name).chain(inner).collect();
     let meant = names::meant(name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
-    format!("systole: no program is called '{name}'{meant}\n('systole --help' lists all there are)\n")
+    format!("systole: unknown program '{name}'{meant}\n(run 'systole --help' for a list)\n")
 }
 
 fn usage() -> String {
@@ -73,7 +73,7 @@ fn usage() -> String {
     fold::hanging(&text, terminal::columns(), |_| false)
 }
 
-/// All names, each with what it is about; first what only `systole` can.
+/// Lists all programs with their summaries, Systole's own commands first.
 fn overview() -> String {
     let line = |name: &str, about: &str| format!("  {name:<23}  {about}\n");
     let lines = |is_wanted: fn(&Program) -> bool| -> String {
@@ -83,8 +83,8 @@ fn overview() -> String {
     let inner = programs::INNER.iter();
     let inner: String = inner.map(|(name, words, about)| line(&format!("{name}{words}"), about)).collect();
     format!(
-        "What a cluster does, and why:\n\n{}\nThese programs themselves:\n\n{inner}\nPacemaker's programs (also without \
-         'systole'):\n\n{}\nParts of the demo and of the page:\n\n{}",
+        "Systole commands:\n\n{}\nHelp and shell integration:\n\n{inner}\nPacemaker's programs (also without \
+         'systole'):\n\n{}\nInternal programs of the demo and web UI:\n\n{}",
         lines(|program| program.place.is_none() && program.command.is_some()),
         lines(|program| program.place.is_some() && program.name != "fence_lab"),
         lines(|program| program.place.is_none() && program.command.is_none() || program.name == "fence_lab"),

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A tool's man page: its source in roff, as `man` reads it, and the same to be read on a terminal where there is no `man`.
-//!
-//! Decides: how notes and examples are laid out, and how a page looks. Given: the tool's command line. Leaves to others:
-//! the sections on options (`clap_mangen`).
+//! Generates a tool's man page as roff, and renders it for terminals without needing `man`. The option sections come
+//! from `clap_mangen`.
 
 use clap::Command;
 use clap::builder::Resettable;
 use std::io;
 use tools::fold::wrapped;
 
-/// However wide a terminal is, longer lines are hard to read.
+/// Maximum line width in columns; longer lines are hard to read.
 const WIDTH_MAX: usize = 100;
-/// How far text is indented, and what explains an option below it.
+/// Columns per indentation level.
 const INDENT: usize = 7;
 
-/// The page's source.
+/// Returns the man page as roff.
 pub fn source(command: Command) -> io::Result<String> {
     let notes = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     let mut command = command.after_help(Resettable::Reset);
@@ -24,7 +22,7 @@ pub fn source(command: Command) -> io::Result<String> {
     Ok(with_synopsis(&String::from_utf8_lossy(&page), &usage) + &laid_out(&notes))
 }
 
-/// The page with how the tool is called, instead of a list of all its options.
+/// Replaces the generated synopsis, which lists every option, with the usage line.
 fn with_synopsis(page: &str, usage: &str) -> String {
     let usage = usage.trim_start_matches("Usage:").trim();
     let parts = page
@@ -36,7 +34,7 @@ fn with_synopsis(page: &str, usage: &str) -> String {
     }
 }
 
-/// What follows the options, with headings, paragraphs, and commands in lines of their own.
+/// Converts the `after_help` text to roff headings, paragraphs and verbatim commands.
 fn laid_out(notes: &str) -> String {
     let lines: Vec<&str> = notes.trim_end().lines().collect();
     let mut text = String::new();
@@ -68,7 +66,7 @@ fn escaped(line: &str) -> String {
     if line.starts_with('.') { format!("\\&{line}") } else { line }
 }
 
-/// The page as people read it.
+/// Renders roff as terminal text, with ANSI bold and underline if `is_marked`.
 pub fn rendered(source: &str, columns: usize, is_marked: bool) -> String {
     let mut page = Page { width: columns.min(WIDTH_MAX), is_marked, indent: INDENT, ..Page::default() };
     for line in source.lines() {
@@ -81,22 +79,22 @@ pub fn rendered(source: &str, columns: usize, is_marked: bool) -> String {
     page.text
 }
 
-/// A page under way.
+/// The state of the roff renderer.
 #[derive(Default)]
 struct Page {
     text: String,
     width: usize,
     is_marked: bool,
-    /// How far in text is, and what it was before each part that is further in.
+    /// The current indent; `outer` has those of the enclosing `.RS` blocks.
     indent: usize,
     outer: Vec<usize>,
-    /// What is not broken into lines yet.
+    /// Text that is not wrapped yet.
     open: String,
-    /// The next line names what the following ones explain.
+    /// Whether the next line is the tag of a `.TP` paragraph.
     names: bool,
-    /// The lines that explain are further in.
+    /// Whether the text is the indented body of a `.TP` paragraph.
     explains: bool,
-    /// Lines stay as they are.
+    /// Whether wrapping is off (`.nf`).
     is_whole: bool,
 }
 
@@ -140,7 +138,7 @@ impl Page {
                 self.end_line();
                 self.is_whole = word(0) == "nf";
             }
-            // What only `man` needs.
+            // Other requests do not affect terminal output.
             _ => {}
         }
     }
@@ -157,7 +155,7 @@ impl Page {
         }
     }
 
-    /// Breaks what is open into lines.
+    /// Wraps and emits the pending text.
     fn end_line(&mut self) {
         let indent = self.indent + if self.explains { INDENT } else { 0 };
         let open = std::mem::take(&mut self.open);
@@ -182,7 +180,7 @@ impl Page {
         if self.is_marked { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
     }
 
-    /// Letters as they are meant: `\fB` begins bold ones, `\-` is a minus, `\(aq` a quote, `\*(Aq` another.
+    /// Expands roff escapes: fonts such as `\fB`, the minus `\-`, and the quotes `\(aq` and `\*(Aq`.
     fn inline(&self, line: &str) -> String {
         let mut text = String::new();
         let mut rest = line.chars();
@@ -214,7 +212,7 @@ impl Page {
     }
 }
 
-/// The words of a request; those in quotes are one.
+/// Splits a roff request into words, honouring double quotes.
 fn arguments(request: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut is_quoted = false;

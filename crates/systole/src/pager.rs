@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A text that is longer than a screen, shown by the program that the user reads such with.
-//!
-//! Decides: which program that is: `MANPAGER`, `PAGER`, `less` or `more`. Given: the text. Leaves to others: whether there is
-//! anybody to read it.
+//! Shows text in the user's pager: `MANPAGER`, `PAGER`, `less` or `more`.
 
 use std::fs::File;
 use std::io::{self, Seek, Write};
@@ -10,10 +7,10 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use tools::terminal;
 
-/// What is there where nobody has chosen.
+/// Fallback pagers.
 const USUAL: [&str; 2] = ["less", "more"];
 
-/// Becomes the pager, which then has the terminal and its keys for itself. It only returns if there is none.
+/// Replaces this process with the pager. Returns only on error, such as when no pager is available.
 pub fn show(text: &str) -> io::Result<()> {
     let chosen = ["MANPAGER", "PAGER"].into_iter().filter_map(std::env::var_os).find(|name| !name.is_empty());
     let usual = || USUAL.into_iter().find(|name| is_installed(name)).map(Into::into);
@@ -23,7 +20,7 @@ pub fn show(text: &str) -> io::Result<()> {
     file.rewind()?;
     let mut command = Command::new("/bin/sh");
     command.arg("-c").arg(pager).stdin(file);
-    // Without `R`, less shows the marks of bold letters and not the letters in bold.
+    // Without `-R`, less shows ANSI escapes literally.
     let less = std::env::var("LESS").unwrap_or_default();
     command.env("LESS", format!("-R {less}").trim_end());
     Err(command.exec())

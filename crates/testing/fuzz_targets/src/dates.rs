@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Dates, durations, periods and spans: read or refused, written, and read again as the same.
+//! Fuzzes the ISO 8601 parsers. Accepted dates must survive formatting and parsing unchanged.
 
 use model::{Duration, lenient};
 use rules::{DateForm, DateTime, MAX_YEAR, Period, Recurrence};
@@ -44,11 +44,11 @@ fn reads_back(at: &DateTime) {
     let year = at.calendar().0;
     for form in [DateForm::Calendar, DateForm::Ordinal, DateForm::Week] {
         let written = at.text(form, false);
-        // At both ends of time another place's day may be beyond it; and a week of a year of more digits reads like a
-        // date without dashes.
+        // In the first and last year, a UTC offset can push the date out of range. A week date with more than four year
+        // digits is ambiguous with the basic format.
         let last = if form == DateForm::Week { 9_999 } else { MAX_YEAR };
         if (2..last).contains(&year) {
-            // The end of a day reads as the begin of the next, which is the same moment.
+            // 24:00:00 parses as the start of the next day, so compare instants.
             let read = DateTime::parse(&written, at).map(|read| read.seconds());
             assert_eq!(read, Ok(at.seconds()), "{written}");
         }

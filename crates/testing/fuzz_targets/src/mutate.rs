@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes trees as a careless or hostile hand would, so that most of what a fuzzer tries is still XML.
+//! A structure-aware mutator that keeps fuzz inputs well-formed XML.
 
 use xml::Element;
 
 const MOST_BYTES: usize = 1 << 16;
 
-/// The text with one to four changes of its tree; `None` if it is no XML, or becomes too large. Same text and seed, same
-/// changes.
+/// Applies one to four tree mutations, deterministically for a given seed. Returns `None` if the input is not XML or
+/// the result exceeds 64 KiB.
 pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
     let mut tree = xml::parse_bytes(text).ok()?;
     let mut chance = Chance::new(seed);
@@ -15,7 +15,7 @@ pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
         let taken = chance.below(tree.descendants().count());
         let elsewhere = tree.descendants().nth(taken).cloned()?;
         let edit = Edit { place, elsewhere: &elsewhere, words };
-        // The root can be dropped or doubled too, which leaves no document: then it stays.
+        // Ignore a mutation that drops or duplicates the root.
         let mut roots = edit.within(&tree, &mut 0, &mut chance);
         if roots.len() == 1 {
             tree = roots.pop()?;
@@ -24,12 +24,12 @@ pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
     Some(xml::write_compact(&tree)).filter(|text| text.len() <= MOST_BYTES)
 }
 
-/// Numbers that look like chance and can be had again (xorshift).
+/// A seeded xorshift generator.
 struct Chance(u64);
 
 impl Chance {
     fn new(seed: u64) -> Chance {
-        // Seeds next to each other must not begin alike.
+        // Decorrelate adjacent seeds.
         let mixed = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
         Chance((mixed ^ (mixed >> 29)) | 1)
     }
@@ -42,7 +42,7 @@ impl Chance {
         usize::try_from((self.0 >> 11) % limit).unwrap_or(0)
     }
 
-    /// A word of the dictionary, bare of markup.
+    /// Picks a dictionary token and strips its markup.
     fn word(&mut self, words: &[&str]) -> String {
         let word = words.get(self.below(words.len())).copied().unwrap_or("x");
         word.trim_matches(|c: char| !c.is_alphanumeric() && c != '-' && c != '#' && c != '%').to_owned()
@@ -58,13 +58,13 @@ impl Chance {
 struct Edit<'a> {
     /// The number, in document order, of the element to change.
     place: usize,
-    /// Some element of the tree, to take things from.
+    /// A random element from which attributes or subtrees are copied.
     elsewhere: &'a Element,
     words: &'a [&'a str],
 }
 
 impl Edit<'_> {
-    /// What becomes of an element. The recursion goes as deep as the parser allows.
+    /// Returns the elements that replace `element`. The parser's depth limit bounds the recursion.
     fn within(&self, element: &Element, number: &mut usize, chance: &mut Chance) -> Vec<Element> {
         let is_here = *number == self.place;
         *number += 1;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Patches: ours lead from the old CIB to the new one, and anybody's are applied or refused.
+//! Fuzzes patchsets: a generated one must turn the old CIB into the new one, and an arbitrary one must apply or fail
+//! cleanly.
 //!
-//! The input is an element with two children: an old CIB, and either a new one or a patch (`diff`).
+//! The input is an element with two children: an old CIB, and either a new one or a patchset (`diff`).
 
 use std::collections::BTreeSet;
 use xml::{Element, Escaping};
@@ -27,13 +28,12 @@ fn strangers(old: &Element, patch: &Element) {
             Err(error) => assert!(!error.to_string().is_empty()),
         }
     }
-    // What it would touch can be asked of any patch.
+    // Must not panic on any patchset.
     let _ = cib::patch::touches(patch, &["cib", "configuration"]);
 }
 
 fn ours(old: &Element, new: &Element) {
-    // Patches name elements by their ids. With an id twice, or one that no schema allows, there is no saying which is
-    // meant. And a CIB itself has none.
+    // Patchsets address elements by ID, so duplicate or invalid IDs are ambiguous. A CIB's root has no ID.
     if !ids_are_good(old) || !ids_are_good(new) || old.id().is_some() || new.id().is_some() {
         let _ = cib::patch::make(old, new);
         return;
@@ -59,7 +59,7 @@ fn ids_are_good(tree: &Element) -> bool {
         .all(|id| !id.is_empty() && !id.contains(breaks) && seen.insert(id))
 }
 
-/// The order of attributes means nothing.
+/// Returns a digest that ignores attribute order.
 fn sorted(tree: &Element) -> String {
     xml::digest_v1_sorted(tree, Escaping::Modern)
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Rules: every one in a CIB has a verdict at any moment, and until its next change keeps it.
+//! Fuzzes rule evaluation: every rule has a result at any time, and its next change is never in the past.
 
 use model::Interval;
 use rules::{Checker, DateTime, Input, Pattern, Verdict, evaluate, role_of, score_of, unpack_blocks};
@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
-/// Seconds since the epoch: its beginning, a usual day, a leap day's last second, and both ends of time.
+/// Unix times: the epoch, an ordinary day, the last second of a leap day, and both extremes.
 const MOMENTS: [i64; 5] = [0, 1_700_000_000, 1_709_251_199, i64::MIN, i64::MAX];
-/// Judging all rules of a document at all moments must not be the fuzzer's way to be slow.
+/// Bounds the work per input, so that many rules do not look like a hang.
 const MOST_RULES: usize = 50;
 
 pub fn run(data: &[u8]) {
@@ -40,11 +40,11 @@ fn judge_all(cib: &Element, input: &Input<'_>) {
     for rule in cib.descendants().filter(|element| element.name() == "rule").take(MOST_RULES) {
         let evaluation = evaluate(rule, input);
         if let Some(change) = evaluation.next_change {
-            // At the end of time nothing is later.
+            // Equality occurs at the maximum timestamp.
             assert!(change >= input.now, "changed already: {rule:?}");
         }
         if evaluation.verdict == Verdict::Invalid {
-            assert!(!evaluation.issues.is_empty(), "no word of what is wrong with {rule:?}");
+            assert!(!evaluation.issues.is_empty(), "no diagnostic for invalid rule {rule:?}");
         }
         for issue in &evaluation.issues {
             assert!(!issue.to_string().is_empty());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The schema: every document gets a verdict, and always the same one; what an upgrade leads to follows the version that it
-//! then claims, and every step of the way refuses or ends.
+//! Fuzzes schema validation and upgrades: validation is deterministic, an upgraded CIB is valid under its new schema,
+//! and every transform terminates.
 
 use cib::schema::{SchemaVersion, is_valid, validate};
 use cib::upgrade::{steps, upgrade};
@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
         }
         _ => assert_eq!(upgraded.cib, tree, "changed, but no newer"),
     }
-    // The steps themselves take anything.
+    // Each transform must tolerate invalid input.
     for version in SchemaVersion::ALL {
         for step in steps(version) {
             if let Err(error) = step.run(&tree, &mut Vec::new()) {
@@ -36,7 +36,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// What is wrong, in words.
+/// Returns the validation errors as text.
 fn said(tree: &Element) -> Vec<String> {
     validate(tree).iter().map(ToString::to_string).inspect(|text| assert!(!text.is_empty())).collect()
 }

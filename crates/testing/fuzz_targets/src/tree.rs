@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The XML parser: what is read can be written in every form, reads back as the same, and has its digests.
+//! Fuzzes the XML parser: every accepted document can be serialized in each style, parsed again, and digested.
 
 use xml::{Element, Escaping, Style, TextPolicy};
 
@@ -7,7 +7,7 @@ pub fn run(data: &[u8]) {
     let tree = match xml::parse_bytes(data) {
         Ok(tree) => tree,
         Err(error) => {
-            // It says where, and the words can be shown.
+            // Formatting the error must not panic.
             assert!(!error.to_string().is_empty());
             return;
         }
@@ -18,7 +18,7 @@ pub fn run(data: &[u8]) {
         let written = xml::write_with(&tree, style, Escaping::Modern);
         let read = xml::parse(&written);
         assert!(read.is_ok(), "{read:?} of {written}");
-        // Legacy escaping lost what it could not say, so it is not read back.
+        // Legacy escaping is lossy, so it is not parsed again.
         assert!(!xml::write_with(&tree, style, Escaping::Legacy).is_empty());
     }
     for escaping in [Escaping::Modern, Escaping::Legacy] {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What inputs are made of. A fuzzer that knows the words finds the rooms behind them sooner.
+//! Fuzzing dictionaries, which help the fuzzer reach deep code paths sooner.
 
 fn joined(lists: &[&[&'static str]]) -> Vec<&'static str> {
     lists.concat()

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! XPath: every expression is refused or evaluated within bounds, and what it selects is where its address says.
+//! Fuzzes XPath: an expression is rejected or evaluated within a work limit, and each selected node's path resolves to
+//! it.
 //!
-//! The input's first line is the expression; what follows is the document, or a small CIB if nothing does.
+//! The input's first line is the expression. The rest is the document, which defaults to a small CIB.
 
 use xml::{Value, XPath};
 
@@ -10,7 +11,7 @@ const DOCUMENT: &str = r#"<cib epoch="1" num_updates="2"><!-- kept --><configura
 </instance_attributes></node></nodes><resources><group id="g"><primitive id="r" class="ocf" type="Dummy"/></group>
 </resources></configuration><status/></cib>"#;
 
-/// Enough for any expression of this size; what would take longer has to say so.
+/// The evaluation budget; a more expensive expression must return an error.
 const WORK: u64 = 200_000;
 
 pub fn run(data: &[u8]) {

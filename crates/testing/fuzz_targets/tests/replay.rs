@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every input that a campaign found worth keeping, again.
+//! Replays the saved fuzzing corpus as a regression test.
 
 use fuzz_targets::TARGETS;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// An input that takes longer, even in a debug build on a busy machine, is what the fuzzer would call a hang.
+/// An input that takes longer counts as a hang, even in a debug build on a busy machine.
 const LONGEST: Duration = Duration::from_secs(10);
 
 #[test]
@@ -19,7 +19,7 @@ fn kept_inputs_do_no_harm() {
         assert!(!inputs.is_empty(), "{} holds no inputs", folder.display());
         for path in inputs {
             let data = std::fs::read(&path).unwrap();
-            // Shown if the test fails: which input it was.
+            // Identifies the input if the test fails.
             println!("{}", path.display());
             let start = Instant::now();
             (target.run)(&data);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A lab cluster: started, watched, hurt and ended from outside.
+//! Starts and stops a local cluster, queries it, and injects failures.
 
 use crate::layout::Layout;
 use crate::machine::{self, MARK};
@@ -19,24 +19,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How a lab cluster is made.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Our own binary, which answers to every name.
+    /// Path of the `systole` binary.
     pub binary: PathBuf,
-    /// The folder to make it in; it must exist and be empty. Short, as sockets live there.
+    /// An existing, empty directory. The path must be short, because it contains Unix sockets.
     pub root: PathBuf,
     /// The nodes' names.
     pub nodes: Vec<String>,
     /// The CIB every node starts with.
     pub cib: String,
-    /// Whether a node that gets its power back starts its cluster software.
+    /// Whether powering a node on also starts its cluster software.
     pub autostart: bool,
-    /// Whether the folder goes when the cluster ends.
+    /// Whether to delete `root` on teardown.
     pub remove: bool,
 }
 
-/// A running lab cluster. All of it ends when this is dropped, and also when this process dies.
+/// A running local cluster. Its processes are killed when this is dropped or this process dies.
 pub struct Cluster {
     machines: Arc<Machines>,
     switch: Switch,
@@ -44,18 +43,18 @@ pub struct Cluster {
     guard: Child,
 }
 
-/// The machines: what the switch feeds.
+/// The nodes that the power switch controls.
 pub(crate) struct Machines {
     layout: Layout,
     nodes: Vec<String>,
     autostart: bool,
     prefix: String,
-    /// `None` once the lab has ended: nothing is started any more, whoever asks the switch for it.
+    /// Each node's `pacemakerd`; `None` after teardown, so that a late power-on starts nothing.
     running: Mutex<Option<BTreeMap<String, Child>>>,
 }
 
 impl Cluster {
-    /// Lays the lab out and starts its surroundings; no node has power yet.
+    /// Creates the directory tree, and starts the guard, hub and power switch. All nodes are initially off.
     pub fn new(options: Options) -> Result<Cluster> {
         let layout = Layout::new(&options.root);
         layout.lay(&options.binary, &options.nodes)?;
@@ -69,7 +68,7 @@ impl Cluster {
             .process_group(0)
             .stdin(Stdio::piped())
             .spawn()
-            .context("cannot start the lab's guard")?;
+            .context("cannot start lab-guard")?;
         let started = Self::surroundings(&layout, &options);
         let (machines, switch, hub) = match started {
             Ok(parts) => parts,
@@ -87,7 +86,7 @@ impl Cluster {
             layout: layout.clone(),
             nodes: options.nodes.clone(),
             autostart: options.autostart,
-            // Unique on this machine, so that two labs do not meet.
+            // The PID keeps the IPC names of concurrent clusters apart.
             prefix: format!("lab{}.", std::process::id()),
             running: Mutex::new(Some(BTreeMap::new())),
         });
@@ -115,7 +114,6 @@ impl Cluster {
         Ok((machines, switch, hub))
     }
 
-    /// Where everything is.
     pub fn layout(&self) -> &Layout {
         &self.machines.layout
     }
@@ -125,37 +123,36 @@ impl Cluster {
         &self.machines.nodes
     }
 
-    /// The power switch, to break it.
+    /// Returns the power switch, for fault injection.
     pub fn switch(&self) -> &Switch {
         &self.switch
     }
 
-    /// Gives a node power and starts its cluster software.
+    /// Powers a node on and starts `pacemakerd`. Fails if the node is already on.
     pub fn boot(&self, node: &str) -> Result<()> {
         self.machines.boot(node).map_err(anyhow::Error::msg)
     }
 
-    /// What a dead power supply does: all of the node is gone at once, and nobody was asked or told.
+    /// Simulates a power failure by killing all of a node's processes.
     pub fn crash(&self, node: &str) -> Result<()> {
         self.machines.off(node).map_err(anyhow::Error::msg)
     }
 
-    /// Whether anything of the node runs.
+    /// Whether any process of the node is running.
     pub fn is_up(&self, node: &str) -> bool {
         self.machines.is_on(node)
     }
 
-    /// Stops a node's cluster software in good order, as an administrator does before maintenance.
+    /// Shuts a node down cleanly, and waits for `pacemakerd` to exit.
     pub fn stop(&self, node: &str) -> Result<()> {
         self.machines.stop(node)
     }
 
-    /// The machines, for others who reach them.
     pub(crate) fn machines(&self) -> &Arc<Machines> {
         &self.machines
     }
 
-    /// Says a line to the hub's control socket, and returns the answer.
+    /// Sends a command to the hub's control socket, and returns the reply.
     pub fn control(&self, line: &str) -> Result<String> {
         self.machines.control(line)
     }
@@ -163,7 +160,7 @@ impl Cluster {
     /// Runs one of our tools on a node, as a user there would.
     pub fn tool(&self, node: &str, name: &str, arguments: &[&str]) -> Result<Output> {
         let mut command = Command::new(self.layout().bin().join(name));
-        // A tool is the user's, not the machine's: no mark, so it does not die with the node.
+        // Tools get no marker variable, so they survive a power-off of the node.
         without_other_clusters(&mut command);
         command.envs(self.machines.environment(node)).args(arguments).stdin(Stdio::null());
         command.output().with_context(|| format!("cannot run {name}"))
@@ -179,21 +176,21 @@ impl Cluster {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// The CIB, as a running node has it.
+    /// Queries the CIB on a running node.
     pub fn cib(&self, node: &str) -> Result<Element> {
         xml::parse(&self.ask(node, "cibadmin", &["--query"])?).with_context(|| format!("the CIB of {node}"))
     }
 
-    /// Waits until the cluster has nothing left to do.
+    /// Waits until the DC is in `S_IDLE`.
     pub fn settle(&self, patience: Duration) -> Result<()> {
-        wait_for("a cluster at rest", patience, || {
+        wait_for("an idle cluster", patience, || {
             let Some(dc) = self.dc() else { return Ok(None) };
             let status = self.tool(&dc, "crmadmin", &["--status", &dc])?;
             Ok(String::from_utf8_lossy(&status.stdout).contains("S_IDLE").then_some(()))
         })
     }
 
-    /// Whether a node is up and a full member.
+    /// Returns `Some` if the node is up and has joined; for use with [`wait_for`].
     pub fn joined(&self, node: &str) -> Result<Option<()>> {
         let Some(dc) = self.dc() else { return Ok(None) };
         let cib = self.cib(&dc)?;
@@ -208,7 +205,7 @@ impl Cluster {
         Ok((joined && self.is_up(node)).then_some(()))
     }
 
-    /// The node that is the DC, as any running node tells it.
+    /// Returns the DC according to the first running node; `None` if it is unknown or down.
     pub fn dc(&self) -> Option<String> {
         let node = self.nodes().iter().find(|node| self.is_up(node))?;
         let cib = self.cib(node).ok()?;
@@ -222,7 +219,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         let running = lock(&self.machines.running).take();
-        // The guard kills all that is left, waits for it, and ends.
+        // Closing its stdin makes the guard kill all remaining processes and exit.
         drop(self.guard.stdin.take());
         let _ = self.guard.wait();
         let _ = self.hub.wait();
@@ -232,7 +229,7 @@ impl Drop for Cluster {
     }
 }
 
-/// Asks again and again until there is an answer or the time is over.
+/// Polls `look` every 50 ms until it returns `Some`. Fails on its first error, or after `timeout`.
 pub fn wait_for<T>(what: &str, timeout: Duration, mut look: impl FnMut() -> Result<Option<T>>) -> Result<T> {
     let since = Instant::now();
     loop {
@@ -240,13 +237,13 @@ pub fn wait_for<T>(what: &str, timeout: Duration, mut look: impl FnMut() -> Resu
             return Ok(answer);
         }
         if since.elapsed() > timeout {
-            bail!("{what}: not within {} s", timeout.as_secs());
+            bail!("{what}: timed out after {} s", timeout.as_secs());
         }
         std::thread::sleep(Duration::from_millis(50));
     }
 }
 
-/// What in the environment leads tools to another cluster, or to a file.
+/// Removes the variables that would redirect tools to another cluster or a file.
 fn without_other_clusters(command: &mut Command) {
     for name in
         ["CIB_file", "CIB_shadow", "CIB_server", "CIB_port", "CIB_user", "CIB_passwd", "CIB_encrypted"]
@@ -260,7 +257,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 impl Machines {
-    /// Says a line to the hub's control socket, and returns the answer.
+    /// Sends a command to the hub's control socket, and returns the reply.
     pub(crate) fn control(&self, line: &str) -> Result<String> {
         let mut stream = UnixStream::connect(self.layout.socket("control"))?;
         stream.set_read_timeout(Some(Duration::from_secs(5)))?;
@@ -271,12 +268,12 @@ impl Machines {
         Ok(answer)
     }
 
-    /// What stands before the names of a node's daemons.
+    /// Returns the prefix of a node's IPC endpoint names.
     pub(crate) fn ipc_prefix(&self, node: &str) -> String {
         format!("{}{node}.", self.prefix)
     }
 
-    /// What makes a process part of a node. The mark is left to those that die with it.
+    /// Returns the environment that attaches a process to a node, excluding the [`MARK`] variable.
     pub(crate) fn environment(&self, node: &str) -> Vec<(&'static str, OsString)> {
         let layout = &self.layout;
         let mut path = layout.bin().into_os_string();
@@ -296,7 +293,7 @@ impl Machines {
         ]
     }
 
-    /// Writes the script by which people run tools on a node.
+    /// Writes the `on` script, which runs a tool on a node.
     fn write_on(&self) -> Result<()> {
         let mut text = String::from(
             "#!/bin/sh\n# Runs a tool on a node of this lab: on NODE TOOL [ARGUMENT]...\ncase $1 in\n",
@@ -315,9 +312,9 @@ impl Machines {
 
     pub(crate) fn boot(&self, node: &str) -> Result<(), String> {
         let mut running = lock(&self.running);
-        let running = running.as_mut().ok_or("the lab has ended")?;
+        let running = running.as_mut().ok_or("the cluster has been shut down")?;
         if !machine::processes(&self.layout.node(node)).is_empty() {
-            return Err(format!("{node} has power already"));
+            return Err(format!("{node} is already powered on"));
         }
         if let Some(mut old) = running.remove(node) {
             let _ = old.wait();
@@ -337,13 +334,13 @@ impl Machines {
 
     fn stop(&self, node: &str) -> Result<()> {
         let mut running = lock(&self.running);
-        let running = running.as_mut().context("the lab has ended")?;
-        let child = running.get_mut(node).with_context(|| format!("{node} does not run"))?;
+        let running = running.as_mut().context("the cluster has been shut down")?;
+        let child = running.get_mut(node).with_context(|| format!("{node} is not running"))?;
         let pid = nix::unistd::Pid::from_raw(i32::try_from(child.id())?);
         nix::sys::signal::kill(pid, nix::sys::signal::Signal::SIGTERM)?;
         let status = child.wait()?;
         running.remove(node);
-        anyhow::ensure!(status.success(), "pacemakerd on {node} ended with {status}");
+        anyhow::ensure!(status.success(), "pacemakerd on {node} exited with {status}");
         Ok(())
     }
 }
@@ -371,13 +368,11 @@ impl Outlets for Machines {
     }
 }
 
-/// The guard: a process of its own that waits until nobody holds the other end of its standard input, then kills all of
-/// the lab. So even a lab whose owner was killed leaves nothing behind.
+/// Runs `lab-guard`: waits for EOF on stdin, then kills all processes of the cluster. This cleans up even if the parent
+/// is killed.
 pub fn guard(arguments: Vec<OsString>) -> ExitCode {
     let Some(root) = arguments.get(1).map(PathBuf::from) else {
-        eprintln!(
-            "Usage: lab-guard FOLDER [--remove] (started by a lab, ends it when its standard input ends)"
-        );
+        eprintln!("Usage: lab-guard FOLDER [--remove] (internal: kills a demo cluster on EOF)");
         return ExitCode::USAGE;
     };
     let remove = arguments.get(2).is_some_and(|word| word == "--remove");

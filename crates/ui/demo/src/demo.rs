@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole demo`: a cluster of three, a service with clients, a dead machine, and the service alive elsewhere.
+//! `systole demo`: starts a three-node cluster, powers off the active node, and shows the failover.
 //!
-//! Everything is real but the machines: real daemons, real agents, a real service that real clients ask, real shared
-//! data. What is told comes from outside the cluster: from the client, the power switch, the agents' traces, and the
-//! cluster's own tools.
+//! Only the machines are simulated. The timeline comes from outside the daemons: from a client, the power switch, the
+//! agents' traces and the command-line tools.
 
 use crate::cluster::{Cluster, Options, wait_for};
 use crate::layout::Layout;
@@ -19,42 +18,38 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Whoever read it has gone: the demo is over, and nothing is wrong.
+/// Ends the demo without an error message.
 #[derive(Debug, thiserror::Error)]
-#[error("nobody reads this any more")]
+#[error("standard output is closed")]
 struct NobodyReads;
 
-/// What a shell reports of a program that a closed pipe ended (128 and SIGPIPE's number).
+/// The shell's exit status for a process killed by SIGPIPE.
 const ENDED_BY_PIPE: ExitCode = ExitCode::new(128 + 13);
 
-/// Prints a line, or ends the demo if nobody reads it.
+/// Prints a line, or returns early if stdout is closed.
 macro_rules! say {
     ($($words:tt)*) => { writeln!(io::stdout(), $($words)*).map_err(|_| NobodyReads)? };
 }
 
 #[derive(Parser)]
-#[command(
-    name = "systole demo",
-    about = "Three nodes, one service, one dead machine: watch the service come back"
-)]
+#[command(name = "systole demo", about = "Demonstrate fencing and failover in a local three-node cluster")]
 struct Arguments {
-    /// End after the tour; exit 0 only if the service came back and its fencing was confirmed before
+    /// Exit after the failover; exit 0 only if the service recovered after confirmed fencing
     #[arg(long)]
     once: bool,
-    /// Keep the folder with all logs and traces at the end
+    /// Keep the directory with all logs and traces on exit
     #[arg(long)]
     keep: bool,
-    /// Make the cluster in this empty folder instead of a new temporary one
+    /// Create the cluster in this empty directory (default: a temporary one)
     #[arg(long)]
     folder: Option<PathBuf>,
 }
 
-/// Its definition, for the man page and completion.
+/// Returns the clap definition, for the man page and completion.
 pub fn command() -> clap::Command {
     Arguments::command().name("demo").override_usage("systole demo [OPTION...]")
 }
 
-/// The program.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let understood =
         command().try_get_matches_from(arguments).and_then(|matches| Arguments::from_arg_matches(&matches));
@@ -84,10 +79,8 @@ fn run(arguments: &Arguments) -> Result<()> {
         }
         None => tempfile::Builder::new().prefix("systole-").tempdir()?.keep(),
     };
-    say!("Systole demo: a cluster of three nodes, all of it below {}", root.display());
-    say!(
-        "Who is there and who has quorum is told by engine 'local', on this machine alone; on real ones, by Corosync.\n"
-    );
+    say!("Systole demo: a three-node cluster in {}", root.display());
+    say!("Membership and quorum come from the 'local' engine; real clusters use Corosync.\n");
     let (layout, nodes) = (Layout::new(&root), scenario::nodes(3));
     let shop = Shop::new(&layout, "shop")?;
     let cluster = Cluster::new(Options {
@@ -98,22 +91,22 @@ fn run(arguments: &Arguments) -> Result<()> {
         autostart: true,
         remove: !arguments.keep,
     })?;
-    let page = panel::serve(&cluster, &shop).context("cannot serve the page")?;
-    say!("Watch it in a browser, and try things: {page}\n");
+    let page = panel::serve(&cluster, &shop).context("cannot start the web UI")?;
+    say!("Web UI: {page}\n");
     let tour = tour(&cluster, &shop);
     if let Err(error) = &tour
         && !error.is::<NobodyReads>()
     {
-        eprintln!("\nThe tour went wrong: {error:#}");
+        eprintln!("\nThe demo failed: {error:#}");
         eprintln!("{}", last_words(&cluster));
     }
     if !arguments.once && tour.is_ok() {
         say!("\nThe cluster stays up until you press ctrl-C. Meanwhile, from another terminal:");
         say!("  {} n2 crm_mon -1        (any tool, on any node)", cluster.layout().on().display());
         say!("  curl http://{}/         (the service itself)", shop.address());
-        say!("Or in a browser, with a power switch: {page}");
+        say!("Web UI, with power and network controls: {page}");
         wait_for_interrupt()?;
-        say!("\nEnding all of it.");
+        say!("\nShutting down.");
     }
     drop(cluster);
     if arguments.keep {
@@ -127,53 +120,53 @@ fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     for node in cluster.nodes() {
         cluster.boot(node)?;
     }
-    say!("Three nodes have power. They find each other, elect a coordinator (DC) and start the service ...");
+    say!("Three nodes are powered on. They elect a DC and start the service ...");
     let victim = wait_for("the service", Duration::from_secs(60), || Ok(shop.served_by()))?;
-    say!("The service answered first after {}.\n", seconds(now_us() - start));
+    say!("The service is available after {}.\n", seconds(now_us() - start));
     cluster.settle(Duration::from_secs(30))?;
     say!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
 
-    say!("Now the machine {victim}, which runs the service, loses its power.\n");
+    say!("Simulating a power failure of {victim}, which runs the service.\n");
     let failure = now_us();
     cluster.crash(&victim)?;
     let back = narrate(cluster, shop, &victim, failure)?;
-    say!("\nWhy, in the words of the scheduler (crm_simulate on the input it saved):\n");
+    say!("\nThe scheduler's decision (crm_simulate on the saved input):\n");
     say!("{}", reasons(cluster, failure)?);
 
     let proof = shop.prove(&victim, failure)?;
     say!("Seen from outside the cluster:");
-    say!("  {} was confirmed off {} after it died", victim, seconds(proof.off_us - failure));
+    say!("  {} was confirmed off {} after the failure", victim, seconds(proof.off_us - failure));
     say!(
-        "  nothing of the service was started elsewhere before that; the first start came {} later",
+        "  recovery waited for fencing; the first start came {} later",
         seconds(proof.first_start_us - proof.off_us)
     );
     say!(
         "  the shared data never had two writers ({} processes wrote it, one after the other)",
         proof.writers
     );
-    say!("  clients were without the service for {}\n", seconds(back - failure));
+    say!("  the outage for clients lasted {}\n", seconds(back - failure));
 
-    say!("The power switch gave {victim} its power back; it joins again ...");
+    say!("Fencing has rebooted {victim}; waiting for it to rejoin ...");
     wait_for("the node's return", Duration::from_secs(60), || cluster.joined(&victim))?;
     cluster.settle(Duration::from_secs(30))?;
     say!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
     Ok(())
 }
 
-/// Tells what happens while it happens; returns when clients were served again.
+/// Prints failover events as they occur. Returns the time of recovery, in microseconds since the epoch.
 fn narrate(cluster: &Cluster, shop: &Shop, victim: &str, failure: u64) -> Result<u64> {
     let mut told = BTreeSet::new();
     let mut dc = None;
-    say!("    0.000 s  {victim} is dead: all its processes are gone, nobody was told");
+    say!("    0.000 s  {victim} loses power: all its processes are killed");
     wait_for("the service elsewhere", Duration::from_secs(60), || {
         let asked = now_us();
         let mut facts = Vec::new();
         if let Some(now) = cluster.dc().filter(|now| dc.as_ref() != Some(now)) {
-            facts.push((asked, format!("the coordinator (DC) is {now}")));
+            facts.push((asked, format!("the DC is {now}")));
             dc = Some(now);
         }
         for entry in Trace::new(cluster.layout().shared("switch.trace")).entries()? {
-            let text = format!("the power switch cut {}: confirmed, nothing of it runs", entry.node);
+            let text = format!("{} is fenced: the power switch confirmed power-off", entry.node);
             facts.push((entry.at_us, text));
         }
         for (resource, trace) in shop.traces() {
@@ -188,7 +181,7 @@ fn narrate(cluster: &Cluster, shop: &Shop, victim: &str, failure: u64) -> Result
             }
         }
         let Some(node) = shop.served_by() else { return Ok(None) };
-        say!("  {}  a client is served again, by {node}", stamp(now_us(), failure));
+        say!("  {}  the service is available again on {node}", stamp(now_us(), failure));
         Ok(Some(now_us()))
     })
 }
@@ -216,14 +209,14 @@ fn reasons(cluster: &Cluster, failure: u64) -> Result<String> {
     }
     inputs.sort();
     for (_, node, path) in inputs {
-        let path = path.to_str().context("a path that is not text")?;
+        let path = path.to_str().context("the path is not valid UTF-8")?;
         let text = cluster.ask(&node, "crm_simulate", &["--simulate", "--xml-file", path])?;
         let summary = text.split("Transition Summary:").nth(1).and_then(|rest| rest.split("\n\n").next());
         if let Some(summary) = summary.filter(|summary| summary.contains("Fence")) {
             return Ok(format!("  {}\n", summary.trim_matches('\n').replace('\n', "\n  ")));
         }
     }
-    bail!("no saved scheduler input asks for fencing")
+    bail!("no saved scheduler input schedules fencing")
 }
 
 fn wait_for_interrupt() -> Result<()> {
@@ -238,7 +231,7 @@ fn wait_for_interrupt() -> Result<()> {
     Ok(())
 }
 
-/// The ends of all logs, for whoever has to find out what went wrong.
+/// Returns the last 25 lines of each node's log.
 fn last_words(cluster: &Cluster) -> String {
     let mut text = String::new();
     for node in cluster.nodes() {

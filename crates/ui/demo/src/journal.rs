@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The shared data of the lab's service, and the proof that it never had two writers.
+//! Checks the demo service's shared data for concurrent writers.
 //!
-//! Whoever runs the service appends `TIME NODE PID NUMBER` many times a second to one file that all nodes share. Two
-//! writers at once would show as lines of one node between lines of another.
+//! Each instance appends `TIME NODE PID NUMBER` lines to one shared file, so concurrent writers show as interleaved
+//! lines.
 
 use crate::trace::parse_time_us;
 use anyhow::{Context, Result};
@@ -15,16 +15,14 @@ pub struct Tenure {
     pub node: String,
     /// The process that wrote.
     pub pid: u32,
-    /// Its first line's time, in microseconds since the epoch.
+    /// Time of the first line, in microseconds since the epoch.
     pub from_us: u64,
-    /// Its last line's time.
+    /// Time of the last line, in microseconds since the epoch.
     pub to_us: u64,
-    /// How many lines.
     pub lines: usize,
 }
 
-/// Who wrote when, in order. A process that appears twice with another in between has shared the data with it; that is
-/// left for the caller to see with [`double_writers`].
+/// Splits the journal into runs by writer, for [`double_writers`]. Fails if it is unreadable or malformed.
 pub fn tenures(journal: &Path) -> Result<Vec<Tenure>> {
     let text =
         std::fs::read_to_string(journal).with_context(|| format!("cannot read {}", journal.display()))?;
@@ -36,7 +34,7 @@ pub fn tenures(journal: &Path) -> Result<Vec<Tenure>> {
             Some((at_us, words.next()?, words.next()?.parse::<u32>().ok()?))
         };
         let (at_us, node, pid) =
-            parse().with_context(|| format!("{}: no journal line: {line}", journal.display()))?;
+            parse().with_context(|| format!("{}: invalid journal line: {line}", journal.display()))?;
         match found.last_mut() {
             Some(last) if last.pid == pid && last.node == node => {
                 last.to_us = at_us;
@@ -48,7 +46,7 @@ pub fn tenures(journal: &Path) -> Result<Vec<Tenure>> {
     Ok(found)
 }
 
-/// The processes that wrote, stopped for another's lines, and wrote again: two at once on shared data.
+/// Returns the (node, PID) of each process whose lines are interleaved with another's.
 pub fn double_writers(tenures: &[Tenure]) -> Vec<(String, u32)> {
     let mut seen = std::collections::BTreeSet::new();
     let again = tenures.iter().filter(|tenure| !seen.insert((tenure.node.clone(), tenure.pid)));

@@ -1,39 +1,38 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A lab on disk: programs, agents, a state folder for each node, shared data. All below one folder.
+//! The directory tree of a local cluster: programs, agents, per-node state and shared data.
 
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// The agents we ship, by their place below `OCF_ROOT`.
+/// Embedded agents, by their path below `OCF_ROOT`.
 const AGENTS: [(&str, &str); 2] = [
     ("resource.d/pacemaker/Dummy", include_str!("../../../../agents/ocf/pacemaker/Dummy")),
     ("resource.d/systole/process", include_str!("../../../../agents/ocf/systole/process")),
 ];
 
-/// Where everything of a lab is.
+/// Paths within a local cluster's directory.
 #[derive(Clone, Debug)]
 pub struct Layout {
     root: PathBuf,
 }
 
 impl Layout {
-    /// Below this folder, which exists.
+    /// Uses the existing directory `root`.
     pub fn new(root: &Path) -> Layout {
         Layout { root: root.to_owned() }
     }
 
-    /// The folder itself.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// The tools, each by its name.
+    /// The directory of the tools.
     pub fn bin(&self) -> PathBuf {
         self.root.join("bin")
     }
 
-    /// The daemons, each by its name.
+    /// The directory of the daemons.
     pub fn libexec(&self) -> PathBuf {
         self.root.join("libexec")
     }
@@ -48,7 +47,7 @@ impl Layout {
         self.root.join(node)
     }
 
-    /// What all nodes share: data, and traces.
+    /// The path of a data or trace file that all nodes share.
     pub fn shared(&self, file: &str) -> PathBuf {
         self.root.join("shared").join(file)
     }
@@ -73,12 +72,13 @@ impl Layout {
         self.node(node).join("var/log/pacemaker/pacemaker.log")
     }
 
-    /// Lays it out, with `binary` under all its names.
+    /// Creates the tree, and installs `binary` under all its names.
     pub fn lay(&self, binary: &Path, nodes: &[String]) -> Result<()> {
         for folder in [self.bin(), self.libexec(), self.root.join("shared")] {
-            std::fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+            std::fs::create_dir_all(&folder)
+                .with_context(|| format!("cannot create {}", folder.display()))?;
         }
-        let names = Command::new(binary).arg("names").output().context("cannot run the program itself")?;
+        let names = Command::new(binary).arg("names").output().context("cannot run 'systole names'")?;
         anyhow::ensure!(names.status.success(), "{} names: {}", binary.display(), names.status);
         // Copied once, so that the hard links stay within this folder's file system.
         let own = self.bin().join("systole");
@@ -102,7 +102,7 @@ impl Layout {
     }
 }
 
-/// Writes a script that can be run.
+/// Writes a file with mode 0755, creating its parent directories.
 pub fn write_executable(path: &Path, text: &str) -> Result<()> {
     use std::os::unix::fs::PermissionsExt;
     if let Some(folder) = path.parent() {

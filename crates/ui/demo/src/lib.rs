@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Real clusters on this machine: real daemons, real agents, a real power switch, as an ordinary user.
+//! Runs a cluster of real daemons and agents on one machine without privileges, for `systole demo` and end-to-end
+//! tests.
 //!
-//! Decides: where a lab cluster lives on disk, which processes belong to which of its nodes, and how a node loses its
-//! power. Given: the folder and the names. Leaves to others: everything the cluster itself decides; the lab only does
-//! to it what the world does, and watches from outside.
-//!
-//! A node here is a set of processes that carry a mark in their environment; to power it off is to kill them all. They
-//! share the machine but nothing else: each node has its own state folder and its own IPC names, and talks to the others
-//! through the hub of the `local` engine.
+//! A node is the set of processes with its marker variable in their environment; powering it off kills them all. Each
+//! node has its own state directory and IPC names, and reaches the others through the hub of the `local` engine.
 
 pub mod cluster;
 pub mod demo;

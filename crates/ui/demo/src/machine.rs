@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a lab node is: the processes that carry its mark. Powering off kills them all, and says so only when none is left.
+//! Finds a node's processes by their marker variable, and simulates power-off by killing them.
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -9,27 +9,26 @@ use std::time::{Duration, Instant};
 /// The environment variable every process of a lab node has inherited. Its value is the node's state folder.
 pub const MARK: &str = "SYSTOLE_LAB_NODE";
 
-/// Some process of the node would not die.
+/// Processes survived SIGKILL until the timeout.
 #[derive(Debug, thiserror::Error)]
-#[error("processes {pids:?} of {} are still there {waited_ms} ms after SIGKILL", root.display())]
+#[error("processes {pids:?} of {} are still running {waited_ms} ms after SIGKILL", root.display())]
 pub struct StillAlive {
     root: PathBuf,
     pids: Vec<i32>,
     waited_ms: u128,
 }
 
-/// The processes that carry the mark of the node with this state folder. Zombies do not count: nothing runs in them.
+/// Returns the PIDs of the node with this state directory, excluding zombies.
 pub fn processes(root: &Path) -> Vec<i32> {
     marked(|mark| mark == root.as_os_str().as_encoded_bytes())
 }
 
-/// Takes the node's power away: kills all its processes at once, again and again until none is left (a process may fork
-/// while we look). Returns only when that is so.
+/// Kills the node's processes until none is left, since one may fork during a scan. Fails after 10 s.
 pub fn power_off(root: &Path) -> Result<(), StillAlive> {
     kill_all(root, || processes(root))
 }
 
-/// The same for every node of the lab below `root`, and for whatever else of it has a mark.
+/// Kills all marked processes of the cluster below `root`, including the hub.
 pub fn power_off_all(root: &Path) -> Result<(), StillAlive> {
     let mut prefix = root.as_os_str().as_encoded_bytes().to_vec();
     prefix.push(b'/');
@@ -50,7 +49,7 @@ fn marked(wanted: impl Fn(&[u8]) -> bool) -> Vec<i32> {
     found
 }
 
-/// The environment of a process. None for a zombie, and for what we may not read: another user's is none of ours.
+/// Reads a process's environment; empty for a zombie or another user's process.
 fn environment(pid: i32) -> Vec<u8> {
     const PATIENCE: Duration = Duration::from_secs(1);
     let since = Instant::now();
@@ -61,17 +60,17 @@ fn environment(pid: i32) -> Vec<u8> {
             return environ;
         }
         if !is_beginning(pid) || since.elapsed() > PATIENCE {
-            // It may have got one between the two looks.
+            // The exec may have completed between the two reads.
             return read().unwrap_or_default();
         }
         std::thread::sleep(Duration::from_micros(100));
     }
 }
 
-/// Whether a process has left its old program in execve(2) and not got the environment of its new one yet. Then the
-/// kernel shows an empty one (`environ_read` in fs/proc/base.c), and the mark would be overlooked.
+/// Whether a process is inside execve(2) and has no environment yet. The kernel then reports an empty one
+/// (`environ_read` in fs/proc/base.c), which would hide the marker.
 fn is_beginning(pid: i32) -> bool {
-    /// `PF_KTHREAD` of include/linux/sched.h: a thread of the kernel never has an environment.
+    /// From include/linux/sched.h. Kernel threads have no environment.
     const OF_THE_KERNEL: u64 = 0x0020_0000;
     let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
     // proc(5). After the name, which may hold anything, the first field is the third, the state.
@@ -93,7 +92,7 @@ fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> 
             return Ok(());
         }
         for &pid in &pids {
-            // It may have ended in the meantime; the next look tells.
+            // The process may have exited already; the next scan decides.
             let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
         }
         if since.elapsed() > PATIENCE {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A lab's cluster for the page: the nodes it can be seen through, and its machines' power and cables.
+//! Connects a local cluster to the web UI, with controls for each node's power and network.
 
 use crate::cluster::{Cluster, Machines};
 use crate::scenario::Shop;
@@ -12,16 +12,16 @@ use std::time::Duration;
 use watch::{Place, Site};
 use web::{Bench, Machine};
 
-/// What the page can do to the machines.
+/// The web UI's fault injection controls.
 struct Panel {
     machines: Arc<Machines>,
-    /// Where the service is asked who serves.
+    /// The demo service's address.
     service: SocketAddr,
-    /// The nodes whose cables are pulled.
+    /// Nodes that are disconnected from the network.
     pulled: Mutex<BTreeSet<String>>,
 }
 
-/// Serves the page of a lab; its address, with the key in it.
+/// Starts the web UI, and returns its URL including the access key.
 pub fn serve(cluster: &Cluster, shop: &Shop) -> Result<String> {
     let machines = Arc::clone(cluster.machines());
     let place = |node: &String| Place {
@@ -68,7 +68,7 @@ impl Bench for Panel {
         } else {
             after.insert(node.to_owned())
         };
-        // Who has no cable sees nobody; all others see each other.
+        // Each disconnected node forms its own partition.
         let rest: Vec<String> =
             self.machines.nodes().into_iter().filter(|node| !after.contains(node)).collect();
         let sides = after.iter().cloned().chain((!rest.is_empty()).then(|| rest.join(",")));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The lab's services and their proof: shops, each a database that writes shared data and a web server that clients ask, in
-//! a group; and a power switch that fences.
+//! The demo's configuration and failover check. Each service ("shop") is a group of a database that writes shared data
+//! and a web server; the power switch is the fence device.
 
 use crate::journal;
 use crate::layout::Layout;
@@ -10,12 +10,12 @@ use anyhow::{Context, Result, ensure};
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-/// Names for this many nodes.
+/// Returns the node names `n1`, `n2`, and so on.
 pub fn nodes(count: u32) -> Vec<String> {
     (1..=count).map(|number| format!("n{number}")).collect()
 }
 
-/// One service of a lab.
+/// An example service: a group of a database and a web server.
 pub struct Shop {
     layout: Layout,
     name: String,
@@ -23,58 +23,58 @@ pub struct Shop {
     address: SocketAddr,
 }
 
-/// What the traces prove of one failover.
+/// The measurements of a verified failover.
 #[derive(Clone, Copy, Debug)]
 pub struct Proof {
-    /// When the switch had confirmed that the victim is off.
+    /// Time of the confirmed power-off, in microseconds since the epoch.
     pub off_us: u64,
-    /// When the first part of the service was started elsewhere.
+    /// Time of the first resource start after the failure, in microseconds since the epoch.
     pub first_start_us: u64,
-    /// How many processes have written the shared data so far.
+    /// Number of processes that have written the shared data.
     pub writers: usize,
 }
 
 impl Shop {
-    /// A service of this name; picks a free loopback port for it.
+    /// Defines a service on a free loopback port.
     pub fn new(layout: &Layout, name: &str) -> Result<Shop> {
-        // Free now, and nobody else is told of it; the service binds it again in a moment.
+        // The port is released here, and the service binds it shortly afterwards.
         let address = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
         Ok(Shop { layout: layout.clone(), name: name.to_owned(), prefers: None, address })
     }
 
-    /// The same, preferring a node to run on.
+    /// Adds a location preference for `node`.
     #[must_use]
     pub fn preferring(mut self, node: &str) -> Shop {
         self.prefers = Some(node.to_owned());
         self
     }
 
-    /// Its name: the group's id.
+    /// Returns the group's ID.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its resources, in the order they start.
+    /// Returns the member IDs in start order.
     pub fn resources(&self) -> [String; 2] {
         [format!("{}-db", self.name), format!("{}-web", self.name)]
     }
 
-    /// Where clients find it.
+    /// Returns the web server's address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The node that serves its clients now, if one does.
+    /// Sends a request, and returns the node that replied within 200 ms.
     pub fn served_by(&self) -> Option<String> {
         service::ask(self.address, Duration::from_millis(200))
     }
 
-    /// Its shared data.
+    /// Returns the path of the shared data.
     pub fn journal(&self) -> std::path::PathBuf {
         self.layout.shared(&format!("{}.journal", self.name))
     }
 
-    /// Its agents' traces, by resource.
+    /// Returns each resource's ID and agent trace.
     pub fn traces(&self) -> [(String, Trace); 2] {
         self.resources().map(|name| {
             let trace = Trace::new(self.layout.shared(&format!("{name}.trace")));
@@ -82,13 +82,14 @@ impl Shop {
         })
     }
 
-    /// Judges a failover by what the switch, the agents and the shared data say, and by nothing the cluster says of itself.
+    /// Verifies a failover from the traces and shared data, independently of the cluster's status. Fails if `victim`
+    /// was not fenced, if recovery came before fencing or never, or if there were concurrent writers.
     pub fn prove(&self, victim: &str, failure_us: u64) -> Result<Proof> {
         let after = |entry: &Entry| entry.at_us >= failure_us;
         let switch = Trace::new(self.layout.shared("switch.trace"));
         let off =
             switch.entries()?.into_iter().filter(after).find(|entry| entry.node == victim && entry.rc == 0);
-        let off_us = off.with_context(|| format!("the switch never cut {victim}"))?.at_us;
+        let off_us = off.with_context(|| format!("the power switch never powered off {victim}"))?.at_us;
         let mut first_start_us = u64::MAX;
         for (resource, trace) in self.traces() {
             for entry in trace.entries()?.into_iter().filter(after).filter(|entry| entry.action == "start") {
@@ -101,7 +102,7 @@ impl Shop {
                 first_start_us = first_start_us.min(entry.at_us);
             }
         }
-        ensure!(first_start_us < u64::MAX, "nothing of {} was started anywhere after the failure", self.name);
+        ensure!(first_start_us < u64::MAX, "no resource of {} was started after the failure", self.name);
         let tenures = journal::tenures(&self.journal())?;
         let twice = journal::double_writers(&tenures);
         ensure!(twice.is_empty(), "the data of {} had two writers at once: {twice:?}", self.name);
@@ -141,7 +142,7 @@ fn process(id: &str, command: &str, trace: &Trace) -> String {
     )
 }
 
-/// The whole configuration of a lab: its nodes, its services, further resources, the fence device.
+/// Builds the initial CIB, including the fence device. `further` is XML for additional resources.
 pub fn cib(layout: &Layout, nodes: &[String], shops: &[&Shop], further: &str) -> String {
     let list: String =
         (1..).zip(nodes).map(|(id, name)| format!(r#"<node id="{id}" uname="{name}"/>"#)).collect();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The service the lab keeps alive: a real process with shared data and real clients.
+//! The demo's example service.
 //!
-//! `lab-service journal FILE` appends a line to shared data twenty times a second; `lab-service web ADDRESS FILE` answers
-//! HTTP on a loopback address with who serves and how far the journal is. Both end on SIGTERM, as services do.
+//! `lab-service journal FILE` appends a line to shared data twenty times a second. `lab-service web ADDRESS FILE`
+//! serves its node name and the last journal line over HTTP on a loopback address. Both exit on SIGTERM.
 
 use crate::trace::now_us;
 use anyhow::{Context, Result, bail};
@@ -14,10 +14,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
-/// How often the journal grows.
+/// The interval between journal lines.
 pub const BEAT: Duration = Duration::from_millis(50);
 
-/// The program.
 pub fn main(arguments: Vec<OsString>) -> ExitCode {
     let words: Vec<String> = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -60,13 +59,13 @@ fn journal(file: &Path) -> Result<()> {
 }
 
 fn web(address: &str, file: &Path) -> Result<()> {
-    let address: SocketAddr = address.parse().with_context(|| format!("'{address}' is no address"))?;
+    let address: SocketAddr = address.parse().with_context(|| format!("invalid address '{address}'"))?;
     if !address.ip().is_loopback() {
-        bail!("{address} is not on the loopback interface, and the lab serves nobody else");
+        bail!("{address} is not a loopback address; the demo service is local only");
     }
     let listener = TcpListener::bind(address).with_context(|| format!("cannot listen on {address}"))?;
     for stream in listener.incoming().flatten() {
-        // A client that breaks off is its own affair.
+        // A failed client connection must not stop the server.
         let _ = serve(stream, file);
     }
     Ok(())
@@ -98,7 +97,7 @@ fn last_line(file: &Path) -> String {
     read().unwrap_or_default()
 }
 
-/// Asks the web service, as any client would: the node that served, or `None` if nobody answered in time.
+/// Sends an HTTP request, and returns the serving node; `None` on error or timeout.
 pub fn ask(address: SocketAddr, timeout: Duration) -> Option<String> {
     let mut stream = TcpStream::connect_timeout(&address, timeout).ok()?;
     stream.set_read_timeout(Some(timeout)).ok()?;

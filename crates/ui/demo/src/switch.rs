@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The power switch: what `fence_lab` asks to take a node's power away.
+//! The simulated power switch that `fence_lab` controls.
 //!
-//! It stands outside the cluster, like the switched power strip in a rack, and keeps its own trace: so a test can see
-//! when a node's power was really gone, whatever the cluster's logs say.
+//! Like a PDU, it is outside the cluster. Its own trace shows tests when a node lost power, independently of the
+//! cluster's logs.
 //!
 //! Protocol, over a Unix socket: one line `ACTION NODE` (`off`, `on`, `reboot`, `status`; `list` and `monitor` take no
-//! node), answered by one line `ok …` or `error …`. `off` and `reboot` answer when nothing of the node runs any more.
+//! node), answered by one line `ok …` or `error …`. `off` and `reboot` reply after the node's processes have exited.
 
 use crate::trace::Trace;
 use std::collections::BTreeMap;
@@ -15,15 +15,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// What the switch does to a node: power it off (returning when it is), or on.
+/// Power control for the nodes behind a switch.
 pub trait Outlets: Send + Sync {
-    /// The nodes it feeds.
     fn nodes(&self) -> Vec<String>;
-    /// Takes the power away; returns when nothing runs any more.
+    /// Powers a node off, and returns once all its processes have exited.
     fn off(&self, node: &str) -> Result<(), String>;
-    /// Gives power again.
     fn on(&self, node: &str) -> Result<(), String>;
-    /// Whether it has power.
     fn is_on(&self, node: &str) -> bool;
 }
 
@@ -34,7 +31,7 @@ pub struct Switch {
 }
 
 impl Switch {
-    /// Listens at `socket`; writes what it does to `trace`.
+    /// Listens at `socket`, and records power actions in `trace`.
     pub fn start(socket: &Path, trace: Trace, outlets: Arc<dyn Outlets>) -> std::io::Result<Switch> {
         let listener = UnixListener::bind(socket)?;
         let broken = Arc::new(Mutex::new(BTreeMap::new()));
@@ -42,7 +39,7 @@ impl Switch {
         std::thread::Builder::new().name("power switch".into()).spawn(move || {
             for stream in listener.incoming().flatten() {
                 let (outlets, trace, broken) = (Arc::clone(&outlets), trace.clone(), Arc::clone(&shared));
-                // One caller must not hold up the others: a thread each, as short as the caller's timeout.
+                // One short-lived thread per request, so that a slow client does not block others.
                 let _ = std::thread::Builder::new().name("power request".into()).spawn(move || {
                     let _ = answer(stream, &*outlets, &trace, &broken);
                 });
@@ -51,7 +48,7 @@ impl Switch {
         Ok(Switch { socket: socket.to_owned(), broken })
     }
 
-    /// Makes the next `times` requests to cut this node's power fail, as worn-out hardware does.
+    /// Makes the next `times` requests to power off or reboot this node fail.
     pub fn fail_next(&self, node: &str, times: u32) {
         lock(&self.broken).insert(node.to_owned(), times);
     }
@@ -59,7 +56,7 @@ impl Switch {
 
 impl Drop for Switch {
     fn drop(&mut self) {
-        // The listening thread ends with the process; nobody can reach it any more.
+        // The listener thread lives until process exit, but is unreachable without its socket.
         let _ = std::fs::remove_file(&self.socket);
     }
 }
@@ -100,7 +97,7 @@ fn carry_out(
         return Ok(outlets.nodes().join(" "));
     }
     if !outlets.nodes().iter().any(|known| known == node) {
-        return Err(format!("no outlet feeds '{node}'; known: {}", outlets.nodes().join(" ")));
+        return Err(format!("unknown node '{node}'; known: {}", outlets.nodes().join(" ")));
     }
     if matches!(action, "off" | "reboot")
         && let Some(left) = lock(broken).get_mut(node).filter(|left| **left > 0)

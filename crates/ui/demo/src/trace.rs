@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Traces: lines with a time in front that agents and the power switch append, each for itself, so that what happened can
-//! be judged from outside the cluster.
+//! Timestamped action logs of agents and the power switch, used to verify behaviour from outside the cluster.
 
 use anyhow::{Context, Result};
 use std::fs::OpenOptions;
@@ -8,7 +7,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// Now, in microseconds since the epoch; the clock of all traces.
+/// Returns the current time in microseconds since the epoch, as used in all traces.
 pub fn now_us() -> u64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);
     u64::try_from(since_epoch.as_micros()).unwrap_or(u64::MAX)
@@ -21,28 +20,25 @@ pub struct Trace(PathBuf);
 /// One line of a trace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Entry {
-    /// When, in microseconds since the epoch.
+    /// Microseconds since the epoch.
     pub at_us: u64,
-    /// The node it happened on, or to.
+    /// The node that ran the action or, for the power switch, its target.
     pub node: String,
-    /// What was done.
     pub action: String,
     /// The exit code.
     pub rc: i32,
 }
 
 impl Trace {
-    /// The trace in this file.
     pub fn new(path: impl Into<PathBuf>) -> Trace {
         Trace(path.into())
     }
 
-    /// Where it is.
     pub fn path(&self) -> &Path {
         &self.0
     }
 
-    /// Appends a line with the time in front. A trace that cannot be written must not stop what is traced.
+    /// Appends a timestamped line. Write errors are ignored, so that tracing cannot fail an action.
     pub fn line(&self, words: &[&str]) {
         let (secs, micros) = (now_us() / 1_000_000, now_us() % 1_000_000);
         let text = format!("{secs}.{micros:06} {}\n", words.join(" "));
@@ -51,14 +47,16 @@ impl Trace {
         }
     }
 
-    /// All lines so far, in the order they were appended.
+    /// Reads all entries in order. A missing file is empty; a malformed line is an error.
     pub fn entries(&self) -> Result<Vec<Entry>> {
         let text = match std::fs::read_to_string(&self.0) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
             other => other.with_context(|| format!("cannot read {}", self.0.display()))?,
         };
         text.lines()
-            .map(|line| parse(line).with_context(|| format!("{}: no trace line: {line}", self.0.display())))
+            .map(|line| {
+                parse(line).with_context(|| format!("{}: invalid trace line: {line}", self.0.display()))
+            })
             .collect()
     }
 }
@@ -70,7 +68,7 @@ fn parse(line: &str) -> Option<Entry> {
     Some(Entry { at_us, node, action, rc: words.next()?.parse().ok()? })
 }
 
-/// Seconds with a fraction of any length, in microseconds.
+/// Parses decimal seconds into microseconds.
 pub fn parse_time_us(text: &str) -> Option<u64> {
     let (secs, fraction) = text.split_once('.').unwrap_or((text, "0"));
     let micros: String = fraction.chars().chain("000000".chars()).take(6).collect();

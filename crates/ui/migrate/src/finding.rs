@@ -3,7 +3,7 @@
 
 use model::ExitCode;
 
-/// How a finding affects the change-over; the most serious is last.
+/// A finding's effect on the change-over, in ascending order of severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     /// No action is needed.

@@ -108,7 +108,7 @@ fn starts_what_others_may_run(cluster: &Cluster) -> bool {
     is_frozen && cluster.resources.iter().any(|resource| resource.state.only_suspected)
 }
 
-/// A group with a member that does not run before one that does and may not be touched.
+/// Whether a group has a stopped member before an active, unmanaged one.
 fn stops_behind_a_newcomer(cluster: &Cluster, resource: &Resource) -> bool {
     let members = || resource.children.iter().map(|&id| &cluster.resource(id).state);
     let newcomer = members().position(|member| member.role <= Role::Stopped);
@@ -116,7 +116,7 @@ fn stops_behind_a_newcomer(cluster: &Cluster, resource: &Resource) -> bool {
     resource.variant == Variant::Group && newcomer.is_some() && newcomer < untouched
 }
 
-/// Something is promoted on a node that is just coming or going.
+/// Whether an instance is promoted on a node that is joining or leaving.
 fn promotes_beside_another(cluster: &Cluster) -> bool {
     cluster.nodes.iter().any(|node| {
         let is_stuck = !node.state.unclean && (!node.state.online || node.state.pending);
@@ -124,7 +124,7 @@ fn promotes_beside_another(cluster: &Cluster) -> bool {
     })
 }
 
-/// An instance runs, and a node that is there has not been asked yet.
+/// Whether an instance is active while an online node has not been probed.
 fn promotes_too_early(cluster: &Cluster, resource: &Resource) -> bool {
     let instances = || resource.children.iter().map(|&id| &cluster.resource(id).state);
     let is_known = |node| instances().any(|instance| instance.known_on.contains(&node));
@@ -139,7 +139,7 @@ fn is_dated_ahead(cluster: &Cluster, operation: &Element) -> bool {
     begun.is_some_and(|begun| begun > cluster.now.secs)
 }
 
-/// A node that is gone, but not lost, with a probe under way.
+/// Whether a node is offline with a pending probe.
 fn has_left_a_question(node: &Node, cib: &Element) -> bool {
     let state =
         cib.descendants().find(|element| element.name() == "node_state" && element.id() == Some(&*node.id));
@@ -149,12 +149,12 @@ fn has_left_a_question(node: &Node, cib: &Element) -> bool {
     !node.state.online && state.is_some_and(|state| state.descendants().any(is_open))
 }
 
-/// What the CIB has recorded of resources, by the names that are recorded.
+/// Iterates over the `lrm_resource` histories of all nodes.
 fn histories(cib: &Element) -> impl Iterator<Item = &Element> {
     cib.descendants().filter(|element| element.name() == "lrm_resource")
 }
 
-/// A resource with an operation under way for longer than its failures count, or as long ahead by a wrong clock.
+/// Whether a pending operation is older than `failure-timeout`, or dated that far ahead by a wrong clock.
 fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let timeout_s = i64::try_from(resource.state.failure_timeout_ms / 1000).unwrap_or(i64::MAX);
     let is_old = |operation: &Element| {
@@ -167,7 +167,7 @@ fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool
     timeout_s > 0 && histories(cib).filter(own).any(|history| history.elements().any(is_old))
 }
 
-/// An instance of an anonymous clone with a history as if it had a number of its own.
+/// Whether the history of an anonymous clone has instance numbers.
 fn is_lost_by_its_number(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let is_anonymous = |id: &str| {
         let (name, number) = id.rsplit_once(':')?;
