@@ -71,9 +71,9 @@ Obsoletes:      pacemaker-cli < 4
 Obsoletes:      pacemaker-remote < 4
 
 %description
-Keeps services running on a cluster of machines: when a machine, a disk or a
-cable dies, the databases, file servers and addresses that were there come up
-elsewhere, and no service ever runs twice on shared data.
+Keeps services available on a cluster: when a node, disk or network link
+fails, databases, file servers and IP addresses fail over to another node.
+Fencing prevents a service from running twice on shared data.
 
 It takes the place of ClusterLabs Pacemaker, with the same configuration,
 resource and fence agents, commands and files.

@@ -74,7 +74,7 @@ can_be_written() {
         *) folder=. ;;
     esac
     [ -d "$folder/" ] && [ -w "$folder/" ] && [ -x "$folder/" ] && return
-    reason "cannot write $1: there is no folder $folder that this agent may write in"
+    reason "cannot write $1: $folder is not a writable directory"
     return 1
 }
 

@@ -13,11 +13,11 @@
 case ${agent:?} in
     HealthCPU)
         state=HealthCPU attribute='#health-cpu' dampening=30s yellow=50 red=10
-        share='share of time in which the processors had nothing to do' side=less reloadable=' reloadable="1"'
+        share='percentage of CPU idle time' side=less reloadable=' reloadable="1"'
         ;;
     HealthIOWait)
         state=HealthIoWait attribute='#health-iowait' dampening=5s yellow=10 red=15
-        share='share of time in which the processors waited for disks' side=more reloadable=''
+        share='percentage of CPU time in I/O wait' side=more reloadable=''
         ;;
 esac
 default_state=$run_dir/$state-${OCF_RESOURCE_INSTANCE:-RESOURCE_ID}.state
@@ -31,13 +31,12 @@ meta_data() {
 <resource-agent name="$agent" version="1.0">
 <version>1.1</version>
 <longdesc lang="en">
-Sets the node attribute $attribute to green, yellow or red by the $share,
-measured from one monitor to the next. The cluster property node-health-strategy says what follows from it.
-
-The attribute stays as it is when the resource stops: otherwise a node that everything leaves for its health, this resource
-included, would be healthy again at once.
+Sets the node attribute $attribute to green, yellow or red based on the $share,
+measured between monitors. The cluster property node-health-strategy determines the effect on placement.
+The attribute is kept when the resource stops. Otherwise an unhealthy node would count as healthy again as soon as its
+resources, including this one, had been stopped.
 </longdesc>
-<shortdesc lang="en">Node health by the $share</shortdesc>
+<shortdesc lang="en">Node health from the $share</shortdesc>
 <parameters>
 <parameter name="state" unique-group="state">
 <longdesc lang="en">The file that exists while the resource runs.</longdesc>
@@ -45,17 +44,17 @@ included, would be healthy again at once.
 <content type="string" default="$(escaped "$default_state")"/>
 </parameter>
 <parameter name="yellow_limit"$reloadable>
-<longdesc lang="en">The attribute is yellow when the share is $side than this, in per cent.</longdesc>
-<shortdesc lang="en">Limit for yellow</shortdesc>
+<longdesc lang="en">The attribute is yellow when the percentage is $side than this.</longdesc>
+<shortdesc lang="en">Yellow threshold</shortdesc>
 <content type="integer" default="$yellow"/>
 </parameter>
 <parameter name="red_limit"$reloadable>
-<longdesc lang="en">The attribute is red when the share is $side than this, in per cent.</longdesc>
-<shortdesc lang="en">Limit for red</shortdesc>
+<longdesc lang="en">The attribute is red when the percentage is $side than this.</longdesc>
+<shortdesc lang="en">Red threshold</shortdesc>
 <content type="integer" default="$red"/>
 </parameter>
 <parameter name="dampening" reloadable="1">
-<longdesc lang="en">How long a colour has to last before the cluster is told.</longdesc>
+<longdesc lang="en">Delay before an attribute change is written to the CIB.</longdesc>
 <shortdesc lang="en">Dampening</shortdesc>
 <content type="string" default="$dampening"/>
 </parameter>
@@ -129,7 +128,7 @@ stop() {
 validate() {
     for limit in "$yellow_limit" "$red_limit"; do
         if ! is_whole_number "$limit" || [ "$limit" -gt 100 ]; then
-            reason "'$limit' is no limit, expected a number of per cent from 0 to 100"
+            reason "invalid limit '$limit', expected a percentage from 0 to 100"
             return $OCF_ERR_CONFIGURED
         fi
     done
