@@ -147,30 +147,8 @@ fn has_known(set: &Element) -> bool {
 
 fn nearest(name: &str) -> Option<&'static str> {
     let options = model::options::CLUSTER_OPTIONS.iter().map(|option| option.name);
-    let ranked = options.map(|option| (distance(name, option), option));
+    let ranked = options.map(|option| (strsim::levenshtein(name, option), option));
     ranked.min().filter(|(distance, _)| *distance <= 2).map(|(_, option)| option)
-}
-
-/// How many letters have to be changed, added or removed.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = i;
-        if let Some(first) = row.first_mut() {
-            *first = i + 1;
-        }
-        for (j, y) in b.iter().enumerate() {
-            let above = row.get(j + 1).copied().unwrap_or(0);
-            let left = row.get(j).copied().unwrap_or(0);
-            let best = (diagonal + usize::from(x != *y)).min(above + 1).min(left + 1);
-            diagonal = above;
-            if let Some(cell) = row.get_mut(j + 1) {
-                *cell = best;
-            }
-        }
-    }
-    row.last().copied().unwrap_or(0)
 }
 
 fn obsolete_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
