@@ -5,12 +5,12 @@
 //! panics if a property is violated. The caller enforces time and memory limits.
 
 mod dates;
+mod dictionaries;
 mod mutate;
 mod patch;
 mod rule;
 mod schema;
 mod tree;
-mod words;
 mod xpath;
 
 pub use mutate::mutate;
@@ -27,12 +27,12 @@ pub struct Target {
 }
 
 pub const TARGETS: [Target; 6] = [
-    Target { name: "xml", run: tree::run, words: words::xml, is_xml: true },
-    Target { name: "xpath", run: xpath::run, words: words::xpath, is_xml: false },
-    Target { name: "patch", run: patch::run, words: words::cib, is_xml: true },
-    Target { name: "schema", run: schema::run, words: words::cib, is_xml: true },
-    Target { name: "rules", run: rule::run, words: words::rules, is_xml: true },
-    Target { name: "dates", run: dates::run, words: words::dates, is_xml: false },
+    Target { name: "xml", run: tree::run, words: dictionaries::xml, is_xml: true },
+    Target { name: "xpath", run: xpath::run, words: dictionaries::xpath, is_xml: false },
+    Target { name: "patch", run: patch::run, words: dictionaries::cib, is_xml: true },
+    Target { name: "schema", run: schema::run, words: dictionaries::cib, is_xml: true },
+    Target { name: "rules", run: rule::run, words: dictionaries::rules, is_xml: true },
+    Target { name: "dates", run: dates::run, words: dictionaries::dates, is_xml: false },
 ];
 
 /// Checks one input. Does nothing if the target is unknown.

@@ -4,8 +4,8 @@
 
 use super::change::Seeker;
 use super::configured_name;
+use super::destinations::{Spots, Welfare, homes, welfare};
 use super::related::related;
-use super::spots::{Spots, Welfare, homes, welfare};
 use super::suspect::{Class, Scene, Suspect};
 use model::Role;
 use scheduler::{NodeId, NodeKind, Resource, ResourceId, Variant};

@@ -5,9 +5,9 @@
 //! move it with a change smaller by one.
 
 use super::View;
-use super::spots::{Spots, spots};
+use super::describe::{is_left_behind, shell_word};
+use super::destinations::{Spots, spots};
 use super::suspect;
-use super::words::{is_left_behind, shell_word};
 use crate::edit;
 use model::{Role, WallTime};
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Term, Variant};

@@ -3,7 +3,7 @@
 //! promoted.
 
 use super::View;
-use super::words::score;
+use super::describe::score;
 use crate::edit;
 use model::Role;
 use scheduler::{Cause, ResourceId};

@@ -2,7 +2,7 @@
 //! Explains why a resource leaves its current node, distinguishing a forced move from a preference for another node.
 
 use super::View;
-use super::words::is_left_behind;
+use super::describe::is_left_behind;
 use scheduler::{Cause, NodeId, Placement, ResourceId, Variant};
 
 impl View<'_> {

@@ -5,24 +5,24 @@
 //! and changes that would move a resource.
 
 mod actions;
-mod attempt;
+mod blocker;
 mod cause;
 mod change;
 mod colocated;
 mod definition;
-mod hindrance;
-mod knob;
+mod describe;
+mod destinations;
 mod leaving;
 mod nodes;
 mod overview;
 mod related;
-mod spots;
 mod suspect;
-mod words;
+mod tunable;
+mod verify;
 
 pub(crate) use actions::fencing;
-use words::NO_DEVICE;
-pub(crate) use words::{held_back, is_left_behind};
+use describe::NO_DEVICE;
+pub(crate) use describe::{held_back, is_left_behind};
 
 pub use change::{Budget, Change, Perform, Search, Wish, smallest_changes};
 pub use overview::{Fortune, Item, Overview, overview};

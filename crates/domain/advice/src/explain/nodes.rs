@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Explains a resource's score on each node, and how its node was chosen.
 
-use super::words::score;
+use super::describe::score;
 use super::{NodeView, Term, Verdict, View};
 use model::Score;
 use scheduler::{Candidate, Cause, ChoiceBy, NodeId, NodeKind, ResourceId, Variant};

@@ -2,7 +2,7 @@
 //! Summarizes the resources that are stopped, blocked or about to change, each with its cause.
 
 use super::change::{Perform, Wish};
-use super::words::without_quorum;
+use super::describe::without_quorum;
 use super::{Budget, Place, View, smallest_changes};
 use model::WallTime;
 use scheduler::{ActionId, Cluster, NodeId, NodeKind, ResourceId, Schedule, Severity, Variant};

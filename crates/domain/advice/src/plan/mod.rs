@@ -3,18 +3,18 @@
 //!
 //! To attribute effects, each difference is reverted on its own: the actions that then change are caused by it.
 
-mod anyway;
+mod baseline;
 mod difference;
-mod fate;
+mod outcome;
 
 pub use difference::{Difference, Kind};
-pub use fate::{Fate, Outcome};
+pub use outcome::{Fate, Outcome};
 
 use crate::explain::{View, fencing, held_back};
 use difference::differences;
-use fate::{Standing, outcomes, standing};
 use graph::TransitionGraph;
 use model::WallTime;
+use outcome::{Standing, outcomes, standing};
 use scheduler::{Cluster, Options, Reason, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -129,9 +129,9 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     for fenced in &mut plan.fenced {
         fenced.anyway = without.fenced.iter().any(|known| known.node == fenced.node);
     }
-    plan.outcomes = anyway::told_apart(with.outcomes, &without.outcomes);
+    plan.outcomes = baseline::told_apart(with.outcomes, &without.outcomes);
     name_consequences(&mut plan, &first);
-    plan.spared = anyway::spared(&plan.outcomes, without.outcomes);
+    plan.spared = baseline::spared(&plan.outcomes, without.outcomes);
     plan
 }
 
@@ -254,7 +254,7 @@ fn deed(view: View<'_>, action: &scheduler::Action) -> Option<Deed> {
             Some(_),
             "monitor" | "cancel" | "lrm_delete" | "delete" | "notify" | "clear_failcount" | "meta-data",
         ) => None,
-        (Some(id), task) => Some((fate::name_of(view.cluster, id), task.to_owned(), node)),
+        (Some(id), task) => Some((outcome::name_of(view.cluster, id), task.to_owned(), node)),
     }
 }
 

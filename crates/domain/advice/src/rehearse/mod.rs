@@ -2,11 +2,11 @@
 //! Plans and evaluates a fencing rehearsal: which devices and topology levels apply to each node, and whether enough of
 //! them work. The fencers run the tests.
 
-mod judge;
+mod evaluate;
 
 use crate::lint;
+pub use evaluate::{Remark, judge, seconds};
 use fencing_topology::{NodeAttributes, Topology};
-pub use judge::{Remark, judge, seconds};
 use model::WallTime;
 use scheduler::NodeKind;
 use std::collections::BTreeSet;

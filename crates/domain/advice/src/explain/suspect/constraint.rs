@@ -4,7 +4,7 @@
 use super::{Class, Scene, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::words::{is_left_behind, is_of_drbd, origin, score, shell_word};
+use crate::explain::describe::{is_left_behind, is_of_drbd, origin, score, shell_word};
 use scheduler::NodeId;
 use std::collections::BTreeSet;
 use xml::Element;

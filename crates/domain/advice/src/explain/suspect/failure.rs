@@ -4,7 +4,7 @@
 use super::{Class, Scene, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::words::{shell_word, times};
+use crate::explain::describe::{shell_word, times};
 use model::OcfCode;
 use scheduler::{Cause, NodeId};
 use std::collections::BTreeMap;

@@ -11,7 +11,7 @@ pub(super) use failure::cleanup;
 
 use super::View;
 use super::change::Candidate;
-use super::words::shell_word;
+use super::describe::shell_word;
 use crate::edit;
 use scheduler::{NodeId, NodeKind, ResourceId};
 use std::collections::BTreeMap;
@@ -112,8 +112,8 @@ impl Scene<'_> {
                 cib: edit::with_option(self.cib, name, "false"),
                 is_done_by_nodes: false,
             };
-            found.push(suspect(super::words::NO_DEVICE.to_owned(), device));
-            found.push(suspect(super::words::NO_DEVICE.to_owned(), off));
+            found.push(suspect(super::describe::NO_DEVICE.to_owned(), device));
+            found.push(suspect(super::describe::NO_DEVICE.to_owned(), off));
         }
         if !cluster.quorate {
             let policy = cluster.options.value("no-quorum-policy").unwrap_or("stop");

@@ -4,7 +4,7 @@
 use super::{Class, Scene, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::words::shell_word;
+use crate::explain::describe::shell_word;
 use scheduler::{ResourceId, Variant};
 use std::collections::BTreeSet;
 use xml::Element;

@@ -47,7 +47,7 @@ pub(super) const RULES: &[Rule] = &[
         severity: Severity::Danger,
         consequence: "none of the resources can start unless the scheduler breaks the ordering cycle",
         remedy: "remove one of the constraints",
-        check: super::circles::order_loop,
+        check: super::cycles::order_loop,
     },
     Rule {
         id: "SL055",

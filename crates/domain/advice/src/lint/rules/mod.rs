@@ -2,16 +2,16 @@
 //! The lint rules, one file per topic. IDs are allocated in blocks of ten and never reused.
 
 mod agents;
-mod circles;
 mod cluster;
 mod constraints;
+mod cycles;
 pub(super) mod fencing;
+mod fencing_age;
 mod instances;
-mod leftovers;
 mod operations;
-mod proof;
 mod references;
 mod roles;
+mod temporary;
 
 use super::Rule;
 
@@ -19,9 +19,9 @@ use super::Rule;
 pub(super) const ALL: &[&[Rule]] = &[
     fencing::RULES,
     cluster::RULES,
-    proof::RULES,
+    fencing_age::RULES,
     operations::RULES,
-    leftovers::RULES,
+    temporary::RULES,
     instances::RULES,
     constraints::RULES,
     references::RULES,

@@ -3,7 +3,7 @@
 //! removing bans, and clearing failures.
 
 use super::change::{Candidate, INFINITY, Sought};
-use super::words::{score, shell_word};
+use super::describe::{score, shell_word};
 use super::{configured_name, suspect};
 use crate::edit;
 use model::Score;

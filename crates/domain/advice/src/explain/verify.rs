@@ -3,8 +3,8 @@
 //! running it on a copy has the same effect as the verified change.
 
 use super::change::{Candidate, Change, Seeker, Sought};
-use super::knob::Knob;
-use super::spots::{Spot, Spots, spots};
+use super::destinations::{Spot, Spots, spots};
+use super::tunable::Knob;
 use scheduler::{NodeId, Options, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;

@@ -3,7 +3,7 @@
 //! resource ends up, since it may have an assigned node but an unrunnable start.
 
 use super::View;
-use super::words::NO_DEVICE;
+use super::describe::NO_DEVICE;
 use model::{Role, Score};
 use scheduler::{Action, Cause, Loss, NodeId, NodeKind, Reason, ResourceId, Variant};
 

@@ -2,7 +2,7 @@
 //! Separates the effects of a change from the baseline: the actions that the cluster would take without it.
 
 use super::Outcome;
-use super::fate::Fate;
+use super::outcome::Fate;
 
 /// The source and destination nodes of one instance.
 type Passage = (Option<String>, Option<String>);
