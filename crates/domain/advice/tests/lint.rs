@@ -72,7 +72,7 @@ fn a_sound_configuration_breaks_no_rule() {
 }
 
 #[test]
-fn every_rule_finds_what_it_is_for_and_nothing_else() {
+fn every_rule_flags_its_bad_cases_and_passes_its_good_ones() {
     let sound = read("sound.xml");
     let mut seen: BTreeMap<(String, bool), usize> = BTreeMap::new();
     for case in cases() {
@@ -102,7 +102,7 @@ fn every_rule_finds_what_it_is_for_and_nothing_else() {
 }
 
 #[test]
-fn ids_and_names_are_there_once_and_rules_can_be_ignored() {
+fn ids_and_names_are_unique_and_rules_can_be_ignored() {
     let rules: Vec<_> = lint::rules().collect();
     assert!(rules.windows(2).all(|pair| pair[0].id < pair[1].id), "ids are in order");
     let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name).collect();

@@ -42,7 +42,7 @@ fn names(part: &Part) -> Vec<(Option<u32>, Vec<&str>)> {
 }
 
 #[test]
-fn levels_say_what_is_tried_and_else_the_devices() {
+fn topology_levels_take_precedence_over_device_targets() {
     let list = |hosts: &str| format!("<nvpair id='h{}' name='pcmk_host_list' value='{hosts}'/>", hosts.len());
     let devices = device("a", &list("N1 n2")) + &device("b", &list("n1")) + &device("c", "");
     let plain = parts(&cib(&devices, ""), NOW, None);
@@ -61,7 +61,7 @@ fn levels_say_what_is_tried_and_else_the_devices() {
 }
 
 /// Evaluates the given test results for n2's device.
-fn told(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
+fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
     let cib = cib(&device("a", parameters), "");
     let parts = parts(&cib, NOW, Some("n2"));
     let trial = |(host, outcome, took_ms): &(&str, Outcome, u64)| Trial {
@@ -77,33 +77,33 @@ fn told(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
 }
 
 #[test]
-fn what_would_keep_a_node_from_being_fenced_is_named() {
+fn fencing_problems_are_reported() {
     let failed = || Outcome::Failed("wrong password".into());
-    assert_eq!(told("", &[("n1", Outcome::Works, 100)]), []);
+    assert_eq!(evaluate("", &[("n1", Outcome::Works, 100)]), []);
     let texts = |remarks: Vec<Remark>| -> Vec<(Severity, String)> {
         remarks.into_iter().map(|remark| (remark.severity, remark.text)).collect()
     };
     let nothing = || (Severity::Danger, "no working device or level can fence it".to_owned());
     assert_eq!(
-        texts(told("", &[("n1", failed(), 100), ("n3", failed(), 100)])),
+        texts(evaluate("", &[("n1", failed(), 100), ("n3", failed(), 100)])),
         [(Severity::Danger, "a failed when tested from n1, n3: wrong password".to_owned()), nothing()]
     );
     assert_eq!(
-        texts(told("", &[("n1", Outcome::Works, 100), ("n3", failed(), 100)])),
+        texts(evaluate("", &[("n1", Outcome::Works, 100), ("n3", failed(), 100)])),
         [(Severity::Warning, "a failed when tested from n3: wrong password".to_owned())]
     );
     assert_eq!(
-        texts(told("", &[("n1", Outcome::Absent, 1), ("n2", Outcome::Works, 100)])),
+        texts(evaluate("", &[("n1", Outcome::Absent, 1), ("n2", Outcome::Works, 100)])),
         [(Severity::Danger, "only n2 itself can use a".to_owned()), nothing()]
     );
     let own = "<nvpair id='p' name='ip' value='192.0.2.2'/>";
     assert_eq!(
-        texts(told(own, &[("n1", Outcome::Works, 100)])),
+        texts(evaluate(own, &[("n1", Outcome::Works, 100)])),
         [(Severity::Danger, "a uses address 192.0.2.2, which belongs to n2 itself".to_owned())]
     );
     let short = "<nvpair id='p' name='pcmk_off_timeout' value='10s'/>";
     assert_eq!(
-        texts(told(short, &[("n1", Outcome::Works, 2_600)])),
+        texts(evaluate(short, &[("n1", Outcome::Works, 2_600)])),
         [(
             Severity::Warning,
             "a took 2.6 s for a status query, and the fencing timeout is only 10.0 s".to_owned()

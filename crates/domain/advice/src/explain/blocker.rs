@@ -10,19 +10,19 @@ use scheduler::{Action, Cause, Loss, NodeId, NodeKind, Reason, ResourceId, Varia
 /// Maximum length of the dependency chain that is followed.
 const STEPS_MAX: usize = 12;
 /// Longer chains are abbreviated.
-const STEPS_TOLD: usize = 4;
+const STEPS_SHOWN: usize = 4;
 /// Maximum number of nodes whose reasons are listed.
-const NODES_TOLD: usize = 4;
+const NODES_SHOWN: usize = 4;
 
 /// The reason why a resource will not run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Hindrance {
+pub(super) struct Blocker {
     /// Description of the chain from the resource to the root cause.
     pub text: String,
     /// The resources in the chain, starting with the resource itself.
     pub resources: Vec<ResourceId>,
     /// The resources that form a dependency cycle, if the chain has one.
-    circle: Option<Vec<ResourceId>>,
+    cycle: Option<Vec<ResourceId>>,
 }
 
 impl View<'_> {
@@ -66,10 +66,10 @@ impl View<'_> {
         let placement = self.schedule.placements.get(id.index())?;
         let current = placement.current.filter(|&node| placement.assigned != Some(node))?;
         let stop = self.impossible(id, "stop", current)?;
-        let mut way = Hindrance { resources: vec![id], ..Hindrance::default() };
-        let why = match self.alone(id) {
+        let mut trace = Blocker { resources: vec![id], ..Blocker::default() };
+        let why = match self.unmanaged_reason(id) {
             Some(why) => why,
-            None => self.follow_action(stop, &mut way),
+            None => self.follow_action(stop, &mut trace),
         };
         let place = self.node_name(current);
         Some(match self.cluster.node(current).state.shutdown {
@@ -79,7 +79,7 @@ impl View<'_> {
     }
 
     /// Explains why the cluster does not manage a resource; `None` if it does.
-    pub(super) fn alone(&self, id: ResourceId) -> Option<String> {
+    pub(super) fn unmanaged_reason(&self, id: ResourceId) -> Option<String> {
         let state = &self.cluster.resource(id).state;
         let options = &self.cluster.options;
         let planned = self.schedule.placements.get(id.index()).map(|placement| placement.state.managed);
@@ -87,7 +87,7 @@ impl View<'_> {
             return Some("the cluster is in maintenance mode".to_owned());
         }
         if state.blocked {
-            return Some(self.blocked_words(id));
+            return Some(self.describe_block(id));
         }
         if options.fencing_enabled && !self.cluster.has_fencing() {
             return Some(NO_DEVICE.to_owned());
@@ -109,7 +109,7 @@ impl View<'_> {
     }
 
     /// Describes the failure that blocked the resource.
-    fn blocked_words(&self, id: ResourceId) -> String {
+    fn describe_block(&self, id: ResourceId) -> String {
         let name = self.resource_id(id);
         let base = name.split(':').next().unwrap_or(&name);
         let of_it = |failed: &&scheduler::FailedOperation| {
@@ -135,7 +135,7 @@ impl View<'_> {
     }
 
     /// Returns the first primitive that will not run. For a clone or bundle, only if none will run.
-    pub(super) fn hindered_part(&self, id: ResourceId) -> Option<ResourceId> {
+    pub(super) fn inactive_part(&self, id: ResourceId) -> Option<ResourceId> {
         let parts = self.primitives(id);
         let idle = |part: &ResourceId| self.destination(*part).is_none();
         match self.cluster.resource(id).variant {
@@ -145,40 +145,40 @@ impl View<'_> {
     }
 
     /// Explains why a resource will not run; `None` if it will.
-    pub(super) fn hindrance(&self, id: ResourceId) -> Option<Hindrance> {
-        let part = self.hindered_part(id)?;
-        let mut way = Hindrance::default();
-        way.text = self.follow(part, &mut way);
-        if let Some(circle) = way.circle.take() {
-            way.text = self.circle_words(part, &circle);
+    pub(super) fn root_blocker(&self, id: ResourceId) -> Option<Blocker> {
+        let part = self.inactive_part(id)?;
+        let mut trace = Blocker::default();
+        trace.text = self.follow(part, &mut trace);
+        if let Some(cycle) = trace.cycle.take() {
+            trace.text = self.describe_cycle(part, &cycle);
         }
-        Some(way)
+        Some(trace)
     }
 
-    fn follow(&self, id: ResourceId, way: &mut Hindrance) -> String {
-        if let Some(begin) = way.resources.iter().position(|known| *known == id) {
-            way.circle = way.resources.get(begin..).map(<[ResourceId]>::to_vec);
+    fn follow(&self, id: ResourceId, trace: &mut Blocker) -> String {
+        if let Some(begin) = trace.resources.iter().position(|known| *known == id) {
+            trace.cycle = trace.resources.get(begin..).map(<[ResourceId]>::to_vec);
             return format!("{} waits for itself", self.resource_id(id));
         }
-        if way.resources.len() >= STEPS_MAX {
+        if trace.resources.len() >= STEPS_MAX {
             return "further dependencies omitted".to_owned();
         }
-        way.resources.push(id);
-        let part = self.hindered_part(id).unwrap_or(id);
+        trace.resources.push(id);
+        let part = self.inactive_part(id).unwrap_or(id);
         if part != id {
-            way.resources.push(part);
+            trace.resources.push(part);
         }
         let node = self.schedule.placements.get(part.index()).and_then(|placement| placement.assigned);
         match node.and_then(|node| self.impossible(part, "start", node)) {
-            Some(start) => self.follow_action(start, way),
-            None => self.follow_bans(part, way),
+            Some(start) => self.follow_action(start, trace),
+            None => self.follow_bans(part, trace),
         }
     }
 
     /// Describes a dependency cycle as a single reason.
-    fn circle_words(&self, part: ResourceId, circle: &[ResourceId]) -> String {
+    fn describe_cycle(&self, part: ResourceId, cycle: &[ResourceId]) -> String {
         let mut names: Vec<String> = Vec::new();
-        for name in circle.iter().map(|&id| self.resource_id(id)) {
+        for name in cycle.iter().map(|&id| self.resource_id(id)) {
             if !names.contains(&name) {
                 names.push(name);
             }
@@ -197,11 +197,11 @@ impl View<'_> {
     }
 
     /// Explains why an action is blocked.
-    fn follow_action(&self, action: &Action, way: &mut Hindrance) -> String {
-        let alone = || action.resource.and_then(|id| self.alone(id));
+    fn follow_action(&self, action: &Action, trace: &mut Blocker) -> String {
+        let unmanaged_reason = || action.resource.and_then(|id| self.unmanaged_reason(id));
         let Some(reason) = &action.reason else {
             let lost = || Some(format!("the node {}", self.unfenceable(action.node?)?));
-            return alone().or_else(lost).unwrap_or_else(|| "the action is blocked".to_owned());
+            return unmanaged_reason().or_else(lost).unwrap_or_else(|| "the action is blocked".to_owned());
         };
         // The first recorded reason may be that another start requires this action. That does not block it, but the
         // other start may.
@@ -219,29 +219,29 @@ impl View<'_> {
         let actions = actions.into_iter().flatten().map(|&id| self.schedule.action(id));
         let blocked =
             |action: &&Action| *action.task == **task && !action.runnable && action.reason.is_some();
-        let alone = self.alone(first).filter(|_| **task != *"start");
-        let role = matches!(&**task, "promote" | "promoted") && self.hindered_part(first).is_none();
-        let is_known = way.resources.contains(&first);
-        if let Some(other) = self.other_blocker(action, way).filter(|_| is_known) {
-            return self.follow_blocker(other, way);
+        let unmanaged_reason = self.unmanaged_reason(first).filter(|_| **task != *"start");
+        let role = matches!(&**task, "promote" | "promoted") && self.inactive_part(first).is_none();
+        let is_known = trace.resources.contains(&first);
+        if let Some(other) = self.other_blocker(action, trace).filter(|_| is_known) {
+            return self.follow_blocker(other, trace);
         }
         let deeper = match actions.into_iter().find(blocked) {
-            _ if alone.is_some() => {
-                way.resources.push(first);
-                format!("{other}: {}", alone.unwrap_or_default())
+            _ if unmanaged_reason.is_some() => {
+                trace.resources.push(first);
+                format!("{other}: {}", unmanaged_reason.unwrap_or_default())
             }
             _ if role => {
-                way.resources.push(first);
+                trace.resources.push(first);
                 format!("no instance of {other} will be promoted")
             }
-            Some(earlier) if **task != *"start" && !way.resources.contains(&first) => {
-                way.resources.push(first);
-                self.follow_action(earlier, way)
+            Some(earlier) if **task != *"start" && !trace.resources.contains(&first) => {
+                trace.resources.push(first);
+                self.follow_action(earlier, trace)
             }
-            _ => self.follow(first, way),
+            _ => self.follow(first, trace),
         };
         // Abbreviate a long chain to its root cause.
-        if way.resources.len() > STEPS_TOLD {
+        if trace.resources.len() > STEPS_SHOWN {
             return if deeper.starts_with("... ") { deeper } else { format!("... {other}: {deeper}") };
         }
         format!("{task} of {other} must come first{by} but is blocked: {deeper}")
@@ -249,18 +249,18 @@ impl View<'_> {
 
     /// Finds an unrunnable prerequisite of an unvisited resource, for when the recorded reason leads back into the
     /// chain.
-    fn other_blocker(&self, action: &Action, way: &Hindrance) -> Option<&Action> {
+    fn other_blocker(&self, action: &Action, trace: &Blocker) -> Option<&Action> {
         let mut before = action.before.iter().map(|relation| self.schedule.action(relation.action));
         before.find(|first| {
-            let is_new = first.resource.is_some_and(|id| !way.resources.contains(&id));
+            let is_new = first.resource.is_some_and(|id| !trace.resources.contains(&id));
             is_new && !first.runnable && !first.optional && !first.pseudo
         })
     }
 
-    fn follow_blocker(&self, action: &Action, way: &mut Hindrance) -> String {
+    fn follow_blocker(&self, action: &Action, trace: &mut Blocker) -> String {
         let Some(id) = action.resource else { return "the action is blocked".to_owned() };
-        way.resources.push(id);
-        let why = self.alone(id).unwrap_or_else(|| self.follow_action(action, way));
+        trace.resources.push(id);
+        let why = self.unmanaged_reason(id).unwrap_or_else(|| self.follow_action(action, trace));
         let name = self.resource_id(id);
         format!("{} of {name} must come first but is blocked: {name}: {why}", action.task)
     }
@@ -268,7 +268,7 @@ impl View<'_> {
     /// Lists the reason for each node, for when the nodes have none in common.
     fn each_node(&self, id: ResourceId, nodes: &[NodeId]) -> String {
         let mut words: Vec<String> = Vec::new();
-        for &node in nodes.iter().take(NODES_TOLD) {
+        for &node in nodes.iter().take(NODES_SHOWN) {
             let why = self.obstacles(id, node).first().map(|term| self.term(id, node, term).text);
             let why = why.unwrap_or_else(|| "its score is negative".to_owned());
             words.push(format!("not on {} ({why})", self.node_name(node)));
@@ -279,8 +279,8 @@ impl View<'_> {
     }
 
     /// Explains why a resource is banned from every available node.
-    fn follow_bans(&self, id: ResourceId, way: &mut Hindrance) -> String {
-        if let Some(why) = self.alone(id) {
+    fn follow_bans(&self, id: ResourceId, trace: &mut Blocker) -> String {
+        if let Some(why) = self.unmanaged_reason(id) {
             return why;
         }
         if self.cluster.options.stop_all {
@@ -320,13 +320,13 @@ impl View<'_> {
         // Further down the chain, "its" refers to the resource named last.
         let target = self.cluster.resource(id).meta.get("target-role");
         if let (Cause::Role { .. }, Some(target)) = (&common.cause, target)
-            && way.resources.first() != Some(&id)
+            && trace.resources.first() != Some(&id)
         {
             text = format!("its target-role is {target}");
         }
         match &common.cause {
-            Cause::Colocation { with, .. } if self.hindered_part(*with).is_some() => {
-                format!("{text}: {}", self.follow(*with, way))
+            Cause::Colocation { with, .. } if self.inactive_part(*with).is_some() => {
+                format!("{text}: {}", self.follow(*with, trace))
             }
             _ => text,
         }

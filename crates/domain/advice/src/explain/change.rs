@@ -5,8 +5,8 @@
 //! move it with a change smaller by one.
 
 use super::View;
-use super::describe::{is_left_behind, shell_word};
-use super::destinations::{Spots, spots};
+use super::describe::{is_cli_constraint, shell_word};
+use super::destinations::{Destinations, final_places};
 use super::suspect;
 use crate::edit;
 use model::{Role, WallTime};
@@ -82,7 +82,7 @@ pub(super) struct Candidate {
 
 /// The goal of a search.
 #[derive(Clone, Copy)]
-pub(super) struct Sought<'a> {
+pub(super) struct Goal<'a> {
     pub cib: &'a Element,
     pub view: View<'a>,
     pub resource: ResourceId,
@@ -93,10 +93,10 @@ pub(super) struct Sought<'a> {
 }
 
 /// The state of a running search.
-pub(super) struct Seeker<'a> {
-    pub sought: Sought<'a>,
+pub(super) struct Searcher<'a> {
+    pub goal: Goal<'a>,
     pub now: WallTime,
-    pub before: Spots,
+    pub before: Destinations,
     pub search: Search,
     pub budget: Budget,
     pub perform: &'a mut Perform<'a>,
@@ -121,57 +121,57 @@ pub struct Wish<'a> {
 pub fn smallest_changes<'a>(wish: &Wish<'a>, perform: &'a mut Perform<'a>) -> Search {
     let Wish { cib, now, cluster, schedule, resource, to, budget } = *wish;
     let view = View { cluster, schedule };
-    let leaf = view.hindered_part(resource).or(view.primitives(resource).first().copied());
+    let leaf = view.inactive_part(resource).or(view.primitives(resource).first().copied());
     let Some(leaf) = leaf else { return Search::default() };
-    let before = spots(cluster, schedule);
-    let sought = Sought { cib, view, resource, leaf, promotion: None };
-    let mut seeker = Seeker { sought, now, before, search: Search::default(), budget, perform };
-    seeker.seek_cause(to);
-    let is_free = view.hindered_part(resource).is_none();
-    if seeker.search.changes.is_empty() || is_free {
+    let before = final_places(cluster, schedule);
+    let goal = Goal { cib, view, resource, leaf, promotion: None };
+    let mut searcher = Searcher { goal, now, before, search: Search::default(), budget, perform };
+    searcher.seek_cause(to);
+    let is_free = view.inactive_part(resource).is_none();
+    if searcher.search.changes.is_empty() || is_free {
         // A member goes where its group goes.
         let group = |id: &ResourceId| cluster.resource(*id).variant == Variant::Group;
         let resource = cluster.resource(resource).parent.filter(group).unwrap_or(resource);
-        seeker.sought.resource = resource;
-        seeker.sought.leaf = view.primitives(resource).first().copied().unwrap_or(leaf);
+        searcher.goal.resource = resource;
+        searcher.goal.leaf = view.primitives(resource).first().copied().unwrap_or(leaf);
         if view.is_promotable(resource) {
-            seeker.seek_promotion(to);
+            searcher.seek_promotion(to);
         } else {
-            seeker.seek(to);
+            searcher.seek(to);
         }
     }
-    let mut search = seeker.search;
+    let mut search = searcher.search;
     search.changes.sort_by_key(|change| change.amount.map_or(0, |amount| amount.unsigned_abs().max(1)));
     search
 }
 
-impl Seeker<'_> {
+impl Searcher<'_> {
     /// Tries to get an instance promoted on each node that will run an unpromoted one.
     fn seek_promotion(&mut self, to: Option<NodeId>) {
-        let view = self.sought.view;
-        let leaves = view.primitives(self.sought.resource);
+        let view = self.goal.view;
+        let leaves = view.primitives(self.goal.resource);
         let unpromoted = |leaf: &&ResourceId| view.destined_role(**leaf) != Role::Promoted;
         let nodes: BTreeSet<NodeId> =
             leaves.iter().filter(unpromoted).filter_map(|&leaf| view.destination(leaf)).collect();
         let wanted: Vec<NodeId> = nodes.into_iter().filter(|node| to.is_none_or(|to| to == *node)).collect();
         self.search.untried = wanted.len().saturating_sub(self.budget.nodes);
         for node in wanted.into_iter().take(self.budget.nodes) {
-            self.sought.promotion = Some(node);
-            self.try_knob(&self.sought.promotion_knob(node), node);
+            self.goal.promotion = Some(node);
+            self.try_tunable(&self.goal.tunable_promotion(node), node);
         }
     }
 
     fn seek(&mut self, to: Option<NodeId>) {
-        let assigned = self.sought.assigned();
+        let assigned = self.goal.assigned();
         if let Some(node) = assigned.filter(|_| to.is_none()) {
-            self.try_leftovers(node);
+            self.try_clearing_moves(node);
         }
-        let mut targets: Vec<(usize, i32, NodeId)> = (0..self.sought.view.cluster.nodes.len())
+        let mut targets: Vec<(usize, i32, NodeId)> = (0..self.goal.view.cluster.nodes.len())
             .map(NodeId::new)
             .filter(|&node| Some(node) != assigned && to.is_none_or(|to| to == node))
             .map(|node| {
-                let terms = self.sought.terms(node);
-                (self.sought.obstacles(node).len(), -scheduler::sum(&terms), node)
+                let terms = self.goal.terms(node);
+                (self.goal.obstacles(node).len(), -scheduler::sum(&terms), node)
             })
             .collect();
         targets.sort();
@@ -184,11 +184,11 @@ impl Seeker<'_> {
 
     fn seek_to(&mut self, node: NodeId) {
         let found = self.search.changes.len();
-        let unavailable = self.sought.view.unavailable(node);
-        let obstacles = self.sought.obstacles(node);
+        let unavailable = self.goal.view.unavailable(node);
+        let obstacles = self.goal.obstacles(node);
         if unavailable.is_some() {
-            let name = self.sought.view.node_name(node);
-            if self.sought.view.cluster.node(node).state.standby {
+            let name = self.goal.view.node_name(node);
+            if self.goal.view.cluster.node(node).state.standby {
                 let word = shell_word(&name);
                 let candidate = Candidate {
                     text: format!("take {name} out of standby"),
@@ -196,55 +196,57 @@ impl Seeker<'_> {
                         format!("crm_standby --node {word} --delete"),
                         format!("crm_standby --node {word} --lifetime reboot --delete"),
                     ],
-                    cib: edit::without_node_attribute(self.sought.cib, &name, "standby"),
+                    cib: edit::without_node_attribute(self.goal.cib, &name, "standby"),
                     is_done_by_nodes: false,
                 };
                 self.try_fixed(&candidate, node);
             }
         } else if obstacles.is_empty() {
-            for knob in self.sought.knobs(node) {
-                self.try_knob(&knob, node);
+            for parameter in self.goal.tunables(node) {
+                self.try_tunable(&parameter, node);
             }
         }
         let mut tried = Vec::new();
         for term in &obstacles {
-            if let Some(candidate) = self.sought.removal(term, node)
+            if let Some(candidate) = self.goal.removal(term, node)
                 && !tried.contains(&candidate.text)
             {
                 tried.push(candidate.text.clone());
                 self.try_fixed(&candidate, node);
             }
         }
-        let name = self.sought.view.node_name(node);
+        let name = self.goal.view.node_name(node);
         let is_reached = self.search.changes.iter().any(|change| change.to.as_ref() == Some(&name));
         if self.search.changes.len() == found && !is_reached {
             let mut reasons: Vec<String> = unavailable.into_iter().collect();
             for term in &obstacles {
-                let text = self.sought.view.term(self.sought.leaf, node, term).text;
+                let text = self.goal.view.term(self.goal.leaf, node, term).text;
                 if term.cause != scheduler::Cause::Node && !reasons.contains(&text) {
                     reasons.push(text);
                 }
             }
-            self.search.barred.push((self.sought.view.node_name(node), reasons));
+            self.search.barred.push((self.goal.view.node_name(node), reasons));
         }
     }
 
     /// Tries removing each `cli-ban-` or `cli-prefer-` constraint that affects the node's score, whichever resource it
     /// names.
-    fn try_leftovers(&mut self, node: NodeId) {
+    fn try_clearing_moves(&mut self, node: NodeId) {
         let constraints: BTreeSet<String> = self
-            .sought
+            .goal
             .terms(node)
             .into_iter()
             .filter_map(|term| match term.cause {
-                scheduler::Cause::Location { id, .. } if is_left_behind(&id) => Some(id.to_string()),
+                scheduler::Cause::Location { id, .. } if is_cli_constraint(&id) => Some(id.to_string()),
                 _ => None,
             })
             .collect();
-        let leaf = self.sought.view.resource_id(self.sought.leaf);
-        let place = |spots: &Spots| spots.get(&leaf).and_then(Option::as_ref).map(|spot| spot.node.clone());
+        let leaf = self.goal.view.resource_id(self.goal.leaf);
+        let place = |final_places: &Destinations| {
+            final_places.get(&leaf).and_then(Option::as_ref).map(|dest| dest.node.clone())
+        };
         for id in constraints {
-            let candidate = suspect::removal(self.sought.cib, &id);
+            let candidate = suspect::removal(self.goal.cib, &id);
             let Some(after) = candidate.cib.as_ref().and_then(|cib| self.run(cib)) else { continue };
             if place(&after) != place(&self.before) {
                 self.keep(&candidate, &after, None);
@@ -253,7 +255,7 @@ impl Seeker<'_> {
     }
 }
 
-impl<'a> Sought<'a> {
+impl<'a> Goal<'a> {
     pub(super) fn assigned(&self) -> Option<NodeId> {
         self.view.schedule.placements.get(self.leaf.index())?.assigned
     }

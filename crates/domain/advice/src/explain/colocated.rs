@@ -9,7 +9,7 @@ use model::Role;
 use scheduler::{Cause, ResourceId};
 
 impl View<'_> {
-    pub(super) fn colocation_words(&self, id: &str, with: ResourceId) -> String {
+    pub(super) fn describe_colocation(&self, id: &str, with: ResourceId) -> String {
         let role = edit::find(&self.cluster.cib, id).and_then(|constraint| constraint.attr("with-rsc-role"));
         let promoted = role.is_some_and(|role| role.parse() == Ok(Role::Promoted));
         let mut nodes: Vec<String> = Vec::new();
@@ -67,7 +67,7 @@ impl View<'_> {
     }
 
     /// Explains a change of the promoted instance, if promotion scores account for it.
-    pub(super) fn promoted_anew(&self, clone: ResourceId) -> Option<String> {
+    pub(super) fn promotion_change(&self, clone: ResourceId) -> Option<String> {
         let is_now = |id: &ResourceId| self.cluster.resource(*id).state.role == Role::Promoted;
         let is_next = |id: &ResourceId| self.destined_role(*id) == Role::Promoted;
         let parts = |instance: &&ResourceId| self.primitives(**instance);

@@ -31,12 +31,12 @@ impl View<'_> {
             let interval_ms = operation.attr("interval").and_then(|text| text.parse().ok()).unwrap_or(0);
             let key = (task, interval_ms);
             let now = self.cluster.digests(id, node, key, Some(operation), &Parameters::new());
-            (now.all.hash != recorded).then(|| told(&now, recorded, operation))?
+            (now.all.hash != recorded).then(|| describe_change(&now, recorded, operation))?
         })
     }
 }
 
-fn told(now: &Digests, recorded: &str, operation: &Element) -> Option<String> {
+fn describe_change(now: &Digests, recorded: &str, operation: &Element) -> Option<String> {
     let all = names(&now.all.parameters);
     let is_new = |name: &&String| {
         let mut without = now.all.parameters.clone();

@@ -8,10 +8,10 @@ use scheduler::{Cause, Cluster, FailureKind, NodeId, QuorumPolicy, ResourceId};
 use std::collections::BTreeSet;
 
 /// ID prefixes of the constraints that `crm_resource --move` and `--ban` create.
-pub(crate) const LEFT_BEHIND: [&str; 2] = ["cli-ban-", "cli-prefer-"];
+pub(crate) const CLI_PREFIXES: [&str; 2] = ["cli-ban-", "cli-prefer-"];
 
 /// Maximum number of nodes listed by name.
-const NODES_TOLD: usize = 4;
+const NODES_SHOWN: usize = 4;
 
 pub(super) const NO_DEVICE: &str =
     "fencing is enabled and no fence device is configured, so nothing is started, stopped or moved";
@@ -26,25 +26,25 @@ pub(crate) fn shell_word(word: &str) -> String {
 }
 
 /// ID prefix of the constraints with which DRBD prevents promotion on nodes with stale data.
-const OF_DRBD: &str = "drbd-fence-by-handler-";
+const DRBD_PREFIX: &str = "drbd-fence-by-handler-";
 
 /// Whether DRBD created the constraint, and will remove it.
-pub(super) fn is_of_drbd(id: &str) -> bool {
-    id.starts_with(OF_DRBD)
+pub(super) fn is_drbd_constraint(id: &str) -> bool {
+    id.starts_with(DRBD_PREFIX)
 }
 
 /// Returns a suffix that names the tool that created a location constraint; empty for ordinary constraints.
 pub(super) fn origin(id: &str) -> &'static str {
     match id {
-        _ if is_left_behind(id) => ", left behind by crm_resource --move or --ban",
-        _ if is_of_drbd(id) => ", set by DRBD because other nodes' data may be out of date",
+        _ if is_cli_constraint(id) => ", left behind by crm_resource --move or --ban",
+        _ if is_drbd_constraint(id) => ", set by DRBD because other nodes' data may be out of date",
         _ => "",
     }
 }
 
 /// Whether a constraint was left behind by a move or a ban.
-pub(crate) fn is_left_behind(id: &str) -> bool {
-    LEFT_BEHIND.iter().any(|prefix| id.starts_with(prefix))
+pub(crate) fn is_cli_constraint(id: &str) -> bool {
+    CLI_PREFIXES.iter().any(|prefix| id.starts_with(prefix))
 }
 
 /// Formats a score, including `INFINITY`.
@@ -63,11 +63,11 @@ impl View<'_> {
         let name = |id: ResourceId| self.resource_id(id);
         let own = |id: ResourceId| if id == of { "it".to_owned() } else { name(id) };
         match cause {
-            Cause::Node => ("node", None, self.node_words(node)),
+            Cause::Node => ("node", None, self.describe_node(node)),
             Cause::Location { id, rule } => {
                 let mut text = format!("location constraint {id}");
                 if let Some(rule) = rule {
-                    text += &self.rule_words(rule, &[node]);
+                    text += &self.describe_rule(rule, &[node]);
                 }
                 text += origin(id);
                 ("location", Some(id.to_string()), text)
@@ -126,7 +126,7 @@ impl View<'_> {
             Cause::Ticket { id, ticket } => {
                 ("ticket", Some(id.to_string()), format!("ticket {ticket} is not granted (constraint {id})"))
             }
-            Cause::Role { role } => ("role", None, self.role_words(of, *role)),
+            Cause::Role { role } => ("role", None, self.describe_role(of, *role)),
             Cause::Removed => ("removed", None, "it is no longer configured".to_owned()),
             Cause::Unmanaged => ("unmanaged", None, "it runs here and is not managed".to_owned()),
             Cause::MultiplyActive => {
@@ -134,7 +134,7 @@ impl View<'_> {
                 ("multiple-active", None, text)
             }
             Cause::Colocation { id, with } => {
-                ("colocation", Some(id.to_string()), self.colocation_words(id, *with))
+                ("colocation", Some(id.to_string()), self.describe_colocation(id, *with))
             }
             Cause::Dependent { id, of: dependent } => {
                 let text = match &**id {
@@ -148,7 +148,7 @@ impl View<'_> {
                 ("dependent", Some(id.to_string()), text)
             }
             Cause::InstanceLimit { of: whole } => {
-                ("instance-limit", Some(name(*whole)), self.limit_words(*whole, node))
+                ("instance-limit", Some(name(*whole)), self.describe_instance_limit(*whole, node))
             }
             Cause::InstancesPlaced { of: whole } => {
                 let max = self.cluster.resource(*whole).instances.max;
@@ -192,7 +192,7 @@ impl View<'_> {
 
     /// Describes a rule and the values of the attributes it tests, on those nodes that agree with the first. Returns an
     /// empty string if `id` is not a rule.
-    pub(super) fn rule_words(&self, id: &str, nodes: &[NodeId]) -> String {
+    pub(super) fn describe_rule(&self, id: &str, nodes: &[NodeId]) -> String {
         let rule = edit::find(&self.cluster.cib, id).filter(|element| element.name() == "rule");
         let Some(rule) = rule else { return String::new() };
         let asked = rule.descendants().filter(|element| element.name() == "expression");
@@ -215,14 +215,14 @@ impl View<'_> {
 
     /// Formats a list of node names, abbreviating a long one.
     pub(super) fn node_names(&self, nodes: &[NodeId]) -> String {
-        let told: Vec<String> = nodes.iter().take(NODES_TOLD).map(|&node| self.node_name(node)).collect();
-        match nodes.len().saturating_sub(told.len()) {
-            0 => told.join(", "),
-            more => format!("{} and {more} more", told.join(", ")),
+        let shown: Vec<String> = nodes.iter().take(NODES_SHOWN).map(|&node| self.node_name(node)).collect();
+        match nodes.len().saturating_sub(shown.len()) {
+            0 => shown.join(", "),
+            more => format!("{} and {more} more", shown.join(", ")),
         }
     }
 
-    fn node_words(&self, node: NodeId) -> String {
+    fn describe_node(&self, node: NodeId) -> String {
         let state = &self.cluster.node(node).state;
         let words = match (state.online, state.shutdown) {
             (false, _) => "the node is not online",
@@ -232,14 +232,14 @@ impl View<'_> {
         words.to_owned()
     }
 
-    fn role_words(&self, of: ResourceId, role: model::Role) -> String {
+    fn describe_role(&self, of: ResourceId, role: model::Role) -> String {
         match self.cluster.resource(of).meta.get("target-role") {
             Some(target) if target.parse() == Ok(role) => format!("target-role is {target}"),
             _ => format!("its role is limited to {role}"),
         }
     }
 
-    fn limit_words(&self, whole: ResourceId, node: NodeId) -> String {
+    fn describe_instance_limit(&self, whole: ResourceId, node: NodeId) -> String {
         let terms = &self.cluster.resource(whole).instances;
         let reasons = self.schedule.reasons.as_ref();
         let ruled_out = reasons.and_then(|reasons| reasons.terms(whole, node)).unwrap_or_default();

@@ -10,7 +10,7 @@ use std::fmt;
 
 /// A primitive's node and role after the transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Spot {
+pub(super) struct Destination {
     pub node: String,
     pub promoted: bool,
     /// Whether it is already on the node and is neither stopped nor demoted.
@@ -19,34 +19,34 @@ pub(super) struct Spot {
     pub blocked: bool,
 }
 
-impl fmt::Display for Spot {
+impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.node, if self.promoted { " (promoted)" } else { "" })
     }
 }
 
 /// Destinations by primitive ID; `None` for a primitive that will not run.
-pub(super) type Spots = BTreeMap<String, Option<Spot>>;
+pub(super) type Destinations = BTreeMap<String, Option<Destination>>;
 
-pub(super) fn spots(cluster: &Cluster, schedule: &Schedule) -> Spots {
+pub(super) fn final_places(cluster: &Cluster, schedule: &Schedule) -> Destinations {
     let view = View { cluster, schedule };
     let is_leaf =
         |id: &ResourceId| schedule.placements.get(id.index()).is_some_and(|p| p.children.is_empty());
     let leaves = (0..cluster.resources.len()).map(ResourceId::new).filter(is_leaf);
-    let spot = |id: ResourceId| {
+    let dest = |id: ResourceId| {
         let node = view.destination(id)?;
         let placement = schedule.placements.get(id.index())?;
         let mut actions = placement.actions.iter().map(|&id| schedule.action(id));
         let is_touched = actions
             .any(|action| action.in_graph && matches!(&*action.task, "stop" | "demote") && !action.pseudo);
-        Some(Spot {
+        Some(Destination {
             node: view.node_name(node),
             promoted: view.destined_role(id) == Role::Promoted,
             stays: placement.current == Some(node) && !is_touched,
             blocked: cluster.resource(id).state.blocked || view.is_lost(id),
         })
     };
-    leaves.map(|id| (view.resource_id(id), spot(id))).collect()
+    leaves.map(|id| (view.resource_id(id), dest(id))).collect()
 }
 
 /// Reference placements, as (ID without instance number, node, promoted).
@@ -71,7 +71,7 @@ fn base_name(id: &str) -> &str {
 /// Rates a schedule for one resource by counting primitives; greater is better. Fields compare in order: blocked
 /// primitives matter most, since they cannot be recovered, then displaced ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Welfare {
+pub(super) struct Rating {
     pub blocked: Reverse<usize>,
     /// Primitives on their reference node.
     pub at_home: usize,
@@ -84,21 +84,21 @@ pub(super) struct Welfare {
 }
 
 /// Rates the destinations of the primitives `ids`.
-pub(super) fn welfare(spots: &Spots, ids: &[String], homes: &Homes) -> Welfare {
-    let own = ids.iter().filter_map(|id| Some((id, spots.get(id)?.as_ref()?)));
-    let mut sum = Welfare::default();
+pub(super) fn rate(final_places: &Destinations, ids: &[String], homes: &Homes) -> Rating {
+    let own = ids.iter().filter_map(|id| Some((id, final_places.get(id)?.as_ref()?)));
+    let mut sum = Rating::default();
     let mut seen = BTreeSet::new();
-    for (id, spot) in own {
+    for (id, dest) in own {
         let base = base_name(id);
-        let home = homes.iter().find(|(known, node, _)| *known == *base && *node == spot.node);
-        if let Some((_, _, promoted)) = home.filter(|_| seen.insert((base, &spot.node))) {
+        let home = homes.iter().find(|(known, node, _)| *known == *base && *node == dest.node);
+        if let Some((_, _, promoted)) = home.filter(|_| seen.insert((base, &dest.node))) {
             sum.at_home += 1;
-            sum.in_role += usize::from(*promoted == spot.promoted);
+            sum.in_role += usize::from(*promoted == dest.promoted);
         }
-        sum.blocked.0 += usize::from(spot.blocked);
+        sum.blocked.0 += usize::from(dest.blocked);
         sum.runs += 1;
-        sum.promoted += usize::from(spot.promoted);
-        sum.stays += usize::from(spot.stays);
+        sum.promoted += usize::from(dest.promoted);
+        sum.stays += usize::from(dest.stays);
     }
     sum
 }

@@ -2,12 +2,12 @@
 //! Explains why a resource leaves its current node, distinguishing a forced move from a preference for another node.
 
 use super::View;
-use super::describe::is_left_behind;
+use super::describe::is_cli_constraint;
 use scheduler::{Cause, NodeId, Placement, ResourceId, Variant};
 
 impl View<'_> {
     /// Returns a sentence prefix that explains a move or restart; empty if there is nothing to explain.
-    pub(super) fn left_behind(&self, id: ResourceId, placement: &Placement) -> String {
+    pub(super) fn departure_reason(&self, id: ResourceId, placement: &Placement) -> String {
         let Some(current) = placement.current else { return String::new() };
         let place = self.node_name(current);
         if placement.assigned != Some(current) {
@@ -58,10 +58,10 @@ impl View<'_> {
     }
 
     /// Describes the `crm_resource --move` constraint that favours the chosen node, if any.
-    pub(super) fn leftover(&self, id: ResourceId, chosen: NodeId) -> Option<String> {
+    pub(super) fn move_constraint(&self, id: ResourceId, chosen: NodeId) -> Option<String> {
         let terms = self.terms(id, chosen)?;
         let wants = |term: &&scheduler::Term| {
-            matches!(&term.cause, Cause::Location { id, .. } if is_left_behind(id)) && term.value > 0
+            matches!(&term.cause, Cause::Location { id, .. } if is_cli_constraint(id)) && term.value > 0
         };
         let term = terms.iter().find(wants)?;
         Some(format!(", due to {}", self.term(id, chosen, term).text))

@@ -22,7 +22,7 @@ mod verify;
 
 pub(crate) use actions::fencing;
 use describe::NO_DEVICE;
-pub(crate) use describe::{held_back, is_left_behind};
+pub(crate) use describe::{held_back, is_cli_constraint};
 
 pub use change::{Budget, Change, Perform, Search, Wish, smallest_changes};
 pub use overview::{Fortune, Item, Overview, overview};
@@ -243,9 +243,9 @@ impl View<'_> {
 
     /// Explains a collective resource by its first stopped member, or else by its first member's placement.
     fn choice_of_part(&self, id: ResourceId) -> Option<String> {
-        if let Some(part) = self.hindered_part(id) {
-            let hindrance = self.hindrance(part)?;
-            return Some(format!("{} does not run: {}", self.resource_id(part), hindrance.text));
+        if let Some(part) = self.inactive_part(id) {
+            let root_blocker = self.root_blocker(part)?;
+            return Some(format!("{} does not run: {}", self.resource_id(part), root_blocker.text));
         }
         let parts = self.primitives(id);
         let part = parts.into_iter().find(|&part| self.destination(part).is_some())?;

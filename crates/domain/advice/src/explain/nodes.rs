@@ -7,7 +7,7 @@ use model::Score;
 use scheduler::{Candidate, Cause, ChoiceBy, NodeId, NodeKind, ResourceId, Variant};
 
 /// Maximum number of excluded nodes listed with the choice.
-const BARRED_TOLD: usize = 3;
+const EXCLUDED_SHOWN: usize = 3;
 
 impl View<'_> {
     /// Explains why a node cannot run resources; `None` if it can.
@@ -151,14 +151,14 @@ impl View<'_> {
             Verdict::Banned if reasons.is_empty() => {
                 reasons.push("its score is negative".to_owned());
             }
-            Verdict::Possible => reasons.push(self.beaten(id, node)),
+            Verdict::Possible => reasons.push(self.rejection_reason(id, node)),
             _ => {}
         }
         reasons
     }
 
     /// Explains why an eligible node was not chosen.
-    fn beaten(&self, id: ResourceId, node: NodeId) -> String {
+    fn rejection_reason(&self, id: ResourceId, node: NodeId) -> String {
         let choice = self.schedule.reasons.as_ref().and_then(|reasons| reasons.choice(id));
         let assigned = self.schedule.placements.get(id.index()).and_then(|placement| placement.assigned);
         let (Some(choice), Some(assigned)) = (choice, assigned) else {
@@ -204,16 +204,16 @@ impl View<'_> {
         let choice = self.schedule.reasons.as_ref()?.choice(id)?;
         let placement = self.schedule.placements.get(id.index())?;
         let assigned = placement.assigned.map(|node| self.node_name(node));
-        if let Some(hindrance) = self.hindrance(id) {
+        if let Some(root_blocker) = self.root_blocker(id) {
             let what =
                 assigned.map_or("no node can run it".to_owned(), |node| format!("it cannot start on {node}"));
-            return Some(format!("{what}: {}", hindrance.text));
+            return Some(format!("{what}: {}", root_blocker.text));
         }
         if let Some(why) = self.stuck(id) {
             return Some(why);
         }
         let chosen = assigned?;
-        let left = self.left_behind(id, placement);
+        let left = self.departure_reason(id, placement);
         let barred = self.barred(id, placement.assigned);
         let best = |candidate: &&Candidate| candidate.available && candidate.score >= 0;
         let others: Vec<&Candidate> = choice
@@ -225,7 +225,7 @@ impl View<'_> {
         let own = choice.candidates.iter().find(|candidate| Some(candidate.node) == placement.assigned);
         let words = match (choice.by, own) {
             (ChoiceBy::Unmanaged, _) => {
-                let why = self.alone(id).unwrap_or_else(|| "it is not managed".to_owned());
+                let why = self.unmanaged_reason(id).unwrap_or_else(|| "it is not managed".to_owned());
                 format!("{chosen}: it runs there, and {why}")
             }
             (_, Some(_)) if others.is_empty() => format!("{chosen}: the only node that can run it"),
@@ -248,7 +248,7 @@ impl View<'_> {
             }
             (_, None) => format!("{chosen}: assigned through its parent resource"),
         };
-        let wanted = placement.assigned.and_then(|node| self.leftover(id, node)).unwrap_or_default();
+        let wanted = placement.assigned.and_then(|node| self.move_constraint(id, node)).unwrap_or_default();
         Some(format!("{left}{words}{wanted}{barred}"))
     }
 
@@ -287,7 +287,7 @@ impl View<'_> {
             };
             let why = self.unavailable(node).or_else(|| particular(id)).or_else(|| particular(leader));
             let Some(why) = why else { continue };
-            if words.len() < BARRED_TOLD {
+            if words.len() < EXCLUDED_SHOWN {
                 words.push(format!("not {}: {why}", self.node_name(node)));
             } else {
                 more += 1;

@@ -175,8 +175,8 @@ impl View<'_> {
 
     /// Explains in one sentence why a resource is blocked or changes.
     fn reason_for_all(&self, id: ResourceId) -> Option<String> {
-        if let Some(hindrance) = self.hindrance(id) {
-            return Some(hindrance.text);
+        if let Some(root_blocker) = self.root_blocker(id) {
+            return Some(root_blocker.text);
         }
         let leaves = self.primitives(id);
         if let Some(why) = leaves.iter().find(|&&leaf| self.is_lost(leaf)).and_then(|&leaf| self.choice(leaf))
@@ -185,9 +185,9 @@ impl View<'_> {
         }
         let blocked = leaves.iter().find(|&&leaf| self.cluster.resource(leaf).state.blocked);
         if let Some(why) = blocked
-            .and_then(|&leaf| self.alone(leaf))
+            .and_then(|&leaf| self.unmanaged_reason(leaf))
             .or_else(|| self.unpromoted(id))
-            .or_else(|| self.promoted_anew(id))
+            .or_else(|| self.promotion_change(id))
         {
             return Some(why);
         }

@@ -97,7 +97,7 @@ mod tests {
     use super::related;
 
     #[test]
-    fn ways_lead_through_sets_and_tags() {
+    fn relations_follow_sets_and_tags() {
         let cib = xml::parse(
             "<cib><configuration><resources><primitive id='a'/><group id='g'><primitive id='b'/></group><primitive id='c'/>\
              <primitive id='d'/></resources><constraints><rsc_order id='o' first='a' then='b'/><rsc_colocation id='k'>\

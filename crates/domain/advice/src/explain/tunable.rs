@@ -2,7 +2,7 @@
 //! Proposes changes that could place or promote a resource on a node: adjusting constraint scores or stickiness,
 //! removing bans, and clearing failures.
 
-use super::change::{Candidate, INFINITY, Sought};
+use super::change::{Candidate, Goal, INFINITY};
 use super::describe::{score, shell_word};
 use super::{configured_name, suspect};
 use crate::edit;
@@ -11,7 +11,7 @@ use scheduler::{Cause, NodeId, ResourceId, Term};
 use xml::Element;
 
 /// An adjustable score.
-pub(super) struct Knob<'a> {
+pub(super) struct Tunable<'a> {
     /// The current value.
     pub from: i32,
     /// The required value, estimated from the node scores.
@@ -26,7 +26,7 @@ pub(super) struct Knob<'a> {
     pub command: Box<dyn Fn(i32) -> String + 'a>,
 }
 
-impl<'a> Sought<'a> {
+impl<'a> Goal<'a> {
     /// Proposes a change that lifts a ban.
     pub(super) fn removal(&self, term: &Term, node: NodeId) -> Option<Candidate> {
         let name = self.view.node_name(node);
@@ -41,8 +41,8 @@ impl<'a> Sought<'a> {
     }
 
     /// Returns the scores that could move the resource to a node from which it is not banned.
-    pub(super) fn knobs(self, node: NodeId) -> Vec<Knob<'a>> {
-        let mut knobs = Vec::new();
+    pub(super) fn tunables(self, node: NodeId) -> Vec<Tunable<'a>> {
+        let mut tunables = Vec::new();
         let here = self.assigned();
         let best = here.map_or(-1, |here| scheduler::sum(&self.terms(here)));
         let own = scheduler::sum(&self.terms(node));
@@ -50,7 +50,12 @@ impl<'a> Sought<'a> {
         let lacking = best.saturating_sub(own).saturating_add(1).max(1);
         for term in self.terms(node) {
             if let Cause::Location { id, rule: None } = &term.cause {
-                knobs.extend(self.score_knob(id, term.value.saturating_add(lacking), INFINITY, "raise"));
+                tunables.extend(self.tunable_score(
+                    id,
+                    term.value.saturating_add(lacking),
+                    INFINITY,
+                    "raise",
+                ));
             }
         }
         // Stickiness can keep the resource on a node where it is already active.
@@ -58,34 +63,34 @@ impl<'a> Sought<'a> {
             let terms = self.terms(node);
             let own = terms.iter().filter(|term| term.cause == Cause::Stickiness).map(|term| term.value);
             let now = own.sum();
-            knobs.push(self.stickiness_knob(now, now.saturating_add(lacking), INFINITY));
+            tunables.push(self.tunable_stickiness(now, now.saturating_add(lacking), INFINITY));
         }
         for term in here.map(|here| self.terms(here)).unwrap_or_default() {
             let lowered = term.value.saturating_sub(lacking);
             match &term.cause {
                 Cause::Location { id, rule: None } if term.value > 0 => {
-                    knobs.extend(self.score_knob(id, lowered.max(0), 0, "lower"));
+                    tunables.extend(self.tunable_score(id, lowered.max(0), 0, "lower"));
                 }
                 Cause::Stickiness if term.value > 0 => {
-                    knobs.push(self.stickiness_knob(term.value, lowered.max(0), 0));
+                    tunables.push(self.tunable_stickiness(term.value, lowered.max(0), 0));
                 }
                 Cause::Colocation { id, .. } if term.value > 0 && term.value < INFINITY => {
-                    knobs.extend(self.score_knob(id, lowered.max(0), 0, "lower"));
+                    tunables.extend(self.tunable_score(id, lowered.max(0), 0, "lower"));
                 }
                 _ => {}
             }
         }
-        knobs.push(self.preference(node, None, lacking));
-        knobs
+        tunables.push(self.preference(node, None, lacking));
+        tunables
     }
 
-    fn score_knob(self, id: &str, guess: i32, limit: i32, word: &'static str) -> Option<Knob<'a>> {
+    fn tunable_score(self, id: &str, guess: i32, limit: i32, word: &'static str) -> Option<Tunable<'a>> {
         let element = edit::find(self.cib, id)?;
         let from = element.attr("score")?.parse::<Score>().ok()?.value();
         let kind = if element.name() == "rsc_location" { "location" } else { "colocation" };
         let tag = element.name().to_owned();
         let (id, text_id, command_id) = (id.to_owned(), id.to_owned(), id.to_owned());
-        Some(Knob {
+        Some(Tunable {
             from,
             guess,
             limit,
@@ -102,10 +107,10 @@ impl<'a> Sought<'a> {
         })
     }
 
-    fn stickiness_knob(self, from: i32, guess: i32, limit: i32) -> Knob<'a> {
+    fn tunable_stickiness(self, from: i32, guess: i32, limit: i32) -> Tunable<'a> {
         let owner = configured_name(self.view, self.resource);
         let (name, command_name) = (owner.clone(), owner.clone());
-        Knob {
+        Tunable {
             from,
             guess,
             limit,
@@ -126,7 +131,7 @@ impl<'a> Sought<'a> {
     }
 
     /// Proposes a location preference that promotes the instance on `node`.
-    pub(super) fn promotion_knob(self, node: NodeId) -> Knob<'a> {
+    pub(super) fn tunable_promotion(self, node: NodeId) -> Tunable<'a> {
         let priority = |&instance: &ResourceId| self.view.promotion(instance).map_or(-1, |(score, _)| score);
         let instances = self.view.instances(self.resource);
         let is_here = |instance: &&ResourceId| {
@@ -137,7 +142,7 @@ impl<'a> Sought<'a> {
         self.preference(node, Some("Promoted"), best.max(-1).saturating_sub(own).saturating_add(1).max(1))
     }
 
-    fn preference(self, node: NodeId, role: Option<&'static str>, guess: i32) -> Knob<'a> {
+    fn preference(self, node: NodeId, role: Option<&'static str>, guess: i32) -> Tunable<'a> {
         let (owner, target) = (configured_name(self.view, self.resource), self.view.node_name(node));
         let (owner_words, target_words) = (owner.clone(), target.clone());
         let role_words = role.map(|role| format!(" in role {role}")).unwrap_or_default();
@@ -152,7 +157,7 @@ impl<'a> Sought<'a> {
             constraint
         };
         let told = constraint.clone();
-        Knob {
+        Tunable {
             from: 0,
             guess,
             limit: INFINITY,

@@ -2,16 +2,16 @@
 //! Verifies candidate changes by running the scheduler on a modified copy of the CIB. A command is suggested only if
 //! running it on a copy has the same effect as the verified change.
 
-use super::change::{Candidate, Change, Seeker, Sought};
-use super::destinations::{Spot, Spots, spots};
-use super::tunable::Knob;
+use super::change::{Candidate, Change, Goal, Searcher};
+use super::destinations::{Destination, Destinations, final_places};
+use super::tunable::Tunable;
 use scheduler::{NodeId, Options, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-impl Seeker<'_> {
+impl Searcher<'_> {
     /// Schedules a modified CIB. Returns `None` if the budget of scheduler runs is exhausted.
-    pub(super) fn run(&mut self, cib: &Element) -> Option<Spots> {
+    pub(super) fn run(&mut self, cib: &Element) -> Option<Destinations> {
         if self.search.runs >= self.budget.runs {
             self.search.cut = true;
             return None;
@@ -20,15 +20,15 @@ impl Seeker<'_> {
         Some(self.plan(cib))
     }
 
-    fn plan(&self, cib: &Element) -> Spots {
+    fn plan(&self, cib: &Element) -> Destinations {
         let (cluster, _) = scheduler::unpack(cib, self.now);
         let schedule = scheduler::schedule(&cluster, &Options::default());
-        spots(&cluster, &schedule)
+        final_places(&cluster, &schedule)
     }
 
     /// Returns the first of the candidate's commands that reproduces its constraints and placement.
-    fn command(&mut self, candidate: &Candidate, after: &Spots) -> Option<String> {
-        let before = self.sought.cib;
+    fn command(&mut self, candidate: &Candidate, after: &Destinations) -> Option<String> {
+        let before = self.goal.cib;
         let constraints =
             |cib: &Element| cib.descend(&["configuration", "constraints"]).map(Element::to_string);
         let section = |cib: &Element, name: &str| cib.child(name).map(Element::to_string);
@@ -51,92 +51,97 @@ impl Seeker<'_> {
     }
 
     /// Whether a resource (of a clone: an instance) goes to a node.
-    pub(super) fn goes_to(&self, after: &Spots, node: &str) -> bool {
-        self.outcome(after).is_some_and(|spot| spot.node == node)
+    pub(super) fn goes_to(&self, after: &Destinations, node: &str) -> bool {
+        self.outcome(after).is_some_and(|dest| dest.node == node)
     }
 
     /// Returns the resource's destination or, when searching for a promotion, that of the promoted instance.
-    pub(super) fn outcome<'s>(&self, after: &'s Spots) -> Option<&'s Spot> {
-        let Sought { view, resource, leaf, promotion, .. } = self.sought;
-        let spot = |id: ResourceId| after.get(&view.resource_id(id)).and_then(Option::as_ref);
-        let all = || view.primitives(resource).into_iter().filter_map(spot);
+    pub(super) fn outcome<'s>(&self, after: &'s Destinations) -> Option<&'s Destination> {
+        let Goal { view, resource, leaf, promotion, .. } = self.goal;
+        let dest = |id: ResourceId| after.get(&view.resource_id(id)).and_then(Option::as_ref);
+        let all = || view.primitives(resource).into_iter().filter_map(dest);
         match promotion.map(|node| view.node_name(node)) {
-            Some(node) => all().find(|spot| spot.promoted && spot.node == node),
-            None => spot(leaf).or_else(|| all().next()),
+            Some(node) => all().find(|dest| dest.promoted && dest.node == node),
+            None => dest(leaf).or_else(|| all().next()),
         }
     }
 
     /// For a resource with several primitives, returns a node that it gains through the change.
-    fn news(&self, after: &Spots) -> Option<String> {
+    fn added_node(&self, after: &Destinations) -> Option<String> {
         let ids = self.own_ids();
-        if ids.len() < 2 || self.sought.promotion.is_some() {
+        if ids.len() < 2 || self.goal.promotion.is_some() {
             return None;
         }
-        let nodes = |spots: &Spots| -> BTreeSet<String> {
-            ids.iter().filter_map(|id| Some(spots.get(id)?.as_ref()?.node.clone())).collect()
+        let nodes = |final_places: &Destinations| -> BTreeSet<String> {
+            ids.iter().filter_map(|id| Some(final_places.get(id)?.as_ref()?.node.clone())).collect()
         };
         nodes(after).difference(&nodes(&self.before)).next().cloned()
     }
 
     /// Returns the IDs of the resource's primitives.
     pub(super) fn own_ids(&self) -> Vec<String> {
-        let Sought { view, resource, .. } = self.sought;
+        let Goal { view, resource, .. } = self.goal;
         view.primitives(resource).into_iter().map(|id| view.resource_id(id)).collect()
     }
 
     /// Records a verified change with its side effects.
-    pub(super) fn keep(&mut self, candidate: &Candidate, after: &Spots, amount: Option<i32>) {
+    pub(super) fn keep(&mut self, candidate: &Candidate, after: &Destinations, amount: Option<i32>) {
         if self.search.changes.iter().any(|known| known.text == candidate.text) {
             return;
         }
         let own = self.own_ids();
-        let words = |spot: Option<&Spot>| spot.map_or_else(|| "nowhere".to_owned(), Spot::to_string);
+        let words =
+            |dest: Option<&Destination>| dest.map_or_else(|| "nowhere".to_owned(), Destination::to_string);
         let also = after.iter().filter_map(|(id, to)| {
             let from = self.before.get(id).filter(|_| !own.contains(id))?.as_ref();
             let (from, to) = (words(from), words(to.as_ref()));
             (from != to).then(|| format!("{id}: {from} -> {to}"))
         });
         let also: Vec<String> = also.collect();
-        let to = self.news(after).or_else(|| self.outcome(after).map(|spot| spot.node.clone()));
+        let to = self.added_node(after).or_else(|| self.outcome(after).map(|dest| dest.node.clone()));
         let command = self.command(candidate, after);
-        let promotion = self.sought.promotion.is_some();
+        let promotion = self.goal.promotion.is_some();
         let text = candidate.text.clone();
         self.search.changes.push(Change { text, command, to, promotion, also, amount });
     }
 
     pub(super) fn try_fixed(&mut self, candidate: &Candidate, node: NodeId) {
         let Some(after) = candidate.cib.as_ref().and_then(|cib| self.run(cib)) else { return };
-        if self.goes_to(&after, &self.sought.view.node_name(node)) {
+        if self.goes_to(&after, &self.goal.view.node_name(node)) {
             self.keep(candidate, &after, None);
         }
     }
 
     /// Finds the smallest score change that moves the resource: tries the estimate first, then bisects.
-    pub(super) fn try_knob(&mut self, knob: &Knob<'_>, node: NodeId) {
-        let name = self.sought.view.node_name(node);
-        let step = if knob.limit >= knob.from { 1 } else { -1 };
-        let guess = if step > 0 { knob.guess.min(knob.limit) } else { knob.guess.max(knob.limit) };
-        let mut tries: BTreeMap<i32, Option<Spots>> = BTreeMap::new();
-        let mut moves = |seeker: &mut Self, value: i32| -> Option<bool> {
-            if value == knob.from {
+    pub(super) fn try_tunable(&mut self, parameter: &Tunable<'_>, node: NodeId) {
+        let name = self.goal.view.node_name(node);
+        let step = if parameter.limit >= parameter.from { 1 } else { -1 };
+        let guess = if step > 0 {
+            parameter.guess.min(parameter.limit)
+        } else {
+            parameter.guess.max(parameter.limit)
+        };
+        let mut tries: BTreeMap<i32, Option<Destinations>> = BTreeMap::new();
+        let mut moves = |searcher: &mut Self, value: i32| -> Option<bool> {
+            if value == parameter.from {
                 return Some(false);
             }
             if let std::collections::btree_map::Entry::Vacant(slot) = tries.entry(value) {
-                let after = (knob.cib)(value).and_then(|cib| seeker.run(&cib))?;
-                let moved = seeker.goes_to(&after, &name);
+                let after = (parameter.cib)(value).and_then(|cib| searcher.run(&cib))?;
+                let moved = searcher.goes_to(&after, &name);
                 slot.insert(moved.then_some(after));
             }
             Some(tries.get(&value).is_some_and(Option::is_some))
         };
         // The last value that is known not to move it, and the first one that is known to.
-        let (mut not, mut yes) = (knob.from, None);
-        for value in [guess, guess.saturating_sub(step), knob.limit] {
+        let (mut not, mut yes) = (parameter.from, None);
+        for value in [guess, guess.saturating_sub(step), parameter.limit] {
             let inside = if step > 0 {
-                value > not && value <= knob.limit
+                value > not && value <= parameter.limit
             } else {
-                value < not && value >= knob.limit
+                value < not && value >= parameter.limit
             };
-            if !inside && value != knob.from {
+            if !inside && value != parameter.from {
                 continue;
             }
             match moves(self, value) {
@@ -165,12 +170,12 @@ impl Seeker<'_> {
         let after = tries.remove(&yes).flatten();
         if let Some(after) = after {
             let candidate = Candidate {
-                text: (knob.text)(yes),
-                commands: vec![(knob.command)(yes)],
-                cib: (knob.cib)(yes),
+                text: (parameter.text)(yes),
+                commands: vec![(parameter.command)(yes)],
+                cib: (parameter.cib)(yes),
                 is_done_by_nodes: false,
             };
-            self.keep(&candidate, &after, Some(yes.saturating_sub(knob.from)));
+            self.keep(&candidate, &after, Some(yes.saturating_sub(parameter.from)));
         }
     }
 }

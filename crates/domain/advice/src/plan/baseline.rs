@@ -5,24 +5,24 @@ use super::Outcome;
 use super::outcome::Fate;
 
 /// The source and destination nodes of one instance.
-type Passage = (Option<String>, Option<String>);
+type Move = (Option<String>, Option<String>);
 
-fn passages(outcome: &Outcome) -> Vec<Passage> {
+fn moves(outcome: &Outcome) -> Vec<Move> {
     let count = outcome.from.len().max(outcome.to.len());
     (0..count).map(|at| (outcome.from.get(at).cloned(), outcome.to.get(at).cloned())).collect()
 }
 
 /// Splits each outcome into the part that the baseline shares and the part that the change causes.
-pub(super) fn told_apart(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
+pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
     let mut all = Vec::new();
     for outcome in with {
         let same = |known: &&Outcome| known.resource == outcome.resource && known.fate == outcome.fate;
-        let known: Vec<Passage> = without.iter().filter(same).flat_map(passages).collect();
-        let (due, new): (Vec<Passage>, Vec<Passage>) =
-            passages(&outcome).into_iter().partition(|passage| known.contains(passage));
-        let part = |passages: Vec<Passage>, anyway: bool| Outcome {
-            from: passages.iter().filter_map(|(from, _)| from.clone()).collect(),
-            to: passages.iter().filter_map(|(_, to)| to.clone()).collect(),
+        let known: Vec<Move> = without.iter().filter(same).flat_map(moves).collect();
+        let (due, new): (Vec<Move>, Vec<Move>) =
+            moves(&outcome).into_iter().partition(|movement| known.contains(movement));
+        let part = |moves: Vec<Move>, anyway: bool| Outcome {
+            from: moves.iter().filter_map(|(from, _)| from.clone()).collect(),
+            to: moves.iter().filter_map(|(_, to)| to.clone()).collect(),
             anyway,
             causes: if anyway { Vec::new() } else { outcome.causes.clone() },
             ..outcome.clone()

@@ -11,7 +11,7 @@ use xml::Element;
 /// Comparison depth limit, far above the depth of any valid CIB.
 const DEPTH_MAX: usize = 64;
 /// Maximum number of nvpairs listed for a set.
-const SETTINGS_TOLD: usize = 4;
+const SETTINGS_SHOWN: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -140,11 +140,11 @@ fn described(element: &Element) -> String {
             None => label(element),
         };
     }
-    let more = match settings.len().saturating_sub(SETTINGS_TOLD) {
+    let more = match settings.len().saturating_sub(SETTINGS_SHOWN) {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let told = settings.get(..SETTINGS_TOLD).unwrap_or(&settings).join(", ");
+    let told = settings.get(..SETTINGS_SHOWN).unwrap_or(&settings).join(", ");
     format!("{told}{more} ({} {})", element.name(), element.id().unwrap_or_default())
 }
 
@@ -198,7 +198,7 @@ fn changes(old: &Element, new: &Element) -> Vec<String> {
 
 impl Difference {
     /// Returns the new CIB with this difference reverted.
-    pub(super) fn taken_back(&self, new: &Element) -> Option<Element> {
+    pub(super) fn reverted(&self, new: &Element) -> Option<Element> {
         match (self.kind, &self.old) {
             (Kind::Added, _) => edit::without(new, self.id.as_deref()?),
             (Kind::Changed, Some(old)) => edit::with_changed(new, self.id.as_deref()?, |element| {

@@ -14,7 +14,7 @@ use crate::explain::{View, fencing, held_back};
 use difference::differences;
 use graph::TransitionGraph;
 use model::WallTime;
-use outcome::{Standing, outcomes, standing};
+use outcome::{NodeRoles, node_roles, outcomes};
 use scheduler::{Cluster, Options, Reason, Schedule};
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -64,9 +64,9 @@ pub struct Plan {
 }
 
 /// Identifies an action across schedules: (resource, task, node). The resource is empty for fencing.
-type Deed = (String, String, String);
+type ActionKey = (String, String, String);
 
-type Deeds = BTreeSet<Deed>;
+type ActionKeys = BTreeSet<ActionKey>;
 
 /// Builds the proposed CIB from a `cib` or `configuration` element, using the status of `old` if `new` has none.
 /// Returns `None` for any other element.
@@ -114,11 +114,11 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     let first = {
         let (cluster, schedule) = scheduled(new, now);
         plan.held_back = held_back(&cluster);
-        deeds(View { cluster: &cluster, schedule: &schedule })
+        action_keys(View { cluster: &cluster, schedule: &schedule })
     };
     let causes = causes(new, now, &mut plan, &first);
-    let with = future(new, now, &causes, execute);
-    let without = future(old, now, &Causes::new(), execute);
+    let with = simulation(new, now, &causes, execute);
+    let without = simulation(old, now, &Causes::new(), execute);
     plan.rounds = with.rounds;
     // The change is not to blame if the cluster does not settle without it either.
     plan.complete = with.complete;
@@ -129,14 +129,14 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     for fenced in &mut plan.fenced {
         fenced.anyway = without.fenced.iter().any(|known| known.node == fenced.node);
     }
-    plan.outcomes = baseline::told_apart(with.outcomes, &without.outcomes);
+    plan.outcomes = baseline::split_by_baseline(with.outcomes, &without.outcomes);
     name_consequences(&mut plan, &first);
     plan.spared = baseline::spared(&plan.outcomes, without.outcomes);
     plan
 }
 
 /// Fills in missing causes. Attribution covers only the first transition; later ones are its consequences.
-fn name_consequences(plan: &mut Plan, first: &Deeds) {
+fn name_consequences(plan: &mut Plan, first: &ActionKeys) {
     let only = match &*plan.differences {
         [only] => Some(&only.text),
         _ => None,
@@ -153,7 +153,7 @@ fn name_consequences(plan: &mut Plan, first: &Deeds) {
 
 /// The result of simulating one CIB.
 #[derive(Default)]
-struct Future {
+struct Simulation {
     outcomes: Vec<Outcome>,
     fenced: Vec<Fenced>,
     steps: Vec<String>,
@@ -161,22 +161,22 @@ struct Future {
     complete: bool,
 }
 
-fn future(cib: &Element, now: WallTime, causes: &Causes, execute: &mut Execute<'_>) -> Future {
-    let mut future = Future::default();
+fn simulation(cib: &Element, now: WallTime, causes: &Causes, execute: &mut Execute<'_>) -> Simulation {
+    let mut simulation = Simulation::default();
     let (cluster, schedule) = scheduled(cib, now);
-    let begin = standing(&cluster);
+    let begin = node_roles(&cluster);
     let mut done = Vec::new();
-    let end = run(cib, now, &mut future, execute, &mut done);
-    future.fenced = fenced(View { cluster: &cluster, schedule: &schedule }, causes);
-    future.outcomes = outcomes(&begin, &end, &done, causes);
+    let end = run(cib, now, &mut simulation, execute, &mut done);
+    simulation.fenced = fenced(View { cluster: &cluster, schedule: &schedule }, causes);
+    simulation.outcomes = outcomes(&begin, &end, &done, causes);
     let is_device = |name: &str| {
         let resource = cluster.resource_named(name).map(|id| cluster.resource(id));
         resource.and_then(|resource| resource.agent.as_ref()).is_some_and(|agent| *agent.class == *"stonith")
     };
-    for outcome in &mut future.outcomes {
+    for outcome in &mut simulation.outcomes {
         outcome.is_device = is_device(&outcome.resource);
     }
-    future
+    simulation
 }
 
 fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
@@ -189,33 +189,33 @@ fn scheduled(cib: &Element, now: WallTime) -> (Cluster, Schedule) {
 fn run(
     cib: &Element,
     now: WallTime,
-    future: &mut Future,
+    simulation: &mut Simulation,
     execute: &mut Execute<'_>,
-    done: &mut Vec<Deed>,
-) -> BTreeMap<String, Standing> {
+    done: &mut Vec<ActionKey>,
+) -> BTreeMap<String, NodeRoles> {
     let mut cib = cib.clone();
     loop {
         let (cluster, schedule) = scheduled(&cib, now);
         let view = View { cluster: &cluster, schedule: &schedule };
-        let todo = deeds(view);
-        let end = standing(&cluster);
+        let todo = action_keys(view);
+        let end = node_roles(&cluster);
         if todo.is_empty() {
-            future.complete = true;
+            simulation.complete = true;
             return end;
         }
-        if future.rounds >= ROUNDS_MAX {
+        if simulation.rounds >= ROUNDS_MAX {
             return end;
         }
-        future.rounds += 1;
+        simulation.rounds += 1;
         for action in walked(&schedule.graph) {
             let Some(action) =
                 usize::try_from(action).ok().and_then(|id| schedule.actions.get(id.checked_sub(1)?))
             else {
                 continue;
             };
-            if let Some(deed) = deed(view, action) {
-                future.steps.push(view.action_name(action));
-                done.push(deed);
+            if let Some(action_key) = action_key(view, action) {
+                simulation.steps.push(view.action_name(action));
+                done.push(action_key);
             }
         }
         match execute(&cluster, schedule.graph.clone(), cib) {
@@ -240,7 +240,7 @@ fn walked(graph: &TransitionGraph) -> Vec<i32> {
 }
 
 /// Returns an action's key; `None` unless it fences a node or changes a resource's state.
-fn deed(view: View<'_>, action: &scheduler::Action) -> Option<Deed> {
+fn action_key(view: View<'_>, action: &scheduler::Action) -> Option<ActionKey> {
     let node = action.node.map(|node| view.node_name(node)).unwrap_or_default();
     if action.pseudo {
         return None;
@@ -258,22 +258,22 @@ fn deed(view: View<'_>, action: &scheduler::Action) -> Option<Deed> {
     }
 }
 
-fn deeds(view: View<'_>) -> Deeds {
+fn action_keys(view: View<'_>) -> ActionKeys {
     let graphed = view.schedule.actions.iter().filter(|action| action.in_graph);
-    graphed.filter_map(|action| deed(view, action)).collect()
+    graphed.filter_map(|action| action_key(view, action)).collect()
 }
 
 /// Maps a resource (empty for fencing) to pairs of affected nodes and the responsible difference.
 type Causes = BTreeMap<String, Vec<(BTreeSet<String>, String)>>;
 
 /// Reverts each difference on its own, and attributes the changed actions to it.
-fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &Deeds) -> Causes {
+fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &ActionKeys) -> Causes {
     let mut causes = Causes::new();
     plan.cut = plan.differences.len() > DIFFERENCES_MAX;
     for difference in plan.differences.iter().take(DIFFERENCES_MAX) {
-        let Some(cib) = difference.taken_back(new) else { continue };
+        let Some(cib) = difference.reverted(new) else { continue };
         let (cluster, schedule) = scheduled(&cib, now);
-        let without = deeds(View { cluster: &cluster, schedule: &schedule });
+        let without = action_keys(View { cluster: &cluster, schedule: &schedule });
         let mut nodes: BTreeMap<&String, BTreeSet<String>> = BTreeMap::new();
         for (resource, _, node) in with.symmetric_difference(&without) {
             nodes.entry(resource).or_default().insert(node.clone());
@@ -289,7 +289,7 @@ fn fenced(view: View<'_>, causes: &Causes) -> Vec<Fenced> {
     let mut all = Vec::new();
     for action in view.schedule.actions.iter().filter(|action| action.in_graph && *action.task == *"stonith")
     {
-        let Some((_, _, node)) = deed(view, action) else { continue };
+        let Some((_, _, node)) = action_key(view, action) else { continue };
         let reason = match &action.reason {
             Some(Reason::Fencing(reason)) => fencing(reason),
             Some(reason) => reason.to_string(),

@@ -2,7 +2,7 @@
 //! Classifies a plan's effect on each resource from its initial placement, final placement and actions. Anonymous clone
 //! instances share one name and are compared node by node.
 
-use super::{Causes, Deed};
+use super::{ActionKey, Causes};
 use model::Role;
 use scheduler::{Cluster, ResourceId, Variant};
 use std::collections::{BTreeMap, BTreeSet};
@@ -80,7 +80,7 @@ impl Outcome {
 }
 
 /// A resource's role on each node where it is active.
-pub(super) type Standing = BTreeMap<String, Role>;
+pub(super) type NodeRoles = BTreeMap<String, Role>;
 
 /// Returns a primitive's ID, without the instance number for an anonymous clone.
 pub(super) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
@@ -95,8 +95,8 @@ pub(super) fn name_of(cluster: &Cluster, id: ResourceId) -> String {
 }
 
 /// Returns the current roles of all primitives.
-pub(super) fn standing(cluster: &Cluster) -> BTreeMap<String, Standing> {
-    let mut all: BTreeMap<String, Standing> = BTreeMap::new();
+pub(super) fn node_roles(cluster: &Cluster) -> BTreeMap<String, NodeRoles> {
+    let mut all: BTreeMap<String, NodeRoles> = BTreeMap::new();
     for (index, resource) in cluster.resources.iter().enumerate() {
         if resource.variant != Variant::Primitive {
             continue;
@@ -112,9 +112,9 @@ pub(super) fn standing(cluster: &Cluster) -> BTreeMap<String, Standing> {
 
 /// Returns all outcomes, ordered by each resource's first action, with untouched resources last.
 pub(super) fn outcomes(
-    begin: &BTreeMap<String, Standing>,
-    end: &BTreeMap<String, Standing>,
-    done: &[Deed],
+    begin: &BTreeMap<String, NodeRoles>,
+    end: &BTreeMap<String, NodeRoles>,
+    done: &[ActionKey],
     causes: &Causes,
 ) -> Vec<Outcome> {
     let mut order: BTreeMap<&str, usize> = BTreeMap::new();
@@ -123,7 +123,7 @@ pub(super) fn outcomes(
     }
     let done = by_resource(done);
     let names: BTreeSet<&String> = begin.keys().chain(end.keys()).collect();
-    let none = Standing::new();
+    let none = NodeRoles::new();
     let mut outcomes: Vec<(usize, Outcome)> = Vec::new();
     for name in names {
         let (from, to) = (begin.get(name).unwrap_or(&none), end.get(name).unwrap_or(&none));
@@ -162,10 +162,12 @@ pub(super) fn outcomes(
     outcomes.into_iter().map(|(_, outcome)| outcome).collect()
 }
 
-fn by_resource<'a>(deeds: impl IntoIterator<Item = &'a Deed>) -> BTreeMap<&'a String, Vec<&'a Deed>> {
-    let mut all: BTreeMap<&String, Vec<&Deed>> = BTreeMap::new();
-    for deed in deeds {
-        all.entry(&deed.0).or_default().push(deed);
+fn by_resource<'a>(
+    action_keys: impl IntoIterator<Item = &'a ActionKey>,
+) -> BTreeMap<&'a String, Vec<&'a ActionKey>> {
+    let mut all: BTreeMap<&String, Vec<&ActionKey>> = BTreeMap::new();
+    for action_key in action_keys {
+        all.entry(&action_key.0).or_default().push(action_key);
     }
     all
 }
@@ -173,8 +175,8 @@ fn by_resource<'a>(deeds: impl IntoIterator<Item = &'a Deed>) -> BTreeMap<&'a St
 type Places = (Vec<String>, Vec<String>);
 
 /// Returns the effects on a resource, each with its source and destination nodes.
-fn fates(from: &Standing, to: &Standing, deeds: &[&Deed]) -> BTreeMap<Fate, Places> {
-    let did = |task: &str, node: &str| deeds.iter().any(|(_, did, at)| did == task && at == node);
+fn fates(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTreeMap<Fate, Places> {
+    let did = |task: &str, node: &str| action_keys.iter().any(|(_, did, at)| did == task && at == node);
     let mut fates: BTreeMap<Fate, Places> = BTreeMap::new();
     let left: Vec<&String> = from.keys().filter(|node| !to.contains_key(*node)).collect();
     let come: Vec<&String> = to.keys().filter(|node| !from.contains_key(*node)).collect();

@@ -33,11 +33,11 @@ pub fn judge(
 ) -> Vec<Remark> {
     let mut remarks = Vec::new();
     for part in parts {
-        let judged = Judged { cib, now, target: &part.target, trials, addresses };
+        let evaluator = Evaluator { cib, now, target: &part.target, trials, addresses };
         for step in &part.steps {
-            step.devices.iter().for_each(|device| judged.device(device, &mut remarks));
+            step.devices.iter().for_each(|device| evaluator.device(device, &mut remarks));
         }
-        if !part.steps.iter().any(|step| judged.step_works(step)) {
+        if !part.steps.iter().any(|step| evaluator.step_works(step)) {
             let text = if part.steps.is_empty() {
                 "no fence device is configured for it".to_owned()
             } else {
@@ -52,7 +52,7 @@ pub fn judge(
     remarks
 }
 
-struct Judged<'a> {
+struct Evaluator<'a> {
     cib: &'a Element,
     now: WallTime,
     target: &'a str,
@@ -60,7 +60,7 @@ struct Judged<'a> {
     addresses: &'a BTreeMap<String, BTreeSet<String>>,
 }
 
-impl<'a> Judged<'a> {
+impl<'a> Evaluator<'a> {
     fn of(&self, device: &str) -> impl Iterator<Item = &'a Trial> {
         let of_device = |trial: &&Trial| trial.target == self.target && trial.device == device;
         self.trials.iter().filter(of_device).collect::<Vec<_>>().into_iter()

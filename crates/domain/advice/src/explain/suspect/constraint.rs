@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Location, ticket, colocation and ordering constraints as suspected causes.
 
-use super::{Class, Scene, Suspect};
+use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::describe::{is_left_behind, is_of_drbd, origin, score, shell_word};
+use crate::explain::describe::{is_cli_constraint, is_drbd_constraint, origin, score, shell_word};
 use scheduler::NodeId;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -20,7 +20,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
         "rsc_ticket" => "ticket constraint",
         _ => "constraint",
     };
-    if is_of_drbd(id) {
+    if is_drbd_constraint(id) {
         // Removing it manually risks promoting stale data.
         let text = format!("let DRBD resynchronize the other nodes; it then removes {id} itself");
         return Candidate {
@@ -32,7 +32,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     }
     let mut commands = Vec::new();
     let mut text = format!("remove {kind} {id}");
-    if is_left_behind(id) {
+    if is_cli_constraint(id) {
         text = format!("remove {id} (left behind by a move)");
         if let Some(resource) = element.and_then(|element| element.attr("rsc")) {
             let clear = format!("crm_resource --clear --resource {}", shell_word(resource));
@@ -46,7 +46,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     Candidate { text, commands, cib: edit::without(cib, id), is_done_by_nodes: false }
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     pub(super) fn constraints(&self) -> Vec<Suspect> {
         let mut found = self.locations();
         found.extend(self.tickets());
@@ -93,14 +93,14 @@ impl Scene<'_> {
             let nodes = location.nodes.iter().filter(|(_, score)| Some(score.value()) == lowest);
             let mut nodes: Vec<NodeId> = nodes.map(|(node, _)| *node).collect();
             nodes.sort_unstable();
-            let attributes = self.view.rule_words(&location.id, &nodes);
+            let attributes = self.view.describe_rule(&location.id, &nodes);
             // The rule's description already names the nodes.
             let place = lowest
                 .filter(|_| attributes.is_empty())
                 .map(|value| format!(" ({resource} on {}: {})", self.view.node_names(&nodes), score(value)));
             let place = place.unwrap_or_default();
-            let class = match is_left_behind(id) {
-                true => Class::Leftover,
+            let class = match is_cli_constraint(id) {
+                true => Class::CliConstraint,
                 false if attributes.contains(" is ") => Class::Attribute,
                 false => Class::Location,
             };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Failed operations as suspected causes.
 
-use super::{Class, Scene, Suspect};
+use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
 use crate::explain::describe::{shell_word, times};
@@ -24,7 +24,7 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
     }
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     pub(super) fn failures(&self) -> Vec<Suspect> {
         // Maps (resource, node) to (distance, description).
         let mut found: BTreeMap<(String, String), (usize, String)> = BTreeMap::new();
@@ -34,7 +34,7 @@ impl Scene<'_> {
             else {
                 continue;
             };
-            let text = self.words(&failed.resource, &failed.node, &failed.operation);
+            let text = self.describe_failure(&failed.resource, &failed.node, &failed.operation);
             found.entry((base.to_owned(), failed.node.clone())).or_insert((distance, text));
         }
         for index in 0..self.view.cluster.resources.len() {
@@ -67,7 +67,7 @@ impl Scene<'_> {
     }
 
     /// Describes a failed operation. Without fencing, a failed stop leaves the resource's state unknown.
-    fn words(&self, resource: &str, node: &str, operation: &Element) -> String {
+    fn describe_failure(&self, resource: &str, node: &str, operation: &Element) -> String {
         let task = operation.attr("operation").unwrap_or("an operation");
         let rc = operation.attr("rc-code").and_then(|rc| rc.parse().ok());
         let result = rc.map(|rc: i32| format!(" ({rc}: {})", OcfCode::new(rc))).unwrap_or_default();

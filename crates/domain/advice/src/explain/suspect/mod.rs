@@ -28,7 +28,7 @@ pub(super) enum Class {
     /// A resource's meta-attribute.
     Setting,
     /// A constraint from `crm_resource --move` or `--ban`.
-    Leftover,
+    CliConstraint,
     Failure,
     /// A ticket is revoked or in standby.
     Ticket,
@@ -54,14 +54,14 @@ pub(super) struct Suspect {
 }
 
 /// The part of the cluster that is searched for causes.
-pub(super) struct Scene<'a> {
+pub(super) struct Scope<'a> {
     pub view: View<'a>,
     pub cib: &'a Element,
     /// IDs of related resources, with their distances.
     pub related: BTreeMap<String, usize>,
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     /// Returns the distance of a resource or clone instance; `None` if it is unrelated.
     fn distance(&self, id: ResourceId) -> Option<usize> {
         let name = self.view.resource_id(id);

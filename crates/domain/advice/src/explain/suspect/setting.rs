@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Resource meta-attributes and their defaults as suspected causes.
 
-use super::{Class, Scene, Suspect};
+use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
 use crate::explain::describe::shell_word;
@@ -24,7 +24,7 @@ fn holds_up(name: &str, value: &str, holds: &[&str]) -> bool {
     }
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     pub(super) fn settings(&self) -> Vec<Suspect> {
         let mut found = Vec::new();
         let mut seen = BTreeSet::new();

@@ -220,15 +220,15 @@ fn never_matches(facts: &Facts<'_>, found: &mut Vec<Found>) {
     }
     for constraint in facts.constraints("rsc_location") {
         let Some(rule) = constraint.child("rule") else { continue };
-        if is_hopeless(facts, rule) && constraint.id().and_then(|id| matched.get(id)) == Some(&false) {
+        if is_unsatisfiable(facts, rule) && constraint.id().and_then(|id| matched.get(id)) == Some(&false) {
             found.push(at(rule, format!("no node can match the rule of {}", name(constraint))));
         }
     }
 }
 
 /// Whether a rule requires an attribute that no node has, or a node that does not exist. Nested rules are not examined.
-fn is_hopeless(facts: &Facts<'_>, rule: &Element) -> bool {
-    let hopeless = |part: &Element| {
+fn is_unsatisfiable(facts: &Facts<'_>, rule: &Element) -> bool {
+    let unsatisfiable = |part: &Element| {
         let operation = part.attr("operation").unwrap_or_default();
         let Some(attribute) = part.attr("attribute").filter(|_| part.name() == "expression") else {
             return false;
@@ -243,8 +243,8 @@ fn is_hopeless(facts: &Facts<'_>, rule: &Element) -> bool {
     };
     let mut parts = rule.elements();
     match rule.attr("boolean-op").is_some_and(|op| op.eq_ignore_ascii_case("or")) {
-        true => parts.all(hopeless),
-        false => parts.any(hopeless),
+        true => parts.all(unsatisfiable),
+        false => parts.any(unsatisfiable),
     }
 }
 

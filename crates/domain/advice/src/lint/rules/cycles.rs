@@ -104,7 +104,7 @@ pub(super) fn order_loop(facts: &Facts<'_>, found: &mut Vec<Found>) {
                 None => path.push((step.to, 0, Some(step))),
                 Some(from) => {
                     let inner = path.iter().skip(from + 1).filter_map(|(.., step)| *step);
-                    tell(&inner.chain([step]).collect::<Vec<_>>(), found);
+                    report_cycle(&inner.chain([step]).collect::<Vec<_>>(), found);
                 }
             }
         }
@@ -112,9 +112,9 @@ pub(super) fn order_loop(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 /// Reports a cycle at its last constraint, using the IDs as written in the constraints.
-fn tell(circle: &[Step<'_>], found: &mut Vec<Found>) {
+fn report_cycle(cycle: &[Step<'_>], found: &mut Vec<Found>) {
     let mut names: Vec<&str> = Vec::new();
-    for name in circle.iter().flat_map(|step| [step.names.0, step.names.1]).flatten() {
+    for name in cycle.iter().flat_map(|step| [step.names.0, step.names.1]).flatten() {
         if names.last() != Some(&name) {
             names.push(name);
         }
@@ -122,7 +122,7 @@ fn tell(circle: &[Step<'_>], found: &mut Vec<Found>) {
     if names.len() < 2 || names.first() != names.last() {
         names.extend(names.first().copied());
     }
-    if let Some(constraint) = circle.iter().rev().find_map(|step| step.by) {
+    if let Some(constraint) = cycle.iter().rev().find_map(|step| step.by) {
         found.push(at(constraint, names.join(" -> ")));
     }
 }

@@ -74,7 +74,7 @@ fn clone_of<'a>(facts: &Facts<'a>, id: &str) -> Option<&'a Element> {
 }
 
 fn not_interleaved(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let mut told = BTreeSet::new();
+    let mut reported = BTreeSet::new();
     let orders = facts.pairs("rsc_order", "then", "first");
     let optional = |element: &Element| {
         element.attr("kind").is_some_and(|kind| kind != "Mandatory") || element.attr("score") == Some("0")
@@ -86,7 +86,7 @@ fn not_interleaved(facts: &Facts<'_>, found: &mut Vec<Found>) {
         if follower.id() == leader.id() || is_true(facts.meta(follower, "interleave")) {
             continue;
         }
-        if told.insert(name(follower)) {
+        if reported.insert(name(follower)) {
             let text = format!(
                 "{} is ordered after {} ({}) but is not interleaved",
                 name(follower),

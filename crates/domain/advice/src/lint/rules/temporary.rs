@@ -126,10 +126,10 @@ fn failed_stop(facts: &Facts<'_>, found: &mut Vec<Found>) {
     if facts.is_fencing_enabled() && facts.cluster.has_fencing() {
         return;
     }
-    let mut told = std::collections::BTreeSet::new();
+    let mut reported = std::collections::BTreeSet::new();
     for failed in &facts.cluster.failed {
         let base = failed.resource.split(':').next().unwrap_or(&failed.resource);
-        if failed.operation.attr("operation") != Some("stop") || !told.insert((base, &failed.node)) {
+        if failed.operation.attr("operation") != Some("stop") || !reported.insert((base, &failed.node)) {
             continue;
         }
         let text = format!("stop of {base} failed on {}, and the node cannot be fenced", failed.node);
@@ -142,7 +142,7 @@ fn failed_stop(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn left_behind(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for constraint in facts.constraints("rsc_location") {
-        if crate::explain::is_left_behind(name(constraint)) {
+        if crate::explain::is_cli_constraint(name(constraint)) {
             let resource = constraint.attr("rsc").unwrap_or_default();
             found.push(at(constraint, format!("left behind by a move or ban of {resource}")));
         }
