@@ -19,7 +19,7 @@ pub fn source(command: Command) -> io::Result<String> {
     let usage = command.render_usage().to_string();
     let mut page = Vec::new();
     clap_mangen::Man::new(command).section("8").manual("Systole").source("Systole").render(&mut page)?;
-    Ok(with_synopsis(&String::from_utf8_lossy(&page), &usage) + &laid_out(&notes))
+    Ok(with_synopsis(&String::from_utf8_lossy(&page), &usage) + &notes_to_roff(&notes))
 }
 
 /// Replaces the generated synopsis, which lists every option, with the usage line.
@@ -35,7 +35,7 @@ fn with_synopsis(page: &str, usage: &str) -> String {
 }
 
 /// Converts the `after_help` text to roff headings, paragraphs and verbatim commands.
-fn laid_out(notes: &str) -> String {
+fn notes_to_roff(notes: &str) -> String {
     let lines: Vec<&str> = notes.trim_end().lines().collect();
     let mut text = String::new();
     let mut in_commands = false;
@@ -71,7 +71,7 @@ pub fn rendered(source: &str, columns: usize, is_marked: bool) -> String {
     let mut page = Page { width: columns.min(WIDTH_MAX), is_marked, indent: INDENT, ..Page::default() };
     for line in source.lines() {
         match line.strip_prefix('.') {
-            Some(request) => page.obey(request),
+            Some(request) => page.apply_request(request),
             None => page.take(line),
         }
     }
@@ -93,13 +93,13 @@ struct Page {
     /// Whether the next line is the tag of a `.TP` paragraph.
     names: bool,
     /// Whether the text is the indented body of a `.TP` paragraph.
-    explains: bool,
+    in_tagged_body: bool,
     /// Whether wrapping is off (`.nf`).
-    is_whole: bool,
+    no_fill: bool,
 }
 
 impl Page {
-    fn obey(&mut self, request: &str) {
+    fn apply_request(&mut self, request: &str) {
         let words = arguments(request);
         let word = |place: usize| words.get(place).map_or("", String::as_str);
         match word(0) {
@@ -127,7 +127,7 @@ impl Page {
                 self.end_line();
                 self.outer.push(self.indent);
                 self.indent += word(1).parse().unwrap_or(INDENT);
-                self.explains = false;
+                self.in_tagged_body = false;
             }
             "RE" => {
                 self.end_line();
@@ -136,7 +136,7 @@ impl Page {
             "br" => self.end_line(),
             "nf" | "fi" => {
                 self.end_line();
-                self.is_whole = word(0) == "nf";
+                self.no_fill = word(0) == "nf";
             }
             // Other requests do not affect terminal output.
             _ => {}
@@ -149,17 +149,17 @@ impl Page {
             self.open.push(' ');
         }
         self.open.push_str(&text);
-        if self.is_whole || self.names {
+        if self.no_fill || self.names {
             self.end_line();
-            self.explains |= std::mem::take(&mut self.names);
+            self.in_tagged_body |= std::mem::take(&mut self.names);
         }
     }
 
     /// Wraps and emits the pending text.
     fn end_line(&mut self) {
-        let indent = self.indent + if self.explains { INDENT } else { 0 };
+        let indent = self.indent + if self.in_tagged_body { INDENT } else { 0 };
         let open = std::mem::take(&mut self.open);
-        let lines = match self.is_whole {
+        let lines = match self.no_fill {
             true => vec![open],
             false => wrapped(open.trim_end(), self.width.saturating_sub(indent)),
         };
@@ -170,7 +170,7 @@ impl Page {
 
     fn end_paragraph(&mut self) {
         self.end_line();
-        self.explains = false;
+        self.in_tagged_body = false;
         if !self.text.ends_with("\n\n") {
             self.text.push('\n');
         }

@@ -8,12 +8,12 @@ use std::process::Command;
 use tools::terminal;
 
 /// Fallback pagers.
-const USUAL: [&str; 2] = ["less", "more"];
+const DEFAULT_PAGERS: [&str; 2] = ["less", "more"];
 
 /// Replaces this process with the pager. Returns only on error, such as when no pager is available.
 pub fn show(text: &str) -> io::Result<()> {
     let chosen = ["MANPAGER", "PAGER"].into_iter().filter_map(std::env::var_os).find(|name| !name.is_empty());
-    let usual = || USUAL.into_iter().find(|name| is_installed(name)).map(Into::into);
+    let usual = || DEFAULT_PAGERS.into_iter().find(|name| is_installed(name)).map(Into::into);
     let pager = chosen.or_else(usual).filter(|_| !terminal::is_dumb()).ok_or(io::ErrorKind::NotFound)?;
     let mut file: File = tempfile::tempfile()?;
     file.write_all(text.as_bytes())?;

@@ -3,35 +3,35 @@
 
 use xml::Element;
 
-const MOST_BYTES: usize = 1 << 16;
+const BYTES_MAX: usize = 1 << 16;
 
 /// Applies one to four tree mutations, deterministically for a given seed. Returns `None` if the input is not XML or
 /// the result exceeds 64 KiB.
 pub fn mutate(text: &[u8], seed: u64, words: &[&str]) -> Option<String> {
     let mut tree = xml::parse_bytes(text).ok()?;
-    let mut chance = Chance::new(seed);
-    for _ in 0..=chance.below(4) {
-        let place = chance.below(tree.descendants().count());
-        let taken = chance.below(tree.descendants().count());
+    let mut random = Xorshift::new(seed);
+    for _ in 0..=random.below(4) {
+        let place = random.below(tree.descendants().count());
+        let taken = random.below(tree.descendants().count());
         let elsewhere = tree.descendants().nth(taken).cloned()?;
         let edit = Edit { place, elsewhere: &elsewhere, words };
         // Ignore a mutation that drops or duplicates the root.
-        let mut roots = edit.within(&tree, &mut 0, &mut chance);
+        let mut roots = edit.within(&tree, &mut 0, &mut random);
         if roots.len() == 1 {
             tree = roots.pop()?;
         }
     }
-    Some(xml::write_compact(&tree)).filter(|text| text.len() <= MOST_BYTES)
+    Some(xml::write_compact(&tree)).filter(|text| text.len() <= BYTES_MAX)
 }
 
 /// A seeded xorshift generator.
-struct Chance(u64);
+struct Xorshift(u64);
 
-impl Chance {
-    fn new(seed: u64) -> Chance {
+impl Xorshift {
+    fn new(seed: u64) -> Xorshift {
         // Decorrelate adjacent seeds.
         let mixed = seed.wrapping_add(1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        Chance((mixed ^ (mixed >> 29)) | 1)
+        Xorshift((mixed ^ (mixed >> 29)) | 1)
     }
 
     fn below(&mut self, limit: usize) -> usize {
@@ -65,40 +65,40 @@ struct Edit<'a> {
 
 impl Edit<'_> {
     /// Returns the elements that replace `element`. The parser's depth limit bounds the recursion.
-    fn within(&self, element: &Element, number: &mut usize, chance: &mut Chance) -> Vec<Element> {
+    fn within(&self, element: &Element, number: &mut usize, random: &mut Xorshift) -> Vec<Element> {
         let is_here = *number == self.place;
         *number += 1;
         let mut new = without_children(element, element.name(), |_| true);
         for child in element.elements() {
-            for child in self.within(child, number, chance) {
+            for child in self.within(child, number, random) {
                 new.push(child);
             }
         }
-        if is_here { self.change(new, chance) } else { vec![new] }
+        if is_here { self.change(new, random) } else { vec![new] }
     }
 
-    fn change(&self, mut element: Element, chance: &mut Chance) -> Vec<Element> {
-        match chance.below(10) {
+    fn change(&self, mut element: Element, random: &mut Xorshift) -> Vec<Element> {
+        match random.below(10) {
             0 => {
-                let dropped = some_attribute(&element, chance);
+                let dropped = some_attribute(&element, random);
                 let mut new =
                     without_children(&element, element.name(), |name| dropped.as_deref() != Some(name));
                 element.elements().for_each(|child| new.push(child.clone()));
                 return vec![new];
             }
             1 => {
-                let name = some_attribute(&element, chance).unwrap_or_else(|| "id".to_owned());
-                element.set_attr(name, chance.word(self.words));
+                let name = some_attribute(&element, random).unwrap_or_else(|| "id".to_owned());
+                element.set_attr(name, random.word(self.words));
             }
             2 => {
-                if let Some(name) = some_attribute(self.elsewhere, chance) {
+                if let Some(name) = some_attribute(self.elsewhere, random) {
                     let value = self.elsewhere.attr(&name).unwrap_or_default().to_owned();
                     element.set_attr(name, value);
                 }
             }
-            3 => element.set_attr(chance.name(self.words), chance.word(self.words)),
+            3 => element.set_attr(random.name(self.words), random.word(self.words)),
             4 => {
-                let mut new = without_children(&element, &chance.name(self.words), |_| true);
+                let mut new = without_children(&element, &random.name(self.words), |_| true);
                 element.elements().for_each(|child| new.push(child.clone()));
                 return vec![new];
             }
@@ -112,12 +112,12 @@ impl Edit<'_> {
     }
 }
 
-fn some_attribute(element: &Element, chance: &mut Chance) -> Option<String> {
+fn some_attribute(element: &Element, random: &mut Xorshift) -> Option<String> {
     let mut names = Vec::new();
     for attribute in element.attributes() {
         names.push(attribute.name().to_string());
     }
-    let chosen = chance.below(names.len());
+    let chosen = random.below(names.len());
     names.into_iter().nth(chosen)
 }
 
@@ -137,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_xml_stays_xml_and_changes() {
+    fn mutations_are_well_formed_and_varied() {
         let text = r#"<cib id="a"><nodes><node id="1" uname="n"/></nodes><status/></cib>"#;
         let words = ["group", "id=\"", "10s"];
         let mut different = std::collections::BTreeSet::new();

@@ -12,13 +12,13 @@ pub fn run(data: &[u8]) {
     let mut parts = pair.elements();
     let (Some(old), Some(second)) = (parts.next(), parts.next()) else { return };
     if second.name() == "diff" {
-        strangers(old, second);
+        check_arbitrary(old, second);
     } else if old.name() == second.name() {
-        ours(old, second);
+        check_generated(old, second);
     }
 }
 
-fn strangers(old: &Element, patch: &Element) {
+fn check_arbitrary(old: &Element, patch: &Element) {
     if let Err(error) = cib::patch::versions(patch) {
         assert!(!error.to_string().is_empty());
     }
@@ -32,7 +32,7 @@ fn strangers(old: &Element, patch: &Element) {
     let _ = cib::patch::touches(patch, &["cib", "configuration"]);
 }
 
-fn ours(old: &Element, new: &Element) {
+fn check_generated(old: &Element, new: &Element) {
     // Patchsets address elements by ID, so duplicate or invalid IDs are ambiguous. A CIB's root has no ID.
     if !ids_are_good(old) || !ids_are_good(new) || old.id().is_some() || new.id().is_some() {
         let _ = cib::patch::make(old, new);

@@ -9,8 +9,8 @@ use xml::Element;
 
 pub fn run(data: &[u8]) {
     let Ok(tree) = xml::parse_bytes(data) else { return };
-    let verdict = said(&tree);
-    assert_eq!(verdict, said(&tree));
+    let verdict = validation_errors(&tree);
+    assert_eq!(verdict, validation_errors(&tree));
     let upgraded = upgrade(&tree, None, CompatLevel::NEWEST);
     for event in &upgraded.events {
         assert!(!event.to_string().is_empty());
@@ -22,7 +22,7 @@ pub fn run(data: &[u8]) {
                 "not {version}: {}",
                 xml::write_indented(&upgraded.cib)
             );
-            assert_eq!(said(&upgraded.cib), Vec::<String>::new());
+            assert_eq!(validation_errors(&upgraded.cib), Vec::<String>::new());
         }
         _ => assert_eq!(upgraded.cib, tree, "changed, but no newer"),
     }
@@ -37,6 +37,6 @@ pub fn run(data: &[u8]) {
 }
 
 /// Returns the validation errors as text.
-fn said(tree: &Element) -> Vec<String> {
+fn validation_errors(tree: &Element) -> Vec<String> {
     validate(tree).iter().map(ToString::to_string).inspect(|text| assert!(!text.is_empty())).collect()
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 const LONGEST: Duration = Duration::from_secs(10);
 
 #[test]
-fn kept_inputs_do_no_harm() {
+fn corpus_replays_without_panic_or_hang() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../fuzz/corpus");
     for target in TARGETS {
         let folder = corpus.join(target.name);

@@ -69,7 +69,7 @@ impl Cluster {
             .stdin(Stdio::piped())
             .spawn()
             .context("cannot start lab-guard")?;
-        let started = Self::surroundings(&layout, &options);
+        let started = Self::start_infrastructure(&layout, &options);
         let (machines, switch, hub) = match started {
             Ok(parts) => parts,
             Err(error) => {
@@ -81,7 +81,7 @@ impl Cluster {
         Ok(Cluster { machines, switch, hub, guard })
     }
 
-    fn surroundings(layout: &Layout, options: &Options) -> Result<(Arc<Machines>, Switch, Child)> {
+    fn start_infrastructure(layout: &Layout, options: &Options) -> Result<(Arc<Machines>, Switch, Child)> {
         let machines = Arc::new(Machines {
             layout: layout.clone(),
             nodes: options.nodes.clone(),
@@ -182,8 +182,8 @@ impl Cluster {
     }
 
     /// Waits until the DC is in `S_IDLE`.
-    pub fn settle(&self, patience: Duration) -> Result<()> {
-        wait_for("an idle cluster", patience, || {
+    pub fn settle(&self, timeout: Duration) -> Result<()> {
+        wait_for("an idle cluster", timeout, || {
             let Some(dc) = self.dc() else { return Ok(None) };
             let status = self.tool(&dc, "crmadmin", &["--status", &dc])?;
             Ok(String::from_utf8_lossy(&status.stdout).contains("S_IDLE").then_some(()))

@@ -21,14 +21,14 @@ use std::time::Duration;
 /// Ends the demo without an error message.
 #[derive(Debug, thiserror::Error)]
 #[error("standard output is closed")]
-struct NobodyReads;
+struct StdoutClosed;
 
 /// The shell's exit status for a process killed by SIGPIPE.
 const ENDED_BY_PIPE: ExitCode = ExitCode::new(128 + 13);
 
 /// Prints a line, or returns early if stdout is closed.
-macro_rules! say {
-    ($($words:tt)*) => { writeln!(io::stdout(), $($words)*).map_err(|_| NobodyReads)? };
+macro_rules! outln {
+    ($($words:tt)*) => { writeln!(io::stdout(), $($words)*).map_err(|_| StdoutClosed)? };
 }
 
 #[derive(Parser)]
@@ -62,7 +62,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
     };
     match run(&arguments) {
         Ok(()) => ExitCode::OK,
-        Err(error) if error.is::<NobodyReads>() => ENDED_BY_PIPE,
+        Err(error) if error.is::<StdoutClosed>() => ENDED_BY_PIPE,
         Err(error) => {
             eprintln!("demo: {error:#}");
             ExitCode::ERROR
@@ -79,8 +79,8 @@ fn run(arguments: &Arguments) -> Result<()> {
         }
         None => tempfile::Builder::new().prefix("systole-").tempdir()?.keep(),
     };
-    say!("Systole demo: a three-node cluster in {}", root.display());
-    say!("Membership and quorum come from the 'local' engine; real clusters use Corosync.\n");
+    outln!("Systole demo: a three-node cluster in {}", root.display());
+    outln!("Membership and quorum come from the 'local' engine; real clusters use Corosync.\n");
     let (layout, nodes) = (Layout::new(&root), scenario::nodes(3));
     let shop = Shop::new(&layout, "shop")?;
     let cluster = Cluster::new(Options {
@@ -92,25 +92,25 @@ fn run(arguments: &Arguments) -> Result<()> {
         remove: !arguments.keep,
     })?;
     let page = panel::serve(&cluster, &shop).context("cannot start the web UI")?;
-    say!("Web UI: {page}\n");
+    outln!("Web UI: {page}\n");
     let tour = tour(&cluster, &shop);
     if let Err(error) = &tour
-        && !error.is::<NobodyReads>()
+        && !error.is::<StdoutClosed>()
     {
         eprintln!("\nThe demo failed: {error:#}");
-        eprintln!("{}", last_words(&cluster));
+        eprintln!("{}", log_tails(&cluster));
     }
     if !arguments.once && tour.is_ok() {
-        say!("\nThe cluster stays up until you press ctrl-C. Meanwhile, from another terminal:");
-        say!("  {} n2 crm_mon -1        (any tool, on any node)", cluster.layout().on().display());
-        say!("  curl http://{}/         (the service itself)", shop.address());
-        say!("Web UI, with power and network controls: {page}");
+        outln!("\nThe cluster stays up until you press ctrl-C. Meanwhile, from another terminal:");
+        outln!("  {} n2 crm_mon -1        (any tool, on any node)", cluster.layout().on().display());
+        outln!("  curl http://{}/         (the service itself)", shop.address());
+        outln!("Web UI, with power and network controls: {page}");
         wait_for_interrupt()?;
-        say!("\nShutting down.");
+        outln!("\nShutting down.");
     }
     drop(cluster);
     if arguments.keep {
-        say!("Logs and traces are kept in {}", root.display());
+        outln!("Logs and traces are kept in {}", root.display());
     }
     tour
 }
@@ -120,44 +120,44 @@ fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     for node in cluster.nodes() {
         cluster.boot(node)?;
     }
-    say!("Three nodes are powered on. They elect a DC and start the service ...");
+    outln!("Three nodes are powered on. They elect a DC and start the service ...");
     let victim = wait_for("the service", Duration::from_secs(60), || Ok(shop.served_by()))?;
-    say!("The service is available after {}.\n", seconds(now_us() - start));
+    outln!("The service is available after {}.\n", seconds(now_us() - start));
     cluster.settle(Duration::from_secs(30))?;
-    say!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
+    outln!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
 
-    say!("Simulating a power failure of {victim}, which runs the service.\n");
+    outln!("Simulating a power failure of {victim}, which runs the service.\n");
     let failure = now_us();
     cluster.crash(&victim)?;
     let back = narrate(cluster, shop, &victim, failure)?;
-    say!("\nThe scheduler's decision (crm_simulate on the saved input):\n");
-    say!("{}", reasons(cluster, failure)?);
+    outln!("\nThe scheduler's decision (crm_simulate on the saved input):\n");
+    outln!("{}", reasons(cluster, failure)?);
 
     let proof = shop.prove(&victim, failure)?;
-    say!("Seen from outside the cluster:");
-    say!("  {} was confirmed off {} after the failure", victim, seconds(proof.off_us - failure));
-    say!(
+    outln!("Seen from outside the cluster:");
+    outln!("  {} was confirmed off {} after the failure", victim, seconds(proof.off_us - failure));
+    outln!(
         "  recovery waited for fencing; the first start came {} later",
         seconds(proof.first_start_us - proof.off_us)
     );
-    say!(
+    outln!(
         "  the shared data never had two writers ({} processes wrote it, one after the other)",
         proof.writers
     );
-    say!("  the outage for clients lasted {}\n", seconds(back - failure));
+    outln!("  the outage for clients lasted {}\n", seconds(back - failure));
 
-    say!("Fencing has rebooted {victim}; waiting for it to rejoin ...");
+    outln!("Fencing has rebooted {victim}; waiting for it to rejoin ...");
     wait_for("the node's return", Duration::from_secs(60), || cluster.joined(&victim))?;
     cluster.settle(Duration::from_secs(30))?;
-    say!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
+    outln!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
     Ok(())
 }
 
 /// Prints failover events as they occur. Returns the time of recovery, in microseconds since the epoch.
 fn narrate(cluster: &Cluster, shop: &Shop, victim: &str, failure: u64) -> Result<u64> {
-    let mut told = BTreeSet::new();
+    let mut printed = BTreeSet::new();
     let mut dc = None;
-    say!("    0.000 s  {victim} loses power: all its processes are killed");
+    outln!("    0.000 s  {victim} loses power: all its processes are killed");
     wait_for("the service elsewhere", Duration::from_secs(60), || {
         let asked = now_us();
         let mut facts = Vec::new();
@@ -176,12 +176,12 @@ fn narrate(cluster: &Cluster, shop: &Shop, victim: &str, failure: u64) -> Result
         }
         facts.sort();
         for (at, text) in facts.into_iter().filter(|(at, _)| *at >= failure) {
-            if told.insert((at, text.clone())) {
-                say!("  {}  {text}", stamp(at, failure));
+            if printed.insert((at, text.clone())) {
+                outln!("  {}  {text}", stamp(at, failure));
             }
         }
         let Some(node) = shop.served_by() else { return Ok(None) };
-        say!("  {}  the service is available again on {node}", stamp(now_us(), failure));
+        outln!("  {}  the service is available again on {node}", stamp(now_us(), failure));
         Ok(Some(now_us()))
     })
 }
@@ -232,7 +232,7 @@ fn wait_for_interrupt() -> Result<()> {
 }
 
 /// Returns the last 25 lines of each node's log.
-fn last_words(cluster: &Cluster) -> String {
+fn log_tails(cluster: &Cluster) -> String {
     let mut text = String::new();
     for node in cluster.nodes() {
         let log = std::fs::read_to_string(cluster.layout().log(node)).unwrap_or_default();

@@ -51,7 +51,7 @@ fn marked(wanted: impl Fn(&[u8]) -> bool) -> Vec<i32> {
 
 /// Reads a process's environment; empty for a zombie or another user's process.
 fn environment(pid: i32) -> Vec<u8> {
-    const PATIENCE: Duration = Duration::from_secs(1);
+    const TIMEOUT: Duration = Duration::from_secs(1);
     let since = Instant::now();
     let read = || std::fs::read(format!("/proc/{pid}/environ"));
     loop {
@@ -59,7 +59,7 @@ fn environment(pid: i32) -> Vec<u8> {
         if !environ.is_empty() {
             return environ;
         }
-        if !is_beginning(pid) || since.elapsed() > PATIENCE {
+        if !is_in_execve(pid) || since.elapsed() > TIMEOUT {
             // The exec may have completed between the two reads.
             return read().unwrap_or_default();
         }
@@ -69,9 +69,9 @@ fn environment(pid: i32) -> Vec<u8> {
 
 /// Whether a process is inside execve(2) and has no environment yet. The kernel then reports an empty one
 /// (`environ_read` in fs/proc/base.c), which would hide the marker.
-fn is_beginning(pid: i32) -> bool {
+fn is_in_execve(pid: i32) -> bool {
     /// From include/linux/sched.h. Kernel threads have no environment.
-    const OF_THE_KERNEL: u64 = 0x0020_0000;
+    const PF_KTHREAD: u64 = 0x0020_0000;
     let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
     // proc(5). After the name, which may hold anything, the first field is the third, the state.
     let Some((_, fields)) = stat.rsplit_once(')') else { return false };
@@ -79,12 +79,12 @@ fn is_beginning(pid: i32) -> bool {
     let number = |field: usize| fields.get(field - 3).and_then(|text| text.parse::<u64>().ok());
     let (flags, environment_ends) = (number(9), number(51));
     !matches!(fields.first(), Some(&("Z" | "X")))
-        && flags.is_some_and(|flags| flags & OF_THE_KERNEL == 0)
+        && flags.is_some_and(|flags| flags & PF_KTHREAD == 0)
         && environment_ends == Some(0)
 }
 
 fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> {
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const TIMEOUT: Duration = Duration::from_secs(10);
     let since = Instant::now();
     loop {
         let pids = look();
@@ -95,7 +95,7 @@ fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> 
             // The process may have exited already; the next scan decides.
             let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > TIMEOUT {
             return Err(StillAlive { root: root.to_owned(), pids, waited_ms: since.elapsed().as_millis() });
         }
         std::thread::sleep(Duration::from_millis(2));
@@ -108,7 +108,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn powering_off_kills_what_carries_the_mark_and_nothing_else() {
+    fn power_off_kills_only_marked_processes() {
         let folder = tempfile::tempdir().unwrap();
         let (mine, other) = (folder.path().join("n1"), folder.path().join("n2"));
         let start = |root: &Path| Command::new("sleep").arg("60").env(MARK, root).spawn().unwrap();
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_has_only_begun_its_program_is_seen() {
+    fn a_process_inside_execve_is_found() {
         let folder = tempfile::tempdir().unwrap();
         for _ in 0..300 {
             let mut child = Command::new("sleep").arg("60").env(MARK, folder.path()).spawn().unwrap();

@@ -26,7 +26,7 @@ const SITUATIONS: [Situation; 8] = [
         name: "unmanaged-group-member",
         text: "Pacemaker leaves group members stopped behind an unmanaged member; Systole starts them",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| stops_behind_a_newcomer(cluster, resource))
+            cluster.resources.iter().any(|resource| has_stopped_before_unmanaged(cluster, resource))
         },
         accounts_for: |difference| {
             has(&difference.only_systole, "start") || has(&difference.only_pacemaker, "stop")
@@ -54,7 +54,7 @@ const SITUATIONS: [Situation; 8] = [
     Situation {
         name: "left-during-probe",
         text: "Pacemaker treats a node that left during a probe as stopped; Systole fences it first",
-        is_present: |cluster| cluster.nodes.iter().any(|node| has_left_a_question(node, &cluster.cib)),
+        is_present: |cluster| cluster.nodes.iter().any(|node| left_during_probe(node, &cluster.cib)),
         accounts_for: |difference| {
             has(&difference.only_systole, "stonith") || has(&difference.only_pacemaker, "start")
         },
@@ -69,7 +69,10 @@ const SITUATIONS: [Situation; 8] = [
         name: "expired-pending-action",
         text: "Pacemaker forgets an action that is pending for longer than failure-timeout; Systole waits for its result",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| has_long_begun(cluster, resource, &cluster.cib))
+            cluster
+                .resources
+                .iter()
+                .any(|resource| has_expired_pending_action(cluster, resource, &cluster.cib))
         },
         accounts_for: |difference| !difference.only_pacemaker.is_empty(),
     },
@@ -77,7 +80,7 @@ const SITUATIONS: [Situation; 8] = [
         name: "numbered-anonymous-instance",
         text: "Pacemaker loses the constraints of an anonymous clone whose history has instance numbers; Systole keeps them",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| is_lost_by_its_number(cluster, resource, &cluster.cib))
+            cluster.resources.iter().any(|resource| has_numbered_history(cluster, resource, &cluster.cib))
         },
         // Any action can follow from a lost constraint, so no difference points to this cause.
         accounts_for: |_| false,
@@ -109,7 +112,7 @@ fn starts_what_others_may_run(cluster: &Cluster) -> bool {
 }
 
 /// Whether a group has a stopped member before an active, unmanaged one.
-fn stops_behind_a_newcomer(cluster: &Cluster, resource: &Resource) -> bool {
+fn has_stopped_before_unmanaged(cluster: &Cluster, resource: &Resource) -> bool {
     let members = || resource.children.iter().map(|&id| &cluster.resource(id).state);
     let newcomer = members().position(|member| member.role <= Role::Stopped);
     let untouched = members().rposition(|member| !member.managed && member.role > Role::Stopped);
@@ -140,7 +143,7 @@ fn is_dated_ahead(cluster: &Cluster, operation: &Element) -> bool {
 }
 
 /// Whether a node is offline with a pending probe.
-fn has_left_a_question(node: &Node, cib: &Element) -> bool {
+fn left_during_probe(node: &Node, cib: &Element) -> bool {
     let state =
         cib.descendants().find(|element| element.name() == "node_state" && element.id() == Some(&*node.id));
     let is_open = |operation: &Element| {
@@ -155,7 +158,7 @@ fn histories(cib: &Element) -> impl Iterator<Item = &Element> {
 }
 
 /// Whether a pending operation is older than `failure-timeout`, or dated that far ahead by a wrong clock.
-fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
+fn has_expired_pending_action(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let timeout_s = i64::try_from(resource.state.failure_timeout_ms / 1000).unwrap_or(i64::MAX);
     let is_old = |operation: &Element| {
         let begun = operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
@@ -168,7 +171,7 @@ fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool
 }
 
 /// Whether the history of an anonymous clone has instance numbers.
-fn is_lost_by_its_number(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
+fn has_numbered_history(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let is_anonymous = |id: &str| {
         let (name, number) = id.rsplit_once(':')?;
         let is_number = number.bytes().all(|byte| byte.is_ascii_digit());
