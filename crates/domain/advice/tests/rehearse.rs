@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has to be tried before one can say that a node would be fenced, and what is made of how that went.
+//! Tests the planning and evaluation of fencing rehearsals.
 #![allow(clippy::unwrap_used)] // a test may
 
 use advice::lint::Severity;
@@ -42,7 +42,7 @@ fn names(part: &Part) -> Vec<(Option<u32>, Vec<&str>)> {
 }
 
 #[test]
-fn levels_say_what_is_tried_and_else_the_devices() {
+fn topology_levels_take_precedence_over_device_targets() {
     let list = |hosts: &str| format!("<nvpair id='h{}' name='pcmk_host_list' value='{hosts}'/>", hosts.len());
     let devices = device("a", &list("N1 n2")) + &device("b", &list("n1")) + &device("c", "");
     let plain = parts(&cib(&devices, ""), NOW, None);
@@ -60,8 +60,8 @@ fn levels_say_what_is_tried_and_else_the_devices() {
     assert_eq!(parts(&cib(&devices, topology), NOW, Some("N2")), levels[1..]);
 }
 
-/// What is said when the device of n2 was tried so.
-fn told(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
+/// Evaluates the given test results for n2's device.
+fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
     let cib = cib(&device("a", parameters), "");
     let parts = parts(&cib, NOW, Some("n2"));
     let trial = |(host, outcome, took_ms): &(&str, Outcome, u64)| Trial {
@@ -77,34 +77,37 @@ fn told(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
 }
 
 #[test]
-fn what_would_keep_a_node_from_being_fenced_is_named() {
+fn fencing_problems_are_reported() {
     let failed = || Outcome::Failed("wrong password".into());
-    assert_eq!(told("", &[("n1", Outcome::Works, 100)]), []);
+    assert_eq!(evaluate("", &[("n1", Outcome::Works, 100)]), []);
     let texts = |remarks: Vec<Remark>| -> Vec<(Severity, String)> {
         remarks.into_iter().map(|remark| (remark.severity, remark.text)).collect()
     };
-    let nothing = || (Severity::Danger, "nothing there is would fence it".to_owned());
+    let nothing = || (Severity::Danger, "no working device or level can fence it".to_owned());
     assert_eq!(
-        texts(told("", &[("n1", failed(), 100), ("n3", failed(), 100)])),
-        [(Severity::Danger, "a does not answer n1, n3: wrong password".to_owned()), nothing()]
+        texts(evaluate("", &[("n1", failed(), 100), ("n3", failed(), 100)])),
+        [(Severity::Danger, "a failed when tested from n1, n3: wrong password".to_owned()), nothing()]
     );
     assert_eq!(
-        texts(told("", &[("n1", Outcome::Works, 100), ("n3", failed(), 100)])),
-        [(Severity::Warning, "a does not answer n3: wrong password".to_owned())]
+        texts(evaluate("", &[("n1", Outcome::Works, 100), ("n3", failed(), 100)])),
+        [(Severity::Warning, "a failed when tested from n3: wrong password".to_owned())]
     );
     assert_eq!(
-        texts(told("", &[("n1", Outcome::Absent, 1), ("n2", Outcome::Works, 100)])),
+        texts(evaluate("", &[("n1", Outcome::Absent, 1), ("n2", Outcome::Works, 100)])),
         [(Severity::Danger, "only n2 itself can use a".to_owned()), nothing()]
     );
     let own = "<nvpair id='p' name='ip' value='192.0.2.2'/>";
     assert_eq!(
-        texts(told(own, &[("n1", Outcome::Works, 100)])),
-        [(Severity::Danger, "a is reached at 192.0.2.2, which is n2 itself".to_owned())]
+        texts(evaluate(own, &[("n1", Outcome::Works, 100)])),
+        [(Severity::Danger, "a uses address 192.0.2.2, which belongs to n2 itself".to_owned())]
     );
     let short = "<nvpair id='p' name='pcmk_off_timeout' value='10s'/>";
     assert_eq!(
-        texts(told(short, &[("n1", Outcome::Works, 2_600)])),
-        [(Severity::Warning, "a needs 2.6 s to tell a status, and has 10.0 s for all of fencing".to_owned())]
+        texts(evaluate(short, &[("n1", Outcome::Works, 2_600)])),
+        [(
+            Severity::Warning,
+            "a took 2.6 s for a status query, and the fencing timeout is only 10.0 s".to_owned()
+        )]
     );
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The schema: every document gets a verdict, and always the same one; what an upgrade leads to follows the version that it
-//! then claims, and every step of the way refuses or ends.
+//! Fuzzes schema validation and upgrades: validation is deterministic, an upgraded CIB is valid under its new schema,
+//! and every transform terminates.
 
 use cib::schema::{SchemaVersion, is_valid, validate};
 use cib::upgrade::{steps, upgrade};
@@ -9,8 +9,8 @@ use xml::Element;
 
 pub fn run(data: &[u8]) {
     let Ok(tree) = xml::parse_bytes(data) else { return };
-    let verdict = said(&tree);
-    assert_eq!(verdict, said(&tree));
+    let verdict = validation_errors(&tree);
+    assert_eq!(verdict, validation_errors(&tree));
     let upgraded = upgrade(&tree, None, CompatLevel::NEWEST);
     for event in &upgraded.events {
         assert!(!event.to_string().is_empty());
@@ -22,11 +22,11 @@ pub fn run(data: &[u8]) {
                 "not {version}: {}",
                 xml::write_indented(&upgraded.cib)
             );
-            assert_eq!(said(&upgraded.cib), Vec::<String>::new());
+            assert_eq!(validation_errors(&upgraded.cib), Vec::<String>::new());
         }
         _ => assert_eq!(upgraded.cib, tree, "changed, but no newer"),
     }
-    // The steps themselves take anything.
+    // Each transform must tolerate invalid input.
     for version in SchemaVersion::ALL {
         for step in steps(version) {
             if let Err(error) = step.run(&tree, &mut Vec::new()) {
@@ -36,7 +36,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// What is wrong, in words.
-fn said(tree: &Element) -> Vec<String> {
+/// Returns the validation errors as text.
+fn validation_errors(tree: &Element) -> Vec<String> {
     validate(tree).iter().map(ToString::to_string).inspect(|text| assert!(!text.is_empty())).collect()
 }

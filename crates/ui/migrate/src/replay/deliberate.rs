@@ -26,7 +26,7 @@ const SITUATIONS: [Situation; 8] = [
         name: "unmanaged-group-member",
         text: "Pacemaker leaves group members stopped behind an unmanaged member; Systole starts them",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| stops_behind_a_newcomer(cluster, resource))
+            cluster.resources.iter().any(|resource| has_stopped_before_unmanaged(cluster, resource))
         },
         accounts_for: |difference| {
             has(&difference.only_systole, "start") || has(&difference.only_pacemaker, "stop")
@@ -54,7 +54,7 @@ const SITUATIONS: [Situation; 8] = [
     Situation {
         name: "left-during-probe",
         text: "Pacemaker treats a node that left during a probe as stopped; Systole fences it first",
-        is_present: |cluster| cluster.nodes.iter().any(|node| has_left_a_question(node, &cluster.cib)),
+        is_present: |cluster| cluster.nodes.iter().any(|node| left_during_probe(node, &cluster.cib)),
         accounts_for: |difference| {
             has(&difference.only_systole, "stonith") || has(&difference.only_pacemaker, "start")
         },
@@ -69,7 +69,10 @@ const SITUATIONS: [Situation; 8] = [
         name: "expired-pending-action",
         text: "Pacemaker forgets an action that is pending for longer than failure-timeout; Systole waits for its result",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| has_long_begun(cluster, resource, &cluster.cib))
+            cluster
+                .resources
+                .iter()
+                .any(|resource| has_expired_pending_action(cluster, resource, &cluster.cib))
         },
         accounts_for: |difference| !difference.only_pacemaker.is_empty(),
     },
@@ -77,7 +80,7 @@ const SITUATIONS: [Situation; 8] = [
         name: "numbered-anonymous-instance",
         text: "Pacemaker loses the constraints of an anonymous clone whose history has instance numbers; Systole keeps them",
         is_present: |cluster| {
-            cluster.resources.iter().any(|resource| is_lost_by_its_number(cluster, resource, &cluster.cib))
+            cluster.resources.iter().any(|resource| has_numbered_history(cluster, resource, &cluster.cib))
         },
         // Any action can follow from a lost constraint, so no difference points to this cause.
         accounts_for: |_| false,
@@ -108,15 +111,15 @@ fn starts_what_others_may_run(cluster: &Cluster) -> bool {
     is_frozen && cluster.resources.iter().any(|resource| resource.state.only_suspected)
 }
 
-/// A group with a member that does not run before one that does and may not be touched.
-fn stops_behind_a_newcomer(cluster: &Cluster, resource: &Resource) -> bool {
+/// Whether a group has a stopped member before an active, unmanaged one.
+fn has_stopped_before_unmanaged(cluster: &Cluster, resource: &Resource) -> bool {
     let members = || resource.children.iter().map(|&id| &cluster.resource(id).state);
     let newcomer = members().position(|member| member.role <= Role::Stopped);
     let untouched = members().rposition(|member| !member.managed && member.role > Role::Stopped);
     resource.variant == Variant::Group && newcomer.is_some() && newcomer < untouched
 }
 
-/// Something is promoted on a node that is just coming or going.
+/// Whether an instance is promoted on a node that is joining or leaving.
 fn promotes_beside_another(cluster: &Cluster) -> bool {
     cluster.nodes.iter().any(|node| {
         let is_stuck = !node.state.unclean && (!node.state.online || node.state.pending);
@@ -124,7 +127,7 @@ fn promotes_beside_another(cluster: &Cluster) -> bool {
     })
 }
 
-/// An instance runs, and a node that is there has not been asked yet.
+/// Whether an instance is active while an online node has not been probed.
 fn promotes_too_early(cluster: &Cluster, resource: &Resource) -> bool {
     let instances = || resource.children.iter().map(|&id| &cluster.resource(id).state);
     let is_known = |node| instances().any(|instance| instance.known_on.contains(&node));
@@ -139,8 +142,8 @@ fn is_dated_ahead(cluster: &Cluster, operation: &Element) -> bool {
     begun.is_some_and(|begun| begun > cluster.now.secs)
 }
 
-/// A node that is gone, but not lost, with a probe under way.
-fn has_left_a_question(node: &Node, cib: &Element) -> bool {
+/// Whether a node is offline with a pending probe.
+fn left_during_probe(node: &Node, cib: &Element) -> bool {
     let state =
         cib.descendants().find(|element| element.name() == "node_state" && element.id() == Some(&*node.id));
     let is_open = |operation: &Element| {
@@ -149,13 +152,13 @@ fn has_left_a_question(node: &Node, cib: &Element) -> bool {
     !node.state.online && state.is_some_and(|state| state.descendants().any(is_open))
 }
 
-/// What the CIB has recorded of resources, by the names that are recorded.
+/// Iterates over the `lrm_resource` histories of all nodes.
 fn histories(cib: &Element) -> impl Iterator<Item = &Element> {
     cib.descendants().filter(|element| element.name() == "lrm_resource")
 }
 
-/// A resource with an operation under way for longer than its failures count, or as long ahead by a wrong clock.
-fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
+/// Whether a pending operation is older than `failure-timeout`, or dated that far ahead by a wrong clock.
+fn has_expired_pending_action(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let timeout_s = i64::try_from(resource.state.failure_timeout_ms / 1000).unwrap_or(i64::MAX);
     let is_old = |operation: &Element| {
         let begun = operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
@@ -167,8 +170,8 @@ fn has_long_begun(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool
     timeout_s > 0 && histories(cib).filter(own).any(|history| history.elements().any(is_old))
 }
 
-/// An instance of an anonymous clone with a history as if it had a number of its own.
-fn is_lost_by_its_number(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
+/// Whether the history of an anonymous clone has instance numbers.
+fn has_numbered_history(cluster: &Cluster, resource: &Resource, cib: &Element) -> bool {
     let is_anonymous = |id: &str| {
         let (name, number) = id.rsplit_once(':')?;
         let is_number = number.bytes().all(|byte| byte.is_ascii_digit());

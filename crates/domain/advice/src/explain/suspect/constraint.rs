@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints as possible causes: what a move or a ban left behind, locations, tickets, colocations, orderings.
-//!
-//! Decides: the words, and how each is taken back. Given: the scene. Leaves to others: whether one is the cause.
+//! Location, ticket, colocation and ordering constraints as suspected causes.
 
-use super::{Class, Scene, Suspect};
+use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::words::{is_left_behind, is_of_drbd, origin, score, shell_word};
+use crate::explain::describe::{is_cli_constraint, is_drbd_constraint, origin, score, shell_word};
 use scheduler::NodeId;
 use std::collections::BTreeSet;
 use xml::Element;
 
-/// Takes a constraint back.
+/// Proposes removing a constraint.
 pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     let element = edit::find(cib, id);
     let name = element.map_or("constraint", Element::name);
@@ -22,9 +20,9 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
         "rsc_ticket" => "ticket constraint",
         _ => "constraint",
     };
-    if is_of_drbd(id) {
-        // Whoever removes it by hand may promote old data.
-        let text = format!("have DRBD synchronise the other nodes: it then removes {id} itself");
+    if is_drbd_constraint(id) {
+        // Removing it manually risks promoting stale data.
+        let text = format!("let DRBD resynchronize the other nodes; it then removes {id} itself");
         return Candidate {
             text,
             commands: Vec::new(),
@@ -34,7 +32,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     }
     let mut commands = Vec::new();
     let mut text = format!("remove {kind} {id}");
-    if is_left_behind(id) {
+    if is_cli_constraint(id) {
         text = format!("remove {id} (left behind by a move)");
         if let Some(resource) = element.and_then(|element| element.attr("rsc")) {
             let clear = format!("crm_resource --clear --resource {}", shell_word(resource));
@@ -48,7 +46,7 @@ pub(in crate::explain) fn removal(cib: &Element, id: &str) -> Candidate {
     Candidate { text, commands, cib: edit::without(cib, id), is_done_by_nodes: false }
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     pub(super) fn constraints(&self) -> Vec<Suspect> {
         let mut found = self.locations();
         found.extend(self.tickets());
@@ -61,7 +59,7 @@ impl Scene<'_> {
             let named = named.chain(members.filter_map(Element::id));
             let Some(distance) = named.filter_map(|id| self.related.get(id)).min() else { continue };
             let kind = if constraint.name() == "rsc_order" { "ordering" } else { "colocation" };
-            // What keeps resources apart bans as a location constraint does.
+            // An anti-colocation acts like a location ban.
             let is_apart =
                 kind == "colocation" && constraint.attr("score").is_some_and(|score| score.starts_with('-'));
             let pair = constraint.attr("rsc").zip(constraint.attr("with-rsc"));
@@ -95,14 +93,14 @@ impl Scene<'_> {
             let nodes = location.nodes.iter().filter(|(_, score)| Some(score.value()) == lowest);
             let mut nodes: Vec<NodeId> = nodes.map(|(node, _)| *node).collect();
             nodes.sort_unstable();
-            let attributes = self.view.rule_words(&location.id, &nodes);
-            // What a rule asks of nodes names them.
+            let attributes = self.view.describe_rule(&location.id, &nodes);
+            // The rule's description already names the nodes.
             let place = lowest
                 .filter(|_| attributes.is_empty())
                 .map(|value| format!(" ({resource} on {}: {})", self.view.node_names(&nodes), score(value)));
             let place = place.unwrap_or_default();
-            let class = match is_left_behind(id) {
-                true => Class::Leftover,
+            let class = match is_cli_constraint(id) {
+                true => Class::CliConstraint,
                 false if attributes.contains(" is ") => Class::Attribute,
                 false => Class::Location,
             };
@@ -131,7 +129,7 @@ impl Scene<'_> {
                 true => ("is in standby", format!("activate ticket {name}"), "--activate"),
                 false => (
                     "is not granted",
-                    format!("grant ticket {name} to this cluster (if no other has it)"),
+                    format!("grant ticket {name} to this cluster (only if no other site holds it)"),
                     "--grant",
                 ),
             };

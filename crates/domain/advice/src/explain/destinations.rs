@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where everything is going to be, in a form in which plans can be compared.
-//!
-//! Decides: what counts as the same place, and which of two outcomes is the better one for a resource. Given: a schedule.
-//! Leaves to others: what is tried (`change`, `cause`).
+//! Reduces a schedule to each primitive's destination and rates the result, so that schedules can be compared.
 
 use super::View;
 use model::Role;
@@ -11,51 +8,51 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Where a primitive is going to be.
+/// A primitive's node and role after the transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Spot {
+pub(super) struct Destination {
     pub node: String,
     pub promoted: bool,
-    /// It is there now, and nothing is done with it.
+    /// Whether it is already on the node and is neither stopped nor demoted.
     pub stays: bool,
-    /// Nothing is done with it whatever happens, until somebody has looked.
+    /// Whether it is blocked or on a lost node that cannot be fenced.
     pub blocked: bool,
 }
 
-impl fmt::Display for Spot {
+impl fmt::Display for Destination {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.node, if self.promoted { " (promoted)" } else { "" })
     }
 }
 
-/// Where every primitive is going to be, by its id.
-pub(super) type Spots = BTreeMap<String, Option<Spot>>;
+/// Destinations by primitive ID; `None` for a primitive that will not run.
+pub(super) type Destinations = BTreeMap<String, Option<Destination>>;
 
-pub(super) fn spots(cluster: &Cluster, schedule: &Schedule) -> Spots {
+pub(super) fn final_places(cluster: &Cluster, schedule: &Schedule) -> Destinations {
     let view = View { cluster, schedule };
     let is_leaf =
         |id: &ResourceId| schedule.placements.get(id.index()).is_some_and(|p| p.children.is_empty());
     let leaves = (0..cluster.resources.len()).map(ResourceId::new).filter(is_leaf);
-    let spot = |id: ResourceId| {
+    let dest = |id: ResourceId| {
         let node = view.destination(id)?;
         let placement = schedule.placements.get(id.index())?;
         let mut actions = placement.actions.iter().map(|&id| schedule.action(id));
         let is_touched = actions
             .any(|action| action.in_graph && matches!(&*action.task, "stop" | "demote") && !action.pseudo);
-        Some(Spot {
+        Some(Destination {
             node: view.node_name(node),
             promoted: view.destined_role(id) == Role::Promoted,
             stays: placement.current == Some(node) && !is_touched,
             blocked: cluster.resource(id).state.blocked || view.is_lost(id),
         })
     };
-    leaves.map(|id| (view.resource_id(id), spot(id))).collect()
+    leaves.map(|id| (view.resource_id(id), dest(id))).collect()
 }
 
-/// Where the primitives of a resource are, by what they are instances of, and whether promoted.
+/// Reference placements, as (ID without instance number, node, promoted).
 pub(super) type Homes = BTreeSet<(String, String, bool)>;
 
-/// Where primitives are now; or, if they leave that of their own accord, where they were to go.
+/// Returns the primitives' current placements or, for an unforced move, the preferred node.
 pub(super) fn homes(view: View<'_>, ids: &[ResourceId]) -> Homes {
     let places = |&id: &ResourceId| {
         let resource = view.cluster.resource(id);
@@ -71,40 +68,37 @@ fn base_name(id: &str) -> &str {
     id.split(':').next().unwrap_or(id)
 }
 
-/// How well a resource fares. What is blocked could not be recovered if it had to be; else what was there and is no longer
-/// counts most.
+/// Rates a schedule for one resource by counting primitives; greater is better. Fields compare in order: blocked
+/// primitives matter most, since they cannot be recovered, then displaced ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Welfare {
-    /// So much of it is blocked.
+pub(super) struct Rating {
     pub blocked: Reverse<usize>,
-    /// On so many nodes it is now and will be.
+    /// Primitives on their reference node.
     pub at_home: usize,
-    /// ... in the same role.
+    /// Primitives on their reference node in an unchanged role.
     pub in_role: usize,
-    /// So much of it will run.
     pub runs: usize,
-    /// So much of it will be promoted.
     pub promoted: usize,
-    /// So much of it need not be touched.
+    /// Primitives that are neither stopped nor demoted.
     pub stays: usize,
 }
 
-/// How the primitives of these ids fare.
-pub(super) fn welfare(spots: &Spots, ids: &[String], homes: &Homes) -> Welfare {
-    let own = ids.iter().filter_map(|id| Some((id, spots.get(id)?.as_ref()?)));
-    let mut sum = Welfare::default();
+/// Rates the destinations of the primitives `ids`.
+pub(super) fn rate(final_places: &Destinations, ids: &[String], homes: &Homes) -> Rating {
+    let own = ids.iter().filter_map(|id| Some((id, final_places.get(id)?.as_ref()?)));
+    let mut sum = Rating::default();
     let mut seen = BTreeSet::new();
-    for (id, spot) in own {
+    for (id, dest) in own {
         let base = base_name(id);
-        let home = homes.iter().find(|(known, node, _)| *known == *base && *node == spot.node);
-        if let Some((_, _, promoted)) = home.filter(|_| seen.insert((base, &spot.node))) {
+        let home = homes.iter().find(|(known, node, _)| *known == *base && *node == dest.node);
+        if let Some((_, _, promoted)) = home.filter(|_| seen.insert((base, &dest.node))) {
             sum.at_home += 1;
-            sum.in_role += usize::from(*promoted == spot.promoted);
+            sum.in_role += usize::from(*promoted == dest.promoted);
         }
-        sum.blocked.0 += usize::from(spot.blocked);
+        sum.blocked.0 += usize::from(dest.blocked);
         sum.runs += 1;
-        sum.promoted += usize::from(spot.promoted);
-        sum.stays += usize::from(spot.stays);
+        sum.promoted += usize::from(dest.promoted);
+        sum.stays += usize::from(dest.stays);
     }
     sum
 }

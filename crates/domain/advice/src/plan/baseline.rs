@@ -1,31 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What would happen without the change as well, told apart from what the change does.
-//!
-//! Decides: which of what happens is due to the change. Given: what becomes of everything with the change, and without it. Leaves
-//! to others: finding out either.
+//! Separates the effects of a change from the baseline: the actions that the cluster would take without it.
 
 use super::Outcome;
-use super::fate::Fate;
+use super::outcome::Fate;
 
-/// From where to where one instance goes.
-type Passage = (Option<String>, Option<String>);
+/// The source and destination nodes of one instance.
+type Move = (Option<String>, Option<String>);
 
-fn passages(outcome: &Outcome) -> Vec<Passage> {
+fn moves(outcome: &Outcome) -> Vec<Move> {
     let count = outcome.from.len().max(outcome.to.len());
     (0..count).map(|at| (outcome.from.get(at).cloned(), outcome.to.get(at).cloned())).collect()
 }
 
-/// Splits what happens with the change into what is due anyway and what is not.
-pub(super) fn told_apart(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
+/// Splits each outcome into the part that the baseline shares and the part that the change causes.
+pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
     let mut all = Vec::new();
     for outcome in with {
         let same = |known: &&Outcome| known.resource == outcome.resource && known.fate == outcome.fate;
-        let known: Vec<Passage> = without.iter().filter(same).flat_map(passages).collect();
-        let (due, new): (Vec<Passage>, Vec<Passage>) =
-            passages(&outcome).into_iter().partition(|passage| known.contains(passage));
-        let part = |passages: Vec<Passage>, anyway: bool| Outcome {
-            from: passages.iter().filter_map(|(from, _)| from.clone()).collect(),
-            to: passages.iter().filter_map(|(_, to)| to.clone()).collect(),
+        let known: Vec<Move> = without.iter().filter(same).flat_map(moves).collect();
+        let (due, new): (Vec<Move>, Vec<Move>) =
+            moves(&outcome).into_iter().partition(|movement| known.contains(movement));
+        let part = |moves: Vec<Move>, anyway: bool| Outcome {
+            from: moves.iter().filter_map(|(from, _)| from.clone()).collect(),
+            to: moves.iter().filter_map(|(_, to)| to.clone()).collect(),
             anyway,
             causes: if anyway { Vec::new() } else { outcome.causes.clone() },
             ..outcome.clone()
@@ -46,7 +43,7 @@ pub(super) fn told_apart(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome
     all
 }
 
-/// What interrupts the same instance without the change.
+/// Finds the baseline outcome that interrupts the same instance.
 fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
     without.iter().find(|known| {
         known.resource == outcome.resource
@@ -56,7 +53,7 @@ fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outc
     })
 }
 
-/// What the change spares: interruptions that are due without it.
+/// Returns the baseline interruptions that the change avoids.
 pub(super) fn spared(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
     let is_spared = |outcome: &Outcome| {
         outcome.interrupts()
