@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The Debian that all images have in common: Corosync, the usual resource agents, what they need, and what makes a machine of
-//! a lab out of it. No cluster manager.
+//! The Debian base layer of all images: Corosync, the usual resource agents, their dependencies and the lab's own
+//! files. It has no cluster manager.
 
 use super::image::{layer, lock};
 use super::place::Place;
@@ -36,13 +36,13 @@ const PACKAGES: [&str; 21] = [
     "less",
 ];
 
-/// What is put in, where, and whether it can be run.
+/// Files to install: path, content and mode.
 const FILES: [(&str, &str, u32); 6] = [
     ("usr/sbin/fence_lab", include_str!("files/fence_lab"), 0o755),
     ("usr/share/fence_lab.xml", include_str!("files/fence_lab.xml"), 0o644),
     ("etc/systemd/system/lab-address.service", include_str!("files/lab-address.service"), 0o644),
     ("root/.ssh/config", include_str!("files/ssh_config"), 0o600),
-    // Containers in machines: they may have no control groups of their own, and no layers over layers.
+    // Containers inside a machine can have neither their own cgroups nor nested overlay file systems.
     ("etc/containers/containers.conf", "[containers]\ncgroups = \"disabled\"\n", 0o644),
     (
         "etc/containers/storage.conf",
@@ -51,8 +51,8 @@ const FILES: [(&str, &str, u32); 6] = [
     ),
 ];
 
-/// What is done in there at last. One key lets every machine into every other. The journal outlives a power cut; the name of a
-/// machine is its host's to give.
+/// The final set-up script. All machines share one SSH key, the journal survives a power cut, and the host sets each
+/// machine's host name.
 const SETTLE: &str = r#"
 systemctl disable nginx
 systemctl enable lab-address ssh corosync
@@ -65,30 +65,30 @@ rm -f /etc/hostname
 apt-get clean
 "#;
 
-/// The file that says what it was made from.
+/// The file that records the inputs of the base image.
 pub const RECIPE: &str = "base.recipe";
 
 fn recipe(release: Release) -> String {
     format!("{} {PACKAGES:?} {FILES:?} {SETTLE}", release.name())
 }
 
-/// Makes it unless it is there. Whoever comes second waits for the first.
+/// Builds the base image unless it is up to date. Concurrent callers wait for the first.
 pub fn ensure_made(place: &Place) -> Result<()> {
     let folder = layer(place, NAME);
     let turn = File::create(place.images().join("base.turn"))?;
-    turn.lock().context("cannot wait for another one who makes the base image")?;
+    turn.lock().context("cannot take the build lock of the base image")?;
     let recipe = place.images().join(RECIPE);
     if std::fs::read_to_string(&recipe).is_ok_and(|made| made == self::recipe(place.release())) {
         return Ok(());
     }
     let _mine = lock(place, NAME, true)?;
-    println!("making what all images have in common: two to three minutes, once");
+    println!("building the base image (once; takes two to three minutes)");
     let (fresh, log) = (place.images().join("base.new"), place.images().join("base.log"));
     root::remove(&fresh)?;
     debootstrap(place.release(), &fresh, &log)?;
     for (path, text, mode) in FILES {
         let path = fresh.join(path);
-        std::fs::create_dir_all(path.parent().context("a file without a folder")?)?;
+        std::fs::create_dir_all(path.parent().context("the file has no parent directory")?)?;
         std::fs::write(&path, text)?;
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(mode))?;
     }
@@ -103,7 +103,7 @@ pub fn ensure_made(place: &Place) -> Result<()> {
 }
 
 fn debootstrap(release: Release, folder: &Path, log: &Path) -> Result<()> {
-    let out = File::create(log).with_context(|| format!("cannot make {}", log.display()))?;
+    let out = File::create(log).with_context(|| format!("cannot create {}", log.display()))?;
     let mut command = Command::new("debootstrap");
     command
         .args(["--variant=minbase", &format!("--include={}", PACKAGES.join(",")), release.name()])

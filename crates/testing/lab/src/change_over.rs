@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `cargo xtask lab change-over`: a serving cluster changes from Debian's Pacemaker to Systole and back, node by node.
 //!
-//! This file has the command line, the image and the report. A `cell` selects the release, the topology and the order of the nodes.
-//! `steps` carries it out on a `cluster`, and `verdict` judges the trace of each step.
+//! This file has the command line, the image and the report. A `cell` selects the release, the topology and the order
+//! of the nodes. `steps` carries it out on a `cluster`, and `verdict` checks the trace of each step.
 
 mod cell;
 mod cluster;

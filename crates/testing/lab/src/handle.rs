@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A running lab, from outside: starting it, asking it, running programs in its machines, ending it.
+//! The client side of a lab: starts and stops it, sends requests, and runs programs in its machines.
 
 use super::keeper::READY;
 use super::place::Place;
@@ -16,15 +16,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// No request takes longer than this: ending many machines is what takes longest.
+/// The timeout of a request. Stopping many machines takes longest.
 const ANSWER_LIMIT: Duration = Duration::from_secs(60);
-/// Where a host may have mounted the hierarchy in which machines have their control groups.
+/// The possible mount points of the host's cgroup v2 hierarchy.
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 
 #[derive(Clone)]
 pub struct Lab(Place);
 
-/// A lab that ends with whoever started it, unless it may stay.
+/// A guard that stops the lab when it is dropped or the process exits, unless it is detached.
 pub struct Held {
     lab: Lab,
     keeper: Option<Child>,
@@ -39,8 +39,11 @@ impl Lab {
     pub fn up(&self, setup: &Setup) -> Result<Held> {
         setup.verify()?;
         drop(image::use_all(&self.0, &setup.images)?);
-        ensure!(UnixStream::connect(self.0.socket()).is_err(), "this lab runs already: cargo xtask lab down");
-        // One that was killed leaves its files.
+        ensure!(
+            UnixStream::connect(self.0.socket()).is_err(),
+            "this lab is already running: cargo xtask lab down"
+        );
+        // A lab that was killed leaves its files behind.
         root::remove(&self.0.lab())?;
         std::fs::create_dir_all(self.0.lab())?;
         let log = self.0.lab().join("log");
@@ -49,18 +52,19 @@ impl Lab {
         let mut command = leash::ourselves(&["--net"], &arguments)?;
         let mut keeper = command.stdout(Stdio::piped()).stderr(File::create(&log)?).spawn()?;
         let mut line = String::new();
-        BufReader::new(keeper.stdout.take().context("a lab without output")?).read_line(&mut line)?;
+        BufReader::new(keeper.stdout.take().context("the lab's supervisor has no stdout")?)
+            .read_line(&mut line)?;
         if line.trim_end() != READY {
             let _ = keeper.wait();
-            bail!("the lab does not start: {}", std::fs::read_to_string(log).unwrap_or_default().trim_end());
+            bail!("the lab failed to start: {}", std::fs::read_to_string(log).unwrap_or_default().trim_end());
         }
         Ok(Held { lab: self.clone(), keeper: Some(keeper) })
     }
 
-    /// Asks the lab for something; returns when it is done.
+    /// Sends a request, waits until it has been carried out, and returns the text of the reply.
     pub fn ask(&self, request: &Request) -> Result<String> {
-        let mut stream =
-            UnixStream::connect(self.0.socket()).context("no such lab runs: cargo xtask lab up IMAGE...")?;
+        let mut stream = UnixStream::connect(self.0.socket())
+            .context("this lab is not running: cargo xtask lab up IMAGE...")?;
         stream.set_read_timeout(Some(ANSWER_LIMIT))?;
         writeln!(stream, "{request}")?;
         let mut answer = String::new();
@@ -68,11 +72,11 @@ impl Lab {
         match answer.trim_end().split_once(' ').unwrap_or((answer.trim_end(), "")) {
             ("ok", text) => Ok(text.to_owned()),
             ("error", text) => bail!("{text}"),
-            _ => bail!("the lab has ended over '{request}'"),
+            _ => bail!("the lab exited without replying to '{request}'"),
         }
     }
 
-    /// A command that runs another one in a machine, whose words are still to be added.
+    /// Returns an `nsenter` command for a machine. The caller appends the program and its arguments.
     pub fn inside(&self, node: &str) -> Result<Command> {
         let first = self.first_process(node)?;
         let mut command = Command::new("nsenter");
@@ -86,22 +90,22 @@ impl Lab {
     }
 
     fn first_process(&self, node: &str) -> Result<String> {
-        let group = self.0.control_group().context("no such lab runs: cargo xtask lab up IMAGE...")?;
+        let group = self.0.control_group().context("this lab is not running: cargo xtask lab up IMAGE...")?;
         let processes = Path::new(&group).join(node).join("payload/init.scope/cgroup.procs");
         let read = |hierarchy: &&str| std::fs::read_to_string(Path::new(hierarchy).join(&processes)).ok();
         let text = HIERARCHIES.iter().find_map(read).unwrap_or_default();
         let first = text.lines().next().map(str::to_owned);
-        first.with_context(|| format!("{node} has no power, or has only just got it"))
+        first.with_context(|| format!("{node} is powered off, or has only just been powered on"))
     }
 
-    /// A command that shows a machine's journal, as it is on its disk.
+    /// Returns a command that reads a machine's journal from its disk.
     pub fn journal(&self, node: &str) -> Command {
         let mut command = Command::new("journalctl");
         command.arg("--directory").arg(self.disk(node).join("var/log/journal"));
         command
     }
 
-    /// What a machine has written to its disk.
+    /// The writable overlay layer of a machine.
     fn disk(&self, node: &str) -> PathBuf {
         self.0.machine(node).join("upper")
     }
@@ -111,7 +115,7 @@ impl Lab {
         Ok(self.ask(&Request::List)?.split_whitespace().map(str::to_owned).collect())
     }
 
-    /// Waits until all machines that have power have started all they start.
+    /// Waits until systemd has finished starting on every machine that is powered on.
     pub fn wait_until_booted(&self, limit: Duration) -> Result<()> {
         let end = Instant::now() + limit;
         for node in self.nodes()? {
@@ -124,7 +128,7 @@ impl Lab {
                 match String::from_utf8_lossy(&state).trim_end() {
                     "running" => break,
                     "degraded" => {
-                        println!("{node}: not everything has started: systemctl --failed");
+                        println!("{node}: some units failed to start: see systemctl --failed");
                         break;
                     }
                     _ => {}
@@ -141,13 +145,15 @@ impl Lab {
         Ok(())
     }
 
-    /// Ends the lab, if it runs, and removes what it left.
+    /// Stops the lab if it is running, and removes its files.
     pub fn down(&self) -> Result<()> {
         match UnixStream::connect(self.0.socket()) {
             Ok(stream) => {
-                let keeper = getsockopt(&stream, PeerCredentials).context("who keeps the lab?")?.pid();
+                let keeper = getsockopt(&stream, PeerCredentials)
+                    .context("cannot get the PID of the lab's supervisor")?
+                    .pid();
                 drop(stream);
-                // The answer is that there is nobody left to give one.
+                // The supervisor exits without a reply.
                 let _ = self.ask(&Request::Down);
                 if Path::new(&format!("/proc/{keeper}")).exists() {
                     nix::sys::signal::kill(nix::unistd::Pid::from_raw(keeper), nix::sys::signal::SIGKILL)?;
@@ -161,7 +167,7 @@ impl Lab {
 }
 
 impl Held {
-    /// Lets it live on when we end.
+    /// Lets the lab outlive this process.
     pub fn stay(mut self) -> Result<()> {
         self.keeper.take().map_or(Ok(()), leash::release)
     }
@@ -178,7 +184,7 @@ impl Deref for Held {
 impl Drop for Held {
     fn drop(&mut self) {
         if let Some(mut keeper) = self.keeper.take() {
-            // Waiting lets go of the leash first, which ends it.
+            // `wait()` first closes the child's stdin, which makes it exit.
             let _ = keeper.wait();
         }
     }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Images: layers over one Debian. Decides what belongs to an image, when it has to be made anew, and that none is changed
-//! while machines run from it. Leaves to others: the Debian below (`base`), running programs in an image (`root`).
+//! Machine images, which are overlay layers on the `base` image. An image is rebuilt when its inputs change, and is
+//! locked while machines run from it.
 //!
-//! An image is made in namespaces of its own, below another name, and gets its name when it is complete: whatever interrupts
-//! that leaves no mount and no half image.
+//! A build runs in its own namespaces and under a temporary name, so an interruption leaves neither mounts nor a
+//! partial image.
 
 use super::place::Place;
 use super::root::{self, Root};
@@ -17,18 +17,18 @@ use std::path::{Path, PathBuf};
 pub struct Options {
     /// The image's name
     name: String,
-    /// Debian packages by name, files of packages (*.deb), files and folders for a place in the image (FROM:/TO)
+    /// Debian package names, package files (*.deb), or files and directories to copy into the image (FROM:/TO)
     #[arg(value_name = "PACKAGE|FILE.deb|FROM:/TO")]
     things: Vec<String>,
-    /// With what the packages recommend, as apt installs them by itself
+    /// Also install recommended packages, as apt does by default
     #[arg(long)]
     recommended: bool,
-    /// A shell script to run in the image at last
+    /// A shell script to run in the image as the last step
     #[arg(long, value_name = "SCRIPT")]
     run: Option<String>,
 }
 
-/// What a lab runs from, for as long as this lives.
+/// Shared locks on the images of a running lab.
 pub struct InUse(#[expect(dead_code, reason = "the locks end with the files")] Vec<File>);
 
 impl Options {
@@ -46,7 +46,8 @@ impl Options {
         all
     }
 
-    /// All that the image is made from. Files, and what is below it, are known by their age and size.
+    /// Describes the inputs of the image. Files are identified by size and modification time, the base image by its
+    /// build time.
     fn recipe(&self, place: &Place) -> Result<String> {
         let mut text = format!("{}\n{:?}\n", base_made(place)?, self.arguments());
         for thing in &self.things {
@@ -59,13 +60,13 @@ impl Options {
     }
 }
 
-/// When the base was made.
+/// Returns the build time of the base image.
 fn base_made(place: &Place) -> Result<String> {
     let recipe = place.images().join(base::RECIPE);
     Ok(format!("{:?}", recipe.metadata().context("the base image is not complete")?.modified()?))
 }
 
-/// The file or folder of this host that a thing is, if it is not a package's name.
+/// Returns the host path that an item refers to; `None` for a package name.
 fn local(thing: &str) -> Option<&Path> {
     match thing.split_once(":/") {
         Some((from, _)) => Some(Path::new(from)),
@@ -82,7 +83,7 @@ fn beside(place: &Place, name: &str, what: &str) -> PathBuf {
     place.images().join(format!("{name}.{what}"))
 }
 
-/// Makes an image, unless it has been made from the very same things.
+/// Builds an image unless it is up to date.
 pub fn ensure_made(place: &Place, options: &Options) -> Result<()> {
     let made = std::fs::read_to_string(beside(place, &options.name, "recipe"));
     match made {
@@ -91,29 +92,29 @@ pub fn ensure_made(place: &Place, options: &Options) -> Result<()> {
     }
 }
 
-/// Makes an image, whatever there was of this name.
+/// Builds an image, replacing any of the same name.
 pub fn make(place: &Place, options: &Options) -> Result<()> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     let name = &options.name;
     ensure!(
         !name.is_empty() && name.chars().all(plain),
-        "'{name}' is no name for an image: letters and digits"
+        "invalid image name '{name}': use letters, digits, '-' and '_'"
     );
-    ensure!(name != base::NAME, "'{name}' is what all images have in common");
+    ensure!(name != base::NAME, "'{name}' is reserved for the base image");
     let mut arguments = place.arguments("make");
     arguments.extend(options.arguments());
     let mut child = leash::ourselves(&[], &arguments)?.spawn().context("cannot run unshare")?;
-    // Not with the child's own wait(), which would let go of the leash first.
+    // `wait()` would close the child's stdin, which makes it exit.
     let leash = child.stdin.take();
     let status = child.wait()?;
     drop(leash);
-    ensure!(status.success(), "the image {name} was not made");
+    ensure!(status.success(), "cannot build the image {name}");
     Ok(())
 }
 
-/// In namespaces of our own: does it.
+/// Builds the image in the current process, which must have its own namespaces.
 pub fn make_here(place: &Place, options: &Options) -> Result<()> {
-    // Whatever still runs in these namespaces ends with us.
+    // The kernel kills all other processes of the PID namespace when this one exits.
     leash::hold(|| std::process::exit(1))?;
     let name = options.name.as_str();
     std::fs::create_dir_all(place.images())?;
@@ -159,7 +160,7 @@ fn fill(root: &Root, options: &Options) -> Result<()> {
     options.run.as_ref().map_or(Ok(()), |script| root.run(&["sh", "-ec", script]))
 }
 
-/// Keeps images as they are for as long as the result lives.
+/// Locks images against changes until the result is dropped. Fails if one is missing or has an outdated base.
 pub fn use_all(place: &Place, names: &[String]) -> Result<InUse> {
     let mut locks = vec![lock(place, base::NAME, false)?];
     for name in names {
@@ -169,22 +170,23 @@ pub fn use_all(place: &Place, names: &[String]) -> Result<InUse> {
             recipe.with_context(|| format!("no image '{name}': cargo xtask lab image {name} PACKAGE..."))?;
         ensure!(
             recipe.lines().next() == Some(&base_made(place)?),
-            "the image {name} belongs to an older base: make it again"
+            "the image {name} has an outdated base image: rebuild it"
         );
         locks.push(lock(place, name, false)?);
     }
     Ok(InUse(locks))
 }
 
-/// Locks an image: alone, to change it, or with others, to use it; those wait until it is made.
+/// Locks an image. An exclusive lock, for changes, fails if the image is in use; a shared lock waits for a running
+/// build.
 pub fn lock(place: &Place, name: &str, alone: bool) -> Result<File> {
     let path = beside(place, name, "lock");
-    let file = File::create(&path).with_context(|| format!("cannot make {}", path.display()))?;
+    let file = File::create(&path).with_context(|| format!("cannot create {}", path.display()))?;
     let locked = if alone { file.try_lock() } else { file.lock_shared().map_err(TryLockError::Error) };
     match locked {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => {
-            anyhow::bail!("the image {name} is in use: by a lab that runs, or because it is being made")
+            anyhow::bail!("the image {name} is in use by a running lab or a build")
         }
         Err(TryLockError::Error(error)) => {
             Err(error).with_context(|| format!("cannot lock {}", path.display()))

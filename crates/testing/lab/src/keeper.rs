@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process that a lab lives in: the first one of its own process, mount and network namespaces. Machines are its children,
-//! so that when it ends, however it does, the kernel ends them, their mounts and their network as well.
+//! The supervisor process, which sets up and tears down a lab's machines, network, shared disk and watchdogs, and
+//! serves requests.
 //!
-//! Decides: what belongs to a lab, and the order in which it comes and goes. Leaves to others: what it is asked (`answers`),
-//! machines and their power, the network between them, their disk and watchdogs, and watching them.
+//! It is process 1 of its own PID, mount and network namespaces. However it exits, the kernel removes the machines,
+//! their mounts and their network.
 
 mod answers;
 mod client;
@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use switch::Switch;
 
-/// What is said when everything runs.
+/// The line printed on stdout once the lab has started.
 pub const READY: &str = "ready";
 
 struct Keeper {
@@ -44,7 +44,7 @@ struct Keeper {
     _images: image::InUse,
 }
 
-/// Starts everything, says so, and answers until the end.
+/// Starts the lab, prints [`READY`], and serves requests until shutdown.
 pub fn run(place: &Place, setup: &Setup) -> Result<()> {
     let keeper = Arc::new(Keeper::start(place, setup)?);
     let listener = UnixListener::bind(place.socket())?;
@@ -52,7 +52,7 @@ pub fn run(place: &Place, setup: &Setup) -> Result<()> {
     leash::hold(move || last.end())?;
     println!("{READY}");
     for stream in listener.incoming().flatten() {
-        // Fencing takes its time, and must not keep others from theirs.
+        // Fencing is slow, and must not block other requests.
         let keeper = Arc::clone(&keeper);
         std::thread::Builder::new().name("request".into()).spawn(move || keeper.answer(stream))?;
     }
@@ -65,7 +65,7 @@ impl Keeper {
         let images = image::use_all(place, &setup.images)?;
         std::fs::create_dir_all(place.shared())?;
         let trace = Arc::new(Trace::open(&place.trace())?);
-        // Of what programs keep below /run, nothing is to meet the host's.
+        // Keep run-time files apart from the host's.
         dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
         let group = Group::make(&place.control_group()?)?;
         let network = Network::make()?;
@@ -90,7 +90,7 @@ impl Keeper {
         Ok(machine)
     }
 
-    /// Ends everything, removes the lab's files, and then ourselves.
+    /// Stops all machines, removes the lab's files, and exits.
     fn end(&self) -> ! {
         std::thread::scope(|scope| {
             for machine in &self.machines {
@@ -105,7 +105,7 @@ impl Keeper {
     }
 }
 
-/// The machines of a setup, still without power.
+/// Creates the machines of a setup, powered off.
 fn install(
     place: &Place,
     setup: &Setup,

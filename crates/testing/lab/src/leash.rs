@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Processes that end with the one that started them, however that ends: they have namespaces of their own, whose processes
-//! and mounts the kernel removes with the first one, and that one holds a pipe that breaks.
+//! Child processes that run in their own namespaces and exit with their parent.
+//!
+//! The child detects the parent's exit by EOF on stdin. As it is process 1, the kernel then removes all processes and
+//! mounts of its namespaces.
 
 use anyhow::{Context, Result};
 use std::io::{BufRead as _, Write as _};
 use std::process::{Child, Command, Stdio};
 
-/// What is written into the pipe to let a process outlive us.
+/// The line on stdin that lets the child outlive its parent.
 const STAY: &str = "stay";
 
-/// Ourselves again, with these arguments, as the first process of new namespaces; `further` are options of unshare(1).
+/// Returns a command that runs the current program as process 1 of new namespaces. `further` are options of unshare(1).
 pub fn ourselves(further: &[&str], arguments: &[String]) -> Result<Command> {
-    let program = std::env::current_exe().context("where is this program?")?;
+    let program = std::env::current_exe().context("cannot find the current executable")?;
     let mut command = Command::new("setsid");
     command.args(["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]).args(further);
     command.arg(program).args(arguments).stdin(Stdio::piped());
     Ok(command)
 }
 
-/// Lets a process go.
+/// Lets a child outlive this process.
 pub fn release(mut child: Child) -> Result<()> {
-    let mut pipe = child.stdin.take().context("a process without a leash")?;
-    writeln!(pipe, "{STAY}").context("the process has ended")
+    let mut pipe = child.stdin.take().context("the child process has no stdin")?;
+    writeln!(pipe, "{STAY}").context("the child process has exited")
 }
 
-/// In the process itself: calls `end` once whoever started it is gone without having let it go.
+/// Starts a thread in the child that calls `end` if the parent closes stdin without releasing the child.
 pub fn hold(end: impl FnOnce() + Send + 'static) -> Result<()> {
     let wait = move || {
         let mut line = String::new();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab`: whole Debian machines on this one, to install the cluster on and to break.
+//! `cargo xtask lab`: Debian machines in containers, for installing a cluster and injecting faults.
 //!
-//! Each machine boots its own systemd, has its own disk, network card, D-Bus and log, and can lose its power or its network.
-//! They share a kernel and a switched power supply, and have no way out. Decides: what the command line means. Leaves to
-//! others: images (`image`), a running lab (`keeper`, a process of its own), talking to it (`handle`).
+//! Each machine boots its own systemd, has its own disk, network interface, D-Bus and journal, and can lose its power
+//! or its network. The machines share a kernel and a power switch, and have no external network. `image` builds their
+//! images, `supervisor` runs a lab in a separate process, and `handle` is its client.
 
 mod base;
 mod change_over;
@@ -33,18 +33,18 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How long machines may take to boot on a busy host.
+/// The timeout for booting, long enough for a loaded host.
 const BOOT_LIMIT: Duration = Duration::from_secs(120);
 
-/// Where images and labs are kept, unless somebody says otherwise.
+/// The default directory for images and labs.
 pub const FOLDER: &str = "/var/tmp/systole-lab";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Where images and labs are kept
+    /// The directory for images and labs
     #[arg(long, value_name = "DIR", default_value = FOLDER)]
     folder: PathBuf,
-    /// Which lab is meant: several run side by side, from the same images
+    /// The lab's name; several labs can run at once and share images
     #[arg(long, default_value = "lab")]
     name: String,
     /// The machines' Debian release; each has its own images [default: bookworm, and both for change-over]
@@ -56,11 +56,12 @@ pub struct Options {
 
 #[derive(clap::Subcommand)]
 enum What {
-    /// Make an image: Debian with Corosync, agents and ssh (made once, in two to three minutes), and what is named on top
+    /// Build an image: the given packages and files on a Debian base with Corosync, agents and ssh (built once, in two
+    /// to three minutes)
     Image(image::Options),
-    /// Boot machines node1, node2, ... from these images, on a network of their own
+    /// Boot machines node1, node2, ... from these images, on a private network
     Up(setup::Setup),
-    /// Wait until every machine that has power has booted
+    /// Wait until all powered-on machines have booted
     Wait,
     /// Run a command on a machine
     Exec {
@@ -71,36 +72,36 @@ enum What {
     },
     /// Cut a machine's power
     Crash { node: String },
-    /// Give a machine power again; its disk is as it was
+    /// Power a machine on again; its disk is preserved
     Boot { node: String },
     /// Cut a machine off the network, or only the link between two
     Cut { node: String, other: Option<String> },
-    /// Make the network whole again
+    /// Undo all network cuts
     Heal,
-    /// Show a machine's journal, also while it has no power; further words are options of journalctl
+    /// Show a machine's journal, even while it is off; further arguments go to journalctl
     Log {
         node: String,
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         options: Vec<String>,
     },
-    /// Make the power switch behave well or badly
+    /// Set the failure mode of the power switch
     Switch { manner: request::Manner },
-    /// Break a cluster of three machines in many ways, and see whether its services ran once, and only once
+    /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
     Tour(tour::Options),
-    /// Have two machines lose sight of each other, many times: exactly one has to survive
+    /// Repeat a fence race between two nodes; exactly one must survive
     Race(race::Options),
     /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
     Procedures(procedures::Options),
     /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
     ChangeOver(change_over::Options),
-    /// End the lab, and keep the images
+    /// Stop the lab, and keep the images
     Down,
-    /// End the lab, and remove all images as well
+    /// Stop the lab, and remove all images
     Forget,
-    /// What `image` runs in namespaces of its own
+    /// For `image`: build the image in the current namespaces
     #[command(hide = true)]
     Make(image::Options),
-    /// The process that a lab lives in
+    /// For `up`: run the lab's supervisor
     #[command(hide = true)]
     Keep(setup::Setup),
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Machines by number: their names and addresses.
+//! Host names and IP addresses of the machines.
 
 use anyhow::{Context, Result};
 
-/// More would not fit into their network.
+/// The highest machine number. The addresses above it are for services.
 pub const MAX: usize = 99;
 
 /// The name of the machine with this number; the first is 1.
@@ -11,12 +11,12 @@ pub fn node(number: usize) -> String {
     format!("node{number}")
 }
 
-/// Its address.
+/// The IP address of the machine with this number.
 pub fn address(number: usize) -> String {
     format!("10.99.0.{number}")
 }
 
-/// What a user calls a machine: by its number or by its name.
+/// Parses a machine's number or name, and returns the name.
 pub fn read(text: &str) -> Result<String> {
     let number: usize = text
         .strip_prefix("node")
@@ -24,7 +24,9 @@ pub fn read(text: &str) -> Result<String> {
         .parse()
         .ok()
         .filter(|number| (1..=MAX).contains(number))
-        .with_context(|| format!("'{text}' is no machine such as 1 or node1"))?;
+        .with_context(|| {
+            format!("invalid machine '{text}': expected a number or name, such as 1 or node1")
+        })?;
     Ok(node(number))
 }
 

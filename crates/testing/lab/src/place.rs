@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a lab keeps its files. Images are shared by all labs of a folder and a release; everything else is one lab's, and goes with it.
+//! The paths of a lab's files. Labs with the same directory and release share their images; a lab's own directory is
+//! removed when it stops.
 
 use super::release::Release;
 use anyhow::{Context, Result, ensure};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-/// Where the machines find what the host shares with them.
+/// The mount point of the shared directory in the machines.
 pub const INSIDE: &str = "/lab";
 
 #[derive(Clone)]
@@ -21,15 +22,18 @@ impl Place {
         let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         ensure!(
             !name.is_empty() && name.chars().all(plain),
-            "'{name}' is no name for a lab: letters and digits"
+            "invalid lab name '{name}': use letters, digits, '-' and '_'"
         );
         let folder = std::path::absolute(folder)?;
-        // What mount(8) is told of layers is separated by these.
-        let text = folder.to_str().context("the lab's folder must have a name in UTF-8")?;
-        ensure!(!text.contains([':', ',', '\\']), "{text}: no ':', ',' or '\\' may be in the lab's folder");
+        // These characters are special in overlay mount options.
+        let text = folder.to_str().context("the path of the lab directory is not valid UTF-8")?;
+        ensure!(
+            !text.contains([':', ',', '\\']),
+            "{text}: no ':', ',' or '\\' is allowed in the lab directory"
+        );
         let place = Place { folder, name: name.to_owned(), release: Release::default() };
         let socket = place.socket();
-        ensure!(socket.as_os_str().len() < 108, "{}: too long for the name of a socket", socket.display());
+        ensure!(socket.as_os_str().len() < 108, "{}: too long for a socket path", socket.display());
         Ok(place)
     }
 
@@ -46,12 +50,12 @@ impl Place {
         Place { release, ..self.clone() }
     }
 
-    /// The place of another lab with the same images, named after this one.
+    /// The paths of another lab with the same images, named after this one.
     pub fn sibling(&self, number: usize) -> Result<Place> {
         Ok(Place::new(&self.folder, &format!("{}-{number}", self.name))?.with_release(self.release))
     }
 
-    /// The arguments with which we do something in this place.
+    /// Returns the arguments that run the subcommand `what` for this lab.
     pub fn arguments(&self, what: &str) -> Vec<String> {
         let folder = self.folder.display().to_string();
         ["lab", "--folder", &folder, "--name", &self.name, "--release", self.release.name(), what]
@@ -63,22 +67,22 @@ impl Place {
         self.folder.join(format!("images{}", self.release.suffix()))
     }
 
-    /// The lab's own folder: there as long as it runs.
+    /// The lab's own directory, which exists while the lab runs.
     pub fn lab(&self) -> PathBuf {
         self.folder.join("labs").join(&self.name)
     }
 
-    /// What all machines see as [`INSIDE`].
+    /// The directory that all machines mount at [`INSIDE`].
     pub fn shared(&self) -> PathBuf {
         self.lab().join("shared")
     }
 
-    /// Where the lab is spoken to: by us, and by the machines' fence agents.
+    /// The supervisor's socket, for clients on the host and fence agents in the machines.
     pub fn socket(&self) -> PathBuf {
         self.shared().join("switch")
     }
 
-    /// What happened, a line each.
+    /// The event trace, with one line per event.
     pub fn trace(&self) -> PathBuf {
         self.shared().join("trace")
     }
@@ -87,12 +91,12 @@ impl Place {
         self.lab().join(node)
     }
 
-    /// Where it is kept what a tour has seen of a case that failed.
+    /// The directory for the journals, CIB and trace of a failed case.
     pub fn evidence(&self, case: &str) -> PathBuf {
         self.folder.join("failed").join(&self.name).join(case)
     }
 
-    /// The name of the lab's control group: no other lab of this host has it, and the next one of this name has it again.
+    /// The name of the lab's cgroup: unique on the host, and stable across runs.
     pub fn control_group(&self) -> Result<String> {
         let folder =
             self.folder.metadata().with_context(|| format!("cannot read {}", self.folder.display()))?;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab procedures`: administrative procedures in every topology, compared with their effects under Pacemaker.
+//! `cargo xtask lab procedures`: administrative procedures in every topology, compared with their effects under
+//! Pacemaker.
 //!
-//! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`upkeep`, `nodes`) in a topology.
-//! Its `outcome` under Systole is held against the `baseline` by the rule in `comparison`.
+//! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`admin`, `nodes`) in a
+//! topology. Its `outcome` under Systole is compared with the `baseline` by the rule in `comparison`.
 
 mod baseline;
 mod catalog;

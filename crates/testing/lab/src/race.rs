@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab race`: two nodes lose sight of each other, again and again. Each has quorum and has to fence the other one,
-//! and one of them has to survive.
+//! `cargo xtask lab race`: repeated fence races in a two-node cluster.
 //!
-//! Decides: what keeps them from shooting at once, and who should survive. Leaves to others: the cluster (`tour::stage`), and
-//! whether anything ran twice meanwhile (`tour::judge`).
+//! After the link is cut, both nodes have quorum and try to fence each other. A fencing delay must let exactly one
+//! survive, and no resource may be active twice.
 
 use super::place::Place;
 use super::request::Request;
@@ -13,37 +12,37 @@ use anyhow::{Result, ensure};
 use std::io::Write as _;
 use std::time::{Duration, Instant};
 
-/// What one of the two waits for.
+/// The fencing delay that decides the race.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Delay {
-    /// priority-fencing-delay: who runs the site survives
+    /// priority-fencing-delay: the node that runs the site survives
     Priority,
     /// pcmk_delay_base: node1 survives
     Base,
-    /// pcmk_delay_max: chance decides
+    /// pcmk_delay_max: a random node survives
     Max,
 }
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Whose cluster: a package (systole_*.deb), or `debian` for Debian's own Pacemaker
+    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
     #[arg(long, value_name = "FILE.deb|debian")]
     stack: Option<String>,
-    /// What decides who survives
+    /// The fencing delay that decides the race
     #[arg(long, value_name = "WHAT", default_value = "priority")]
     delay: Delay,
-    /// How often
+    /// The number of races
     #[arg(long, value_name = "N", default_value_t = 100)]
     rounds: usize,
 }
 
-/// How a round went.
+/// The result of one race.
 struct Round {
-    /// Who lost power, as often as it did.
+    /// The nodes that lost power, with an entry for each loss.
     lost: Vec<String>,
-    /// From the cut until the first one was off.
+    /// The time from the cut until the first node was off.
     fenced: Duration,
-    /// How long the site was not served.
+    /// The longest outage of the site.
     outage: Duration,
     wrongs: Vec<String>,
 }
@@ -57,7 +56,7 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
     let mut rounds = Vec::new();
     let mut failed = 0;
     for number in 1..=options.rounds {
-        // The site is on the DC in every second round: the other one needs longer until it fences.
+        // The site is on the DC in every second round, because the other node takes longer to start fencing.
         stage.arrange(number % 2 == 0)?;
         let expected = options.delay.survivor(&mut stage)?;
         let round = take(&mut stage)?;
@@ -74,11 +73,11 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
         rounds.push(round);
     }
     println!("{}", summary(&rounds));
-    ensure!(failed == 0, "{failed} of {} rounds were wrong", rounds.len());
+    ensure!(failed == 0, "{failed} of {} rounds failed", rounds.len());
     Ok(())
 }
 
-/// Cuts the only link there is, and mends it when somebody is off.
+/// Runs one race: cuts the link, and restores it once a node is off.
 fn take(stage: &mut Stage) -> Result<Round> {
     let members = stage.members().to_vec();
     let before: Vec<usize> = losses(stage, &members)?;
@@ -86,7 +85,7 @@ fn take(stage: &mut Stage) -> Result<Round> {
     let begin = Instant::now();
     stage.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
     let total: usize = before.iter().sum();
-    stage.until("one is fenced", FENCED, |judge| {
+    stage.until("a node is fenced", FENCED, |judge| {
         members.iter().map(|node| judge.losses(node)).sum::<usize>() > total
     })?;
     let fenced = begin.elapsed();
@@ -121,7 +120,7 @@ impl Delay {
         }
     }
 
-    /// Who has to survive, if that is not left to chance.
+    /// Returns the node that must survive; `None` if that is random.
     fn survivor(self, stage: &mut Stage) -> Result<Option<String>> {
         Ok(match self {
             Delay::Priority => Some(stage.owner()?),
@@ -135,9 +134,9 @@ impl Round {
     fn wrongs(&self, survivor: Option<&str>) -> Vec<String> {
         let mut all = self.wrongs.clone();
         if self.lost.len() != 1 {
-            all.push("not exactly one was fenced".to_owned());
+            all.push("expected exactly one node to be fenced".to_owned());
         } else if self.lost.first().map(String::as_str) == survivor {
-            all.push("the other one should have been".to_owned());
+            all.push("the wrong node was fenced".to_owned());
         }
         all
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a running lab can be asked, as a line of text: by us, and by the fence agents in its machines. The answer is a line
-//! too, `ok` or `error` and what there is to say.
+//! The supervisor's line protocol, used by clients on the host and by fence agents. A reply is one line: `ok` or
+//! `error`, followed by optional text.
 
 use std::fmt;
 use std::net::SocketAddr;
 
-/// What a fence agent wants of the power switch.
+/// A fence agent's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Power {
     Off,
@@ -14,34 +14,34 @@ pub enum Power {
     Status,
 }
 
-/// How the switch behaves.
+/// The failure mode of the power switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Manner {
-    /// As it should
+    /// Work normally
     Good,
-    /// It refuses to do anything
+    /// Fail every power change
     Broken,
-    /// It takes ten seconds longer
+    /// Take ten seconds longer
     Slow,
-    /// It says that it has done what it has not
+    /// Report success without doing anything
     Lying,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// The power switch is used, by the machine named last.
+    /// Uses the power switch: action, target and requesting machine.
     Fence(Power, String, String),
-    /// Which machines the switch feeds.
+    /// Lists the machines on the switch.
     List,
-    /// A machine loses its power, and no cluster has asked for it.
+    /// Cuts a machine's power, without counting as fencing.
     Crash(String),
     Boot(String),
     Cut(String),
     CutLink(String, String),
     Heal,
-    /// From now on, the switch behaves so.
+    /// Sets the failure mode of the switch.
     Switch(Manner),
-    /// A client is to ask for the web page at this address, as long as the lab lives.
+    /// Starts an HTTP client that polls this address for the lifetime of the lab.
     Watch(SocketAddr),
     Down,
 }
@@ -85,7 +85,7 @@ impl fmt::Display for Request {
     }
 }
 
-/// Reads a line; none if it says nothing we know.
+/// Parses a line; `None` if it is not a valid request.
 pub fn parse(line: &str) -> Option<Request> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let owned = |word: &str| word.to_owned();

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine's root folder: mounting its layers, and running programs in it while no machine does.
+//! A machine's root file system: overlay mounts, and running programs in it with chroot.
 
 use anyhow::{Context, Result, bail};
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Kept from starting anything while packages are installed.
+/// The script that keeps packages from starting services during installation.
 const POLICY: &str = "usr/sbin/policy-rc.d";
-/// How much of a log is shown when something fails.
+/// The number of log lines shown after a failure.
 const TAIL: usize = 15;
 
-/// Mounts layers, the uppermost first, with what is written going to `upper`.
+/// Mounts an overlay at `root`. `lower` lists the uppermost layer first; writes go to `upper`.
 pub fn overlay(lower: &[&Path], upper: &Path, work: &Path, root: &Path) -> Result<()> {
     let lower: Vec<String> = lower.iter().map(|path| path.display().to_string()).collect();
     let options =
@@ -23,7 +23,7 @@ pub fn unmount(root: &Path) -> Result<()> {
     dev_support::check(Command::new("umount").arg(root))
 }
 
-/// Removes a file or folder that may be there.
+/// Removes a file or directory tree if it exists.
 pub fn remove(path: &Path) -> Result<()> {
     let removed = if path.is_dir() { std::fs::remove_dir_all(path) } else { std::fs::remove_file(path) };
     match removed {
@@ -34,7 +34,8 @@ pub fn remove(path: &Path) -> Result<()> {
     }
 }
 
-/// A root folder that is being changed. What it needs of this host is mounted, and so leaves no trace in it.
+/// A root file system that is being modified. Files needed from the host are mounted, so they do not end up in the
+/// image.
 pub struct Root {
     path: PathBuf,
     log: PathBuf,
@@ -59,12 +60,12 @@ impl Root {
         Ok(())
     }
 
-    /// Takes away again what was mounted.
+    /// Undoes the mounts of [`Root::open`].
     pub fn close(self) -> Result<()> {
         self.mounted.iter().try_for_each(|path| unmount(path))
     }
 
-    /// A program in there, with a log for what it says.
+    /// Returns a chroot command whose output goes to the log.
     fn command(&self, words: &[&str]) -> Result<Command> {
         let log = File::options().create(true).append(true).open(&self.log)?;
         let mut command = Command::new("chroot");
@@ -78,7 +79,7 @@ impl Root {
         logged(&mut self.command(words)?, &self.log)
     }
 
-    /// Installs packages. The lists may be older than what the mirror still has: then they are fetched first.
+    /// Installs packages. After a failure, updates the package lists, which may be stale, and retries once.
     pub fn install(&self, packages: &[String], recommended: bool) -> Result<()> {
         let policy = self.path.join(POLICY);
         std::fs::write(&policy, "#!/bin/sh\nexit 101\n")?;
@@ -94,15 +95,19 @@ impl Root {
         self.run(&["apt-get", "clean"])
     }
 
-    /// Copies a file to where it is only now; says where that is.
+    /// Copies a file to the root's temporary /tmp, and returns its path there.
     pub fn lend(&self, file: &Path) -> Result<String> {
-        let name = file.file_name().and_then(|name| name.to_str()).context("a file without a name")?;
+        let name = file
+            .file_name()
+            .and_then(|name| name.to_str())
+            .context("the file name is missing or not valid UTF-8")?;
         std::fs::copy(file, self.path.join("tmp").join(name))
             .with_context(|| format!("cannot copy {}", file.display()))?;
         Ok(format!("/tmp/{name}"))
     }
 
-    /// Copies a file, or what is in a folder, to a place in there. Links are followed as the machine would, not as we would.
+    /// Copies a file, or the contents of a directory, into the root. Symbolic links in `to` are resolved inside the
+    /// root.
     pub fn lay(&self, from: &Path, to: &str) -> Result<()> {
         if from.is_file() {
             let lent = self.lend(from)?;
@@ -121,14 +126,14 @@ impl Root {
         let script =
             r#"mkdir -p "$1"; tar -C "$1" --numeric-owner --keep-directory-symlink --no-overwrite-dir -x"#;
         let mut unpack = self.command(&["sh", "-ec", script, "-", to])?;
-        unpack.stdin(packing.stdout.take().context("tar without output")?);
+        unpack.stdin(packing.stdout.take().context("tar has no stdout")?);
         logged(&mut unpack, &self.log)?;
         anyhow::ensure!(packing.wait()?.success(), "cannot read {}", from.display());
         Ok(())
     }
 }
 
-/// Runs a command to its end; shows the end of its log if it fails.
+/// Runs a command. If it fails, the error includes the end of its log.
 pub fn logged(command: &mut Command, log: &Path) -> Result<()> {
     let status = command.status().with_context(|| format!("cannot run {command:?}"))?;
     if status.success() {
@@ -138,10 +143,11 @@ pub fn logged(command: &mut Command, log: &Path) -> Result<()> {
     let text = String::from_utf8_lossy(&text);
     let lines: Vec<&str> = text.lines().collect();
     let tail = &lines[lines.len().saturating_sub(TAIL)..];
-    bail!("{command:?} ended with {status} (all it said: {})\n{}", log.display(), tail.join("\n"))
+    bail!("{command:?} ended with {status} (full log: {})\n{}", log.display(), tail.join("\n"))
 }
 
-/// The proxy that this host's apt uses, for programs that know nothing of its configuration.
+/// Returns the proxy of the host's apt as an environment variable; `None` if there is no proxy or the variable is
+/// already set.
 pub fn proxy() -> Option<(&'static str, String)> {
     const NAME: &str = "http_proxy";
     if std::env::var_os(NAME).is_some() {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a lab consists of: its machines, which of them are the cluster, what Corosync is told.
+//! The configuration of a lab: its machines, the cluster members among them, and corosync.conf.
 
 use super::names;
 use anyhow::{Result, ensure};
@@ -11,19 +11,19 @@ pub struct Setup {
     /// The machines' images, in order
     #[arg(required = true, value_name = "IMAGE")]
     pub images: Vec<String>,
-    /// Only so many of them are in the cluster; the others are on the network, without Corosync
+    /// Make only the first N machines cluster members; the others run no Corosync
     #[arg(long, value_name = "N")]
     pub members: Option<usize>,
-    /// How long Corosync waits for its token
+    /// Corosync's token timeout
     #[arg(long, value_name = "MS", default_value_t = 1000)]
     pub token: u32,
-    /// Another configuration for Corosync than the lab's own
+    /// Use this corosync.conf instead of the generated one
     #[arg(long, value_name = "FILE")]
     pub corosync: Option<PathBuf>,
-    /// A disk that all machines see as /dev/shared
+    /// Add a shared disk of this size, as /dev/shared
     #[arg(long, value_name = "MEGABYTES")]
     pub disk: Option<u32>,
-    /// A machine whose armed /dev/watchdog is not fed for so long loses its power
+    /// The timeout of /dev/watchdog, after which a machine is reset
     #[arg(long, value_name = "SECONDS", default_value_t = 5)]
     pub watchdog: u32,
 }
@@ -31,9 +31,9 @@ pub struct Setup {
 impl Setup {
     pub fn verify(&self) -> Result<()> {
         let machines = self.images.len();
-        ensure!(machines <= names::MAX, "a lab has room for {} machines", names::MAX);
+        ensure!(machines <= names::MAX, "a lab can have at most {} machines", names::MAX);
         let members = self.members();
-        ensure!((1..=machines).contains(&members), "{members} of {machines} machines cannot be a cluster");
+        ensure!((1..=machines).contains(&members), "--members is {members}, expected 1 to {machines}");
         Ok(())
     }
 
@@ -41,7 +41,7 @@ impl Setup {
         self.members.unwrap_or(self.images.len())
     }
 
-    /// As arguments: what `up` was called with, for the process that carries it out.
+    /// Returns the options of `up` as arguments for the supervisor.
     pub fn arguments(&self) -> Vec<String> {
         let mut all = self.images.clone();
         let mut add = |name: &str, value: Option<String>| {
@@ -63,15 +63,15 @@ impl Setup {
         })
     }
 
-    /// The lab's own corosync.conf.
+    /// Returns the generated corosync.conf.
     pub fn corosync_conf(&self) -> String {
         let members: Vec<_> = (1..=self.members()).map(|number| (number, names::node(number))).collect();
         corosync_conf(self.token, &members, None)
     }
 }
 
-/// Returns a corosync.conf. `members` are machine numbers with their node names; `qnetd` is the number of the machine that runs
-/// corosync-qnetd, if the cluster has a quorum device.
+/// Returns a corosync.conf. `members` are machine numbers with their node names; `qnetd` is the number of the machine
+/// that runs corosync-qnetd, if the cluster has a quorum device.
 pub fn corosync_conf(token_ms: u32, members: &[(usize, String)], qnetd: Option<usize>) -> String {
     let quorum = match qnetd.map(names::address) {
         Some(host) => format!(

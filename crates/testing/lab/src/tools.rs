@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a lab needs of its host, and how to get it.
+//! Checks the host's prerequisites for a lab.
 
 use anyhow::{Result, ensure};
 use std::collections::BTreeSet;
 
-/// Programs, and Debian's packages that have them.
+/// Required programs, and their Debian packages.
 const TOOLS: [(&str, &str); 9] = [
     ("systemd-nspawn", "systemd-container"),
     ("debootstrap", "debootstrap"),
@@ -17,14 +17,14 @@ const TOOLS: [(&str, &str); 9] = [
     ("journalctl", "systemd"),
 ];
 
-/// Says what is missing, all at once.
+/// Fails unless run as root with all required programs. The error lists all missing packages.
 pub fn verify() -> Result<()> {
-    ensure!(nix::unistd::geteuid().is_root(), "a lab of whole machines needs root");
+    ensure!(nix::unistd::geteuid().is_root(), "the lab must be run as root");
     let path = std::env::var_os("PATH").unwrap_or_default();
     let there = |program: &str| std::env::split_paths(&path).any(|folder| folder.join(program).is_file());
     let missing: BTreeSet<&str> =
         TOOLS.iter().filter(|(program, _)| !there(program)).map(|(_, package)| *package).collect();
     let missing: Vec<&str> = missing.into_iter().collect();
-    ensure!(missing.is_empty(), "programs are missing that a lab needs: apt install {}", missing.join(" "));
+    ensure!(missing.is_empty(), "required programs are missing: apt install {}", missing.join(" "));
     Ok(())
 }

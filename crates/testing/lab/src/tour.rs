@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab tour`: a cluster as people run it, broken in many ways, one after the other.
+//! `cargo xtask lab tour`: injects a series of faults into a realistic cluster.
 //!
-//! After each case, the cluster has to come to rest with everything running once, and a judge says whether anything was ever
-//! active twice, or recovered before its node was fenced. Decides: what is run, and what is said of it. Leaves to others: the
-//! cases, the cluster they find (`stage`), the judgement (`judge`).
+//! After each case, the cluster must settle with all resources running. The `checker` reports any resource that was
+//! active twice, or was recovered before its node was fenced.
 
 mod acts;
 mod cases;
@@ -26,24 +25,24 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// Debian's own packages, as a stack.
+/// The value of `--stack` that selects Debian's Pacemaker.
 pub const DEBIAN: &str = "debian";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// What is to be toured: a package (systole_*.deb), or `debian` for Debian's own Pacemaker
+    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
     #[arg(long, value_name = "FILE.deb|debian")]
     stack: Option<String>,
-    /// Only the few cases that show most
+    /// Run only a few representative cases
     #[arg(long)]
     short: bool,
-    /// The cases with databases, containers, guests and remote nodes, whose image is a larger one
+    /// Run the cases with databases, containers, guest nodes and remote nodes, which need a larger image
     #[arg(long, conflicts_with = "short")]
     services: bool,
-    /// Only cases whose names begin so
+    /// Run only cases whose names have this prefix
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
-    /// Say what there is, and run nothing
+    /// List the cases, and run nothing
     #[arg(long)]
     list: bool,
 }
@@ -87,7 +86,7 @@ fn chosen(options: &Options) -> Result<Vec<Case>> {
     Ok(cases)
 }
 
-/// Makes the image of a stack, unless it is there; gives its name.
+/// Builds the image of a stack unless it is up to date, and returns its name. `None` selects the newest package.
 pub fn image(place: &Place, stack: Option<&str>) -> Result<String> {
     image_for(place, stack, &scene::SITE)
 }
@@ -98,7 +97,7 @@ fn image_for(place: &Place, stack: Option<&str>, scene: &Scene) -> Result<String
     let (name, package) = match stack {
         Some(DEBIAN) => ("tour-debian".to_owned(), "pacemaker".to_owned()),
         Some(file) if file.ends_with(".deb") => (ours, file.to_owned()),
-        Some(other) => bail!("'{other}' is neither a package's file nor '{DEBIAN}'"),
+        Some(other) => bail!("'{other}' is neither a .deb file nor '{DEBIAN}'"),
         None => (ours, newest_package()?.display().to_string()),
     };
     let mut things = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
@@ -115,7 +114,7 @@ fn image_for(place: &Place, stack: Option<&str>, scene: &Scene) -> Result<String
     Ok(name)
 }
 
-/// The package made last.
+/// Returns the newest package in target/deb.
 pub fn newest_package() -> Result<PathBuf> {
     let folder = dev_support::root().join("target/deb");
     let files = std::fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path());
@@ -127,12 +126,12 @@ pub fn newest_package() -> Result<PathBuf> {
 struct Tour<'a> {
     place: &'a Place,
     stack: Option<&'a str>,
-    /// The cluster as the last case has left it, if that was good.
+    /// The cluster of the previous case, if that passed.
     stage: Option<Stage>,
 }
 
 impl Tour<'_> {
-    /// Runs a case and says how it went: whether it was good.
+    /// Runs a case, prints its result, and returns whether it passed.
     fn take(&mut self, case: &Case) -> Result<bool> {
         let mut stage = match self.stage.take() {
             Some(stage)
@@ -143,7 +142,7 @@ impl Tour<'_> {
                 stage
             }
             other => {
-                // One cluster must be gone before the next one comes.
+                // The old lab must stop before the next one boots.
                 drop(other);
                 let image = image_for(self.place, self.stack, case.scene)?;
                 Stage::up_with(self.place, &image, case.scene, case.members, case.remotes)?
@@ -152,9 +151,9 @@ impl Tour<'_> {
         if !stage.is_configured()
             && let Err(error) = stage.configure()
         {
-            // No other case would find a better one.
+            // Abort the tour: the remaining cases would fail in the same way.
             let kept = self.keep_evidence(&stage, case);
-            return Err(error.context(format!("the cluster does not come up ({kept})")));
+            return Err(error.context(format!("the cluster failed to start ({kept})")));
         }
         let begin = Instant::now();
         let ran = (case.run)(&mut stage).and_then(|()| stage.come_to_rest());
@@ -177,12 +176,12 @@ impl Tour<'_> {
         Ok(false)
     }
 
-    /// Says where it is.
+    /// Saves the journals, CIB and trace, and returns a message with their location.
     fn keep_evidence(&self, stage: &Stage, case: &Case) -> String {
         let folder = self.place.evidence(&case.name);
         match stage.keep_evidence(&folder) {
             Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
-            Err(error) => format!("the evidence is lost: {error:#}"),
+            Err(error) => format!("cannot keep the evidence: {error:#}"),
         }
     }
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happened in a lab, by those who saw it and not by the cluster: a file to which all append a line each, machines and
-//! host alike. They share a kernel, so the order of the lines is the order of events, whatever clocks say.
+//! The event trace of a lab, which is independent of the cluster's logs. The machines and the host append to one file.
+//! They share a kernel, so the order of lines is the order of events, regardless of timestamps.
 
 use anyhow::{Context, Result};
 use std::fs::File;
@@ -8,7 +8,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
-/// A line's begin: the time since the host has booted, which machines read in /proc/uptime.
+/// Returns the timestamp for a line: the time since the host booted, which machines read from /proc/uptime.
 pub fn now() -> Duration {
     nix::time::clock_gettime(nix::time::ClockId::CLOCK_BOOTTIME).map_or(Duration::ZERO, Duration::from)
 }
@@ -21,7 +21,7 @@ impl Trace {
         Ok(Trace(file.with_context(|| format!("cannot write {}", path.display()))?))
     }
 
-    /// Appends a line. That it cannot be written must not keep what it says from happening.
+    /// Appends a line. Write errors are ignored, so that they cannot prevent the traced action.
     pub fn line(&self, words: &[&str]) {
         let text = format!("{:.3} {}\n", now().as_secs_f64(), words.join(" "));
         let _ = (&self.0).write_all(text.as_bytes());

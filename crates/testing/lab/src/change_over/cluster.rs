@@ -25,13 +25,14 @@ const POLL_INTERVAL: Duration = Duration::from_millis(400);
 const RESET_DELAY: Duration = Duration::from_secs(3);
 /// The time limit of an installation. Unpacking a debug package takes long on a loaded host.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
-/// Prints the feature sets and schemas of the live CIB and of every stored one. The archived CIBs show a change that was undone.
+/// Prints the feature sets and schemas of the live CIB and of every stored one. The archived CIBs show a change that
+/// was undone.
 const VERSIONS: &str = r#"cibadmin --query > /run/cib.xml
     grep -hs '<cib ' /run/cib.xml /var/lib/pacemaker/cib/cib.xml /var/lib/pacemaker/cib/cib-*.raw |
         grep -Eo '(crm_feature_set|validate-with)="[^"]*"'"#;
 
 pub struct Cluster {
-    /// Declared before the stage, whose folder holds its file.
+    /// Declared before the testbed, whose directory holds its file, so that it is dropped first.
     sbd_disk: Option<Disk>,
     pub stage: Stage,
     pub topology: Topology,
@@ -39,7 +40,7 @@ pub struct Cluster {
     pub faults: Vec<String>,
     /// The CIB's `crm_feature_set` and `validate-with` attributes, with every value that has been seen.
     versions: BTreeSet<String>,
-    /// The length of the trace that has been judged, in bytes.
+    /// The length of the trace that has been checked, in bytes.
     judged: usize,
     /// The number of power cuts so far. Any further loss of power is a reset.
     power_cuts: usize,
@@ -133,8 +134,8 @@ impl Cluster {
         self.stage.ask(&Request::Crash(node.to_owned())).map(drop)
     }
 
-    /// Runs a step, waits until the cluster has settled, and records the step's faults. An error means that the change-over
-    /// cannot go on.
+    /// Runs a step, waits until the cluster has settled, and records the step's faults. An error means that the
+    /// change-over cannot go on.
     pub fn step(
         &mut self,
         name: &str,

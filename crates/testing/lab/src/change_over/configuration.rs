@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB configuration of a change-over: the tour's web site and promotable clone, an alert, and a node attribute that both
-//! resources depend on.
+//! The CIB configuration of a change-over: the tour's web site and promotable clone, an alert, and a node attribute
+//! that both resources depend on.
 
 use super::cell::Topology;
 use crate::names;

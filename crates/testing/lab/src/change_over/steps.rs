@@ -24,8 +24,8 @@ pub fn there_and_back(cluster: &mut Cluster, order: Order, has_package: bool) ->
         None => next(cluster, order, &cluster.nodes())?,
     };
     move_site(cluster, &first)?;
-    // With the DC first, the cuts come after two members, and a Systole DC has to recover. With the DC last, they come after
-    // one and spare the DC, so Pacemaker's has to.
+    // With the DC first, the cuts come after two members, and a Systole DC has to recover. With the DC last, they come
+    // after one and spare the DC, so Pacemaker's has to.
     let half_way = if order == Order::DcFirst { 2 } else { 1 };
     let there =
         pass(cluster, order, if has_package { Stack::Systole } else { Stack::Debian }, Some(half_way))?;
@@ -39,7 +39,8 @@ pub fn there_and_back(cluster: &mut Cluster, order: Order, has_package: bool) ->
     Ok(format!("over: {there}; back: {back}"))
 }
 
-/// Changes every node to a stack, with the power cuts after `cuts_after` members. Returns the nodes in the order of their turns.
+/// Changes every node to a stack, with the power cuts after `cuts_after` members. Returns the nodes in the order of
+/// their turns.
 fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<usize>) -> Result<String> {
     let (mut pending, mut changed, mut turns) = (cluster.nodes(), Vec::new(), Vec::new());
     while !pending.is_empty() {
@@ -67,8 +68,8 @@ fn next(cluster: &Cluster, order: Order, candidates: &[String]) -> Result<String
     node.cloned().context("no node is left")
 }
 
-/// Chooses the candidate whose turn is next. The remote node goes before all members with the DC first, and after them with the DC
-/// last, so each stack gets to connect to the other's.
+/// Chooses the candidate whose turn is next. The remote node goes before all members with the DC first, and after them
+/// with the DC last, so each stack gets to connect to the other's.
 fn choose<'a>(order: Order, candidates: &'a [String], dc: &str, remotes: &[String]) -> Option<&'a String> {
     let rank = |node: &&String| (remotes.contains(node), *node == dc);
     match order {
@@ -140,7 +141,8 @@ fn change_remote(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<(
     };
     // Debian 12's `crm node standby` refuses remote nodes.
     administer(cluster, format!("crm_standby --node {node} --update on"))?;
-    // Debian 12's pacemaker-remoted exits without waiting for the cluster, which fences a node that it is still connected to.
+    // Debian 12's pacemaker-remoted exits without waiting for the cluster, which fences a node that it is still
+    // connected to.
     administer(cluster, format!("crm resource stop {node}"))?;
     cluster.stage.run(node, "systemctl stop pacemaker_remote")?;
     cluster.install(node, arguments)?;

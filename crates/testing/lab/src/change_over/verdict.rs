@@ -35,7 +35,8 @@ impl Allowed<'_> {
     }
 }
 
-/// Parses a trace. SBD uses no switch, so with a `watchdog` timeout a node counts as fenced once it has been off for that long.
+/// Parses a trace. SBD uses no switch, so with a `watchdog` timeout a node counts as fenced once it has been off for
+/// that long.
 fn entries(trace: &str, watchdog: Option<Duration>) -> Vec<Entry> {
     let (mut entries, mut deadlines) = (Vec::new(), Vec::<(Duration, String)>::new());
     for entry in trace.lines().filter_map(event::parse) {
@@ -138,7 +139,7 @@ mod tests {
     #[test]
     fn recovery_has_to_wait_for_the_switch_or_the_watchdog() {
         let lines = ["2 node1 power off crash", "20 node2 agent web start"];
-        let early = ["at 20.00: web is started on node2 before anybody can know that node1 is off"];
+        let early = ["at 20.00: web is started on node2 before node1 is confirmed to be off"];
         assert_eq!(judged(Allowed::PowerCut("node1"), None, &lines), early);
         assert_eq!(judged(Allowed::PowerCut("node1"), Some(19), &lines), early);
         assert_eq!(judged(Allowed::PowerCut("node1"), Some(15), &lines), [""; 0]);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a lab does when it is asked.
+//! The supervisor's request handler.
 
 use super::{Keeper, client};
 use crate::request::{self, Request};
@@ -9,11 +9,10 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a request may take to arrive.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Keeper {
-    /// Reads one request, and answers it when it is done.
+    /// Reads one request, carries it out, and replies.
     pub fn answer(&self, mut stream: UnixStream) {
         let mut line = String::new();
         let read = stream
@@ -26,7 +25,7 @@ impl Keeper {
             Some(request) => self.carry_out(&request),
             None => Err(anyhow::anyhow!("unknown request '{}'", line.trim_end())),
         };
-        // An asker that is off by now reads nothing: it may have asked for just that.
+        // The client may be gone: a machine can fence itself.
         let _ = match result {
             Ok(text) => writeln!(stream, "{}", format!("ok {text}").trim_end()),
             Err(error) => writeln!(stream, "error {error:#}"),
@@ -50,7 +49,7 @@ impl Keeper {
             Request::Heal => self.network.heal()?,
             Request::Switch(manner) => self.switch.behave(*manner),
             Request::Watch(address) => client::watch(*address, Arc::clone(&self.trace))?,
-            // Whoever asks sees the end of it by the connection's.
+            // The client detects completion by the connection closing.
             Request::Down => self.end(),
         }
         Ok(String::new())

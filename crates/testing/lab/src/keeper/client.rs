@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A client in the lab's network that asks an address for a web page again and again, and tells the trace when another machine
-//! answers than before, or none.
+//! An HTTP client in the lab's network. It polls an address, and writes to the trace whenever the serving machine
+//! changes or none responds.
 
 use crate::trace::Trace;
 use anyhow::Result;
@@ -9,12 +9,12 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The pause between an answer and the next question.
+/// The pause between a response and the next request.
 const PAUSE: Duration = Duration::from_millis(5);
-/// Who takes longer to answer does not.
+/// A slower response counts as an outage.
 const PATIENCE: Duration = Duration::from_millis(150);
 
-/// Asks as long as the lab lives. The page has to say who serves it, in its header.
+/// Starts polling in a thread, for the lifetime of the lab. Responses must have a `Served-By` header.
 pub fn watch(address: SocketAddr, trace: Arc<Trace>) -> Result<()> {
     let watch = move || {
         let mut known = None;
@@ -31,7 +31,7 @@ pub fn watch(address: SocketAddr, trace: Arc<Trace>) -> Result<()> {
     Ok(())
 }
 
-/// Who answers; nobody if that is no good answer.
+/// Returns the machine that serves the page; `None` if the request fails.
 fn ask(address: SocketAddr) -> Option<String> {
     let mut stream = TcpStream::connect_timeout(&address, PATIENCE).ok()?;
     stream.set_read_timeout(Some(PATIENCE)).ok()?;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The disk that all machines share: a file as a block device. The device goes when the last one lets go of it, and we hold it
-//! as long as we live.
+//! The shared disk, a loop device. The supervisor keeps it open, and the kernel detaches it on the last close.
 
 use anyhow::{Context, Result};
 use std::fs::File;
@@ -20,14 +19,14 @@ impl Disk {
         anyhow::ensure!(output.status.success(), "losetup: {}", String::from_utf8_lossy(&output.stderr));
         let device = PathBuf::from(String::from_utf8(output.stdout)?.trim_end());
         let held = File::open(&device).with_context(|| format!("cannot open {}", device.display()))?;
-        // While it is open, this only marks it as one to be detached later.
+        // On an open device, this only sets the autoclear flag.
         dev_support::check(Command::new("losetup").arg("--detach").arg(&device))?;
         let device = held.metadata()?.rdev();
         let number = format!("{}:{}", nix::sys::stat::major(device), nix::sys::stat::minor(device));
         Ok(Disk { number, _held: held })
     }
 
-    /// The device's number, as the kernel shows it with what is mounted.
+    /// The device number as `MAJOR:MINOR`, as in /proc/PID/mountinfo.
     pub fn number(&self) -> &str {
         &self.number
     }

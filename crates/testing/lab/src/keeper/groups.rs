@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Control groups: each machine has one, by which everything in it is ended at once. The hierarchy is mounted here for the lab
-//! alone, so it makes no difference how the host has it.
+//! Cgroups, one per machine, so that all its processes can be killed at once. The lab mounts the hierarchy privately,
+//! so the host's layout does not matter.
 
 use anyhow::{Context, Result};
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ const MOUNTED: &str = "/sys/fs/cgroup";
 pub struct Group(PathBuf);
 
 impl Group {
-    /// The lab's own. Call it once, in the lab's own mount namespace.
+    /// Creates the lab's top-level cgroup. Call it once, in the lab's mount namespace.
     pub fn make(name: &str) -> Result<Group> {
         dev_support::check(Command::new("mount").args(["-t", "cgroup2", "cgroup2", MOUNTED]))?;
         let group = Group(Path::new(MOUNTED).join(name));
@@ -28,13 +28,13 @@ impl Group {
         &self.0
     }
 
-    /// Makes it anew: what ran in it before may have left it in a state in which it takes no processes.
+    /// Recreates the cgroup: its previous user may have left it in a state that accepts no processes.
     pub fn renew(&self) -> Result<()> {
         self.remove()?;
-        std::fs::create_dir(&self.0).with_context(|| format!("cannot make {}", self.0.display()))
+        std::fs::create_dir(&self.0).with_context(|| format!("cannot create {}", self.0.display()))
     }
 
-    /// Removes it and all below it. Nothing may run there any more.
+    /// Removes the cgroup and its descendants, which must have no processes.
     pub fn remove(&self) -> Result<()> {
         let Ok(entries) = std::fs::read_dir(&self.0) else { return Ok(()) };
         for entry in entries {
@@ -46,7 +46,7 @@ impl Group {
         std::fs::remove_dir(&self.0).with_context(|| format!("cannot remove {}", self.0.display()))
     }
 
-    /// Kills all that runs in it, at once.
+    /// Kills all processes of the cgroup at once.
     pub fn kill(&self) -> std::io::Result<()> {
         std::fs::write(self.0.join("cgroup.kill"), "1")
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who has the shared disk mounted, by the kernel's own word. If a line of the trace names two, both had it at the same moment.
+//! Tracks the machines that have the shared disk mounted, from the kernel's mount tables. If a line of the trace names
+//! two, both had it mounted at the same time.
 
 use super::machine::Machine;
 use crate::trace::Trace;
@@ -10,17 +11,18 @@ use std::io::Read;
 use std::os::fd::AsFd as _;
 use std::sync::Arc;
 
-/// That a machine was switched on or off is noticed so much later at most; that it mounts something, at once.
+/// The longest delay in detecting a power change. Mounts are detected at once.
 const ROUND_MS: u16 = 100;
 
-/// Writes a line whenever that changes, as long as the lab lives.
+/// Starts a thread that writes each change to the trace, for the lifetime of the lab.
 pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> Result<()> {
     let watch = move || {
         let mut known = Vec::new();
         loop {
             let (tables, mut holders) = look(&machines, &device);
             if holders.len() > 1 {
-                // They were looked at one after the other. Who had it before and has it still, had it in between.
+                // The tables are read in turn. Only machines found in both passes had the disk mounted at the same
+                // time.
                 let (_, still) = look(&machines, &device);
                 holders.retain(|name| still.contains(name));
             }
@@ -37,7 +39,7 @@ pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> 
     Ok(())
 }
 
-/// The machines' tables, which tell of changes since now, and the names of those who have the device mounted.
+/// Returns the open mount tables, to poll for changes, and the machines that have the device mounted.
 fn look<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a str>) {
     let (mut tables, mut holders) = (Vec::new(), Vec::new());
     for machine in machines {
@@ -50,7 +52,7 @@ fn look<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a s
     (tables, holders)
 }
 
-/// Whether a device is mounted, by a table such as /proc/PID/mountinfo.
+/// Whether a table in the format of /proc/PID/mountinfo lists the device.
 fn has(mut table: impl Read, device: &str) -> bool {
     let mut text = String::new();
     table.read_to_string(&mut text).is_ok() && text.lines().any(|line| line.split(' ').nth(2) == Some(device))

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One machine: its hardware, which stays, and its power, which comes and goes. It is off when nothing of it runs any more,
-//! not when that was asked for.
+//! A machine: a systemd-nspawn container with a power state. It counts as off only once all its processes have exited.
 
 use super::groups::Group;
 use super::network;
@@ -13,18 +12,18 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Who loses its power gets so long to be gone; and so long before more than its inside is killed.
+/// The timeouts of a power cut: for the whole machine to exit, and for its payload before systemd-nspawn is killed too.
 const GONE_LIMIT: Duration = Duration::from_secs(20);
 const INSIDE_LIMIT: Duration = Duration::from_millis(500);
-/// systemd-nspawn's exit code when the machine wants to be started again.
+/// systemd-nspawn's exit code when the machine requests a reboot.
 const REBOOT: i32 = 133;
 
 pub struct Hardware {
     pub name: String,
     pub files: PathBuf,
-    /// What its disk has from the beginning, the uppermost first.
+    /// The read-only layers of the root file system, uppermost first.
     pub layers: Vec<PathBuf>,
-    /// What it sees of the host, as systemd-nspawn's --bind takes it.
+    /// Bind mounts from the host, as arguments of systemd-nspawn's `--bind`.
     pub binds: Vec<String>,
     pub group: Group,
 }
@@ -39,11 +38,11 @@ pub struct Machine {
 #[derive(Default)]
 struct State {
     on: bool,
-    /// How often it has been switched on.
+    /// The number of boots so far.
     boots: u32,
-    /// Why it was switched off, if anybody did.
+    /// The reason for the power cut; `None` if there was none since the last boot.
     why: Option<&'static str>,
-    /// It is not switched on again.
+    /// The machine must not boot again.
     retired: bool,
 }
 
@@ -52,8 +51,8 @@ impl Hardware {
         self.files.join("root")
     }
 
-    /// Gives it a disk, with what differs from machine to machine; without a configuration, Corosync does not start. The
-    /// shared disk is given by its number.
+    /// Mounts the root file system and writes the per-machine files. Without a configuration, Corosync is masked.
+    /// `shared` is the device number of the shared disk.
     pub fn install(&self, hosts: &str, corosync: Option<&String>, shared: Option<&str>) -> Result<()> {
         let [upper, work, root] = ["upper", "work", "root"].map(|name| self.files.join(name));
         for folder in [&upper, &work, &root] {
@@ -63,7 +62,7 @@ impl Hardware {
         root::overlay(&layers, &upper, &work, &root)?;
         std::fs::write(root.join("etc/hosts"), hosts)?;
         if let Some(number) = shared {
-            // A node of its own: a bind mount would be taken for a use of the disk, and unmounted as such.
+            // A separate device node: a bind mount would be treated as a use of the disk, and be unmounted.
             let node = format!("b /dev/shared 0600 root root - {number}\n");
             std::fs::write(root.join("etc/tmpfiles.d/shared.conf"), node)?;
         }
@@ -78,7 +77,7 @@ impl Hardware {
 
     fn start(&self) -> Result<Child> {
         self.group.renew()?;
-        // Who lost its power in the middle of something may have left its port behind.
+        // A power cut may have left the machine's bridge port behind.
         let _ = Command::new("ip")
             .args(["link", "delete", &network::port(&self.name)])
             .stderr(Stdio::null())
@@ -122,12 +121,12 @@ impl Machine {
         &self.hardware.name
     }
 
-    /// What its watchdog is to us.
+    /// The host path of the machine's watchdog FIFO.
     pub fn watchdog(&self) -> PathBuf {
         self.hardware.files.join("watchdog")
     }
 
-    /// What the kernel knows of what it has mounted; none while it is off or has only just been switched on.
+    /// The path of the machine's mount table; `None` while it is off or has only just been powered on.
     pub fn mounts(&self) -> Option<PathBuf> {
         let first = self.hardware.group.path().join("payload/init.scope/cgroup.procs");
         let first = std::fs::read_to_string(first).ok()?;
@@ -142,14 +141,14 @@ impl Machine {
         self.state().on
     }
 
-    /// How often it has been switched on; none while it is off.
+    /// The number of boots so far; `None` while the machine is off.
     pub fn boots(&self) -> Option<u32> {
         Some(self.state()).filter(|state| state.on).map(|state| state.boots)
     }
 
-    /// Switches it on, unless it is.
+    /// Powers the machine on, unless it is on or retired.
     pub fn boot(self: &Arc<Self>) -> Result<()> {
-        // One that is just losing its power is switched on again when that is over.
+        // Wait for a power cut in progress to finish.
         let ending = |state: &mut State| state.on && state.why.is_some();
         let waited = self.changed.wait_timeout_while(self.state(), GONE_LIMIT, ending);
         let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
@@ -177,8 +176,8 @@ impl Machine {
         }
     }
 
-    /// Cuts its power and gives it back, unless it has lost it since it was switched on for the `boots`th time, or is losing it:
-    /// then also its watchdog is left alone.
+    /// Power-cycles the machine, unless boot number `boots` has ended or is ending. A power cut also stops the feeding
+    /// of the watchdog, which must not cause a reset.
     pub fn reset(self: &Arc<Self>, why: &'static str, boots: u32) -> Result<()> {
         let is_ending = |state: &State| !state.on || state.boots != boots || state.why.is_some();
         if is_ending(&self.state()) {
@@ -188,7 +187,7 @@ impl Machine {
         self.boot()
     }
 
-    /// Cuts its power; returns when nothing of it runs any more.
+    /// Cuts the power, and waits until all processes have exited.
     pub fn off(&self, why: &'static str) -> Result<()> {
         let mut state = self.state();
         let boots = state.boots;
@@ -198,7 +197,7 @@ impl Machine {
             if !state.on || state.boots != boots {
                 break;
             }
-            // A machine that was switched on this moment has no inside yet.
+            // A machine that has only just been powered on has no payload cgroup yet.
             if group.kill().is_ok() {
                 let same = |state: &mut State| state.on && state.boots == boots;
                 state = self
@@ -208,11 +207,15 @@ impl Machine {
                     .0;
             }
         }
-        ensure!(!state.on || state.boots != boots, "{} does not end", self.name());
+        ensure!(
+            !state.on || state.boots != boots,
+            "{} is still running after its power was cut",
+            self.name()
+        );
         Ok(())
     }
 
-    /// Cuts its power for good.
+    /// Powers the machine off permanently, removes its cgroup and unmounts its root.
     pub fn retire(&self) {
         self.state().retired = true;
         if let Err(error) = self.off("down") {

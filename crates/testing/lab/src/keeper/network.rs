@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The switch between the machines: a bridge with a port each, in a network namespace that has nothing else. A cut is a pair
-//! of ports between which nothing passes; it stays when a machine loses its power.
+//! The lab's network: a bridge with a port per machine, in an isolated network namespace. A cut drops all traffic of a
+//! port or between two ports, and persists across power cuts.
 
 use anyhow::{Context, Result};
 use std::collections::BTreeSet;
@@ -11,14 +11,14 @@ use std::sync::{Mutex, PoisonError};
 
 pub const BRIDGE: &str = "lab0";
 
-/// A port that is cut off altogether, or from one other.
+/// A port and the peer that it is cut off from; `None` for all peers.
 type Cut = (String, Option<String>);
 
 pub struct Network(Mutex<BTreeSet<Cut>>);
 
 impl Network {
     pub fn make() -> Result<Network> {
-        // With an address of its own, the bridge does not take that of whichever port is there.
+        // Without a fixed MAC address, the bridge would take that of one of its current ports.
         for words in [
             "link set lo up",
             "link add lab0 address 02:00:00:00:00:fe type bridge",
@@ -44,8 +44,8 @@ impl Network {
         let mut cuts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut cuts);
         let mut nft = Command::new("nft").args(["-f", "-"]).stdin(Stdio::piped()).spawn()?;
-        nft.stdin.take().context("nft takes no input")?.write_all(rules(&cuts).as_bytes())?;
-        anyhow::ensure!(nft.wait()?.success(), "nft refuses the rules of the cuts");
+        nft.stdin.take().context("nft has no stdin")?.write_all(rules(&cuts).as_bytes())?;
+        anyhow::ensure!(nft.wait()?.success(), "nft rejected the rules for the network cuts");
         Ok(())
     }
 }
@@ -55,7 +55,7 @@ pub fn port(node: &str) -> String {
     format!("vb-{node}")
 }
 
-/// All cuts, as rules that take the place of those before.
+/// Returns an nftables script that replaces the previous rules with these cuts.
 fn rules(cuts: &BTreeSet<Cut>) -> String {
     let (mut from, mut to, mut between) = (String::new(), String::new(), String::new());
     for (port, other) in cuts {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The power switch, as fence agents use it. It can be made to behave as badly as real ones do; the trace has what it really did.
+//! The power switch that fence agents use, with injectable faults. The trace records what it really did.
 
 use super::machine::Machine;
 use crate::request::{Manner, Power};
@@ -8,7 +8,7 @@ use anyhow::{Result, bail};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// How much longer a slow one takes.
+/// The additional delay of a slow switch.
 const SLOW: Duration = Duration::from_secs(10);
 
 pub struct Switch(Mutex<Manner>);
@@ -24,7 +24,7 @@ impl Switch {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = manner;
     }
 
-    /// Does what a machine's fence agent wants; `off` and `reboot` return when nothing of the machine runs any more.
+    /// Carries out a fence agent's request. `off` and `reboot` wait until all processes of the machine have exited.
     pub fn fence(&self, power: Power, machine: &Arc<Machine>, by: &str, trace: &Trace) -> Result<String> {
         if power == Power::Status {
             return Ok(if machine.is_on() { "on" } else { "off" }.to_owned());
@@ -41,7 +41,7 @@ impl Switch {
                 Err(error) => (Err(error), "failed"),
             },
         };
-        // Before the answer, so that whatever follows from it is after this line.
+        // Written before the reply, so that its consequences come later in the trace.
         trace.line(&[by, "fenced", machine.name(), power.as_str(), outcome]);
         result.map(|()| String::new())
     }
@@ -52,6 +52,6 @@ fn obey(power: Power, machine: &Arc<Machine>) -> Result<()> {
         Power::On => machine.boot(),
         Power::Off => machine.off("fenced"),
         Power::Reboot => machine.off("fenced").and_then(|()| machine.boot()),
-        Power::Status => bail!("that is no change"),
+        Power::Status => bail!("'status' does not change the power state"),
     }
 }

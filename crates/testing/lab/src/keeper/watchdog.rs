@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine's /dev/watchdog: a pipe that behaves like one. Opening arms it, writing feeds it; if it is left alone for too long,
-//! or closed without a 'V' just before, the machine is reset. It knows no ioctl.
+//! Emulates a machine's /dev/watchdog with a FIFO. Opening arms it and writing feeds it. The machine is reset on a
+//! timeout, or on a close without the magic 'V'. There is no ioctl support.
 
 use super::machine::Machine;
 use anyhow::{Context, Result};
@@ -12,18 +12,18 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Makes the pipe.
+/// Creates the FIFO.
 pub fn make(path: &Path) -> Result<PathBuf> {
     let mode = nix::sys::stat::Mode::S_IRUSR | nix::sys::stat::Mode::S_IWUSR;
-    nix::unistd::mkfifo(path, mode).with_context(|| format!("cannot make {}", path.display()))?;
+    nix::unistd::mkfifo(path, mode).with_context(|| format!("cannot create {}", path.display()))?;
     Ok(path.to_owned())
 }
 
-/// Watches a machine as long as the lab lives.
+/// Starts the machine's watchdog thread, for the lifetime of the lab.
 pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
     let machine = Arc::clone(machine);
     let watch = move || {
-        // Opening waits until the machine opens it, too.
+        // Opening blocks until the machine opens the other end.
         while let Ok(pipe) = File::open(machine.watchdog()) {
             let armed_in = machine.boots();
             if let Some(boots) = armed_in
@@ -38,7 +38,7 @@ pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
     Ok(())
 }
 
-/// Waits for the end of a watch: whether it was a good one.
+/// Waits until the watchdog is closed or times out. Returns whether it was closed with the magic 'V'.
 fn was_disarmed(mut pipe: File, patience: Duration) -> bool {
     let timeout = PollTimeout::try_from(patience).unwrap_or(PollTimeout::MAX);
     let mut last = None;

@@ -63,7 +63,8 @@ impl Procedure {
 pub fn procedures() -> Vec<Procedure> {
     let new = Procedure::new;
     vec![
-        // First on its cluster: after a refresh or a clean-up, Pacemaker 2.1 restarts the resource instead of reloading it.
+        // First on its cluster: after a refresh or a clean-up, Pacemaker 2.1 restarts the resource instead of reloading
+        // it.
         new(
             "reload-parameter",
             "change a reloadable parameter of ocf:heartbeat:Dummy",

@@ -149,8 +149,8 @@ impl Cluster {
         self.stage.run(&names::node(machine), script)
     }
 
-    /// Stops nodes at once, as `pcs cluster stop` does: Corosync only after Pacemaker has stopped on all, so that none loses
-    /// quorum while it has resources. Remote nodes go last.
+    /// Stops nodes at once, as `pcs cluster stop` does: Corosync only after Pacemaker has stopped on all, so that none
+    /// loses quorum while it has resources. Remote nodes go last.
     pub fn stop(&mut self, machines: &[usize], layer: Layer) -> Result<()> {
         let (remotes, members): (Vec<_>, Vec<_>) =
             machines.iter().partition(|machine| self.is_remote(**machine));
@@ -163,7 +163,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts nodes at once. Pacemaker starts after Corosync's membership is complete: otherwise a slow node would be fenced.
+    /// Starts nodes at once. Pacemaker starts after Corosync's membership is complete: otherwise a slow node would be
+    /// fenced.
     pub fn start(&mut self, machines: &[usize], layer: Layer) -> Result<()> {
         let (remotes, members): (Vec<_>, Vec<_>) =
             machines.iter().partition(|machine| self.is_remote(**machine));

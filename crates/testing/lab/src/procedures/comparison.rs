@@ -23,7 +23,7 @@ pub enum Verdict {
     Passed,
     /// More harm, for the reason in this row of the manual.
     Documented(&'static str),
-    /// The reasons.
+    /// The reasons for the failure.
     Failed(Vec<String>),
 }
 
@@ -46,8 +46,8 @@ fn has_row(manual: &str, row: &str) -> bool {
     })
 }
 
-/// Returns the part of Pacemaker's outcome that Systole may repeat. Fencing belongs to it only if the procedure loses a node:
-/// otherwise it is a bug, such as pacemaker-remoted 2.1.5 exiting on SIGTERM before its resources have stopped
+/// Returns the part of Pacemaker's outcome that Systole may repeat. Fencing belongs to it only if the procedure loses a
+/// node: otherwise it is a bug, such as pacemaker-remoted 2.1.5 exiting on SIGTERM before its resources have stopped
 /// (`tls_server_dropped()` in daemons/execd/remoted_tls.c).
 pub fn limit(pacemaker: &Outcome, loses_node: bool) -> Outcome {
     Outcome { fenced: if loses_node { pacemaker.fenced.clone() } else { Vec::new() }, ..pacemaker.clone() }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The CIB configuration of each topology, as XML that Pacemaker 2.1 and 3.0 both accept.
 //!
-//! Every topology runs `data` (Debian's `ocf:heartbeat:Dummy`) and the promotable clone `store`. Distinct node preferences and a
-//! high stickiness make placement independent of the order in which nodes join.
+//! Every topology runs `data` (Debian's `ocf:heartbeat:Dummy`) and the promotable clone `store`. Distinct node
+//! preferences and a high stickiness make placement independent of the order in which nodes join.
 
 use super::topology::{AUXILIARY, Topology};
 use crate::names;
@@ -114,7 +114,8 @@ pub fn store() -> Element {
 /// Returns the constraint that decides where the clone is promoted.
 fn promotion(topology: Topology) -> Element {
     if topology == Topology::Bundle {
-        // A colocation with a bundle pairs instances with replicas, and would leave only one instance of the clone running.
+        // A colocation with a bundle pairs instances with replicas, and would leave only one instance of the clone
+        // running.
         return location("stores", "node1", "100").with_attr("role", "Promoted");
     }
     let colocation = [

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Procedures that change the set of nodes, or lose one. In the remote topology they concern remote nodes, elsewhere members.
+//! Procedures that change the set of nodes, or lose one. In the remote topology they concern remote nodes, elsewhere
+//! members.
 
 use super::cluster::{Cluster, Layer};
 use super::configuration::{self, NEW_NAME};
@@ -121,8 +122,8 @@ pub fn rename(cluster: &mut Cluster) -> Result<()> {
         cluster.run(machine, &format!("sed -i 's/^SBD_OPTS=\"/&-n {NEW_NAME} /' /etc/default/sbd"))?;
     }
     cluster.join(machine, NEW_NAME)?;
-    // In maintenance, so that the restart stops nothing: Pacemaker 2.1.5 does not get this far with a renamed member, and its
-    // recorded outcome could not allow for those stops.
+    // In maintenance, so that the restart stops nothing: Pacemaker 2.1.5 does not get this far with a renamed member,
+    // and its recorded outcome could not allow for those stops.
     upkeep::maintenance(cluster, Scope::Cluster, &[2])?;
     cluster.recover()?;
     cluster.check_not_unclean(&old_name)

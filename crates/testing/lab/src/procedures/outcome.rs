@@ -14,7 +14,7 @@ pub struct Outcome {
     pub fenced: Vec<String>,
     /// Resources that are active at the end: `data`, `store:promoted`.
     pub running: Vec<String>,
-    /// The judge's reports of a resource that may have been active twice.
+    /// The checker's reports of a resource that may have been active twice.
     pub twice: Vec<String>,
     /// The reason why the procedure could not be completed.
     pub incomplete: Option<String>,
@@ -25,8 +25,8 @@ fn role(instance: &Instance) -> String {
 }
 
 impl Outcome {
-    /// Replays a trace, whose first `begin` bytes precede the procedure. With `initial_only`, only the first end of each
-    /// instance that was active at that point counts.
+    /// Replays a trace, whose first `begin` bytes precede the procedure. With `initial_only`, only the first end of
+    /// each instance that was active at that point counts.
     pub fn of_trace(trace: &str, begin: usize, initial_only: bool) -> Outcome {
         let (before, during) = trace.split_at_checked(begin).unwrap_or((trace, ""));
         let mut judge = Judge::new(&PROCEDURES);

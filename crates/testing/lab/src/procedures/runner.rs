@@ -13,7 +13,8 @@ use std::path::Path;
 /// The packages whose versions decide an outcome under Pacemaker.
 const PACKAGES: &str = "pacemaker corosync corosync-qdevice sbd resource-agents fence-agents podman";
 
-/// Splits cells into batches for one lab each: the cells of a topology that can share a cluster, then each other cell alone.
+/// Splits cells into batches for one lab each: the cells of a topology that can share a cluster, then each other cell
+/// alone.
 pub fn batches(cells: &[Cell]) -> Vec<Vec<Cell>> {
     let (shared, own): (Vec<Cell>, Vec<Cell>) =
         cells.iter().partition(|cell| cell.procedure.needs == Needs::Shared);

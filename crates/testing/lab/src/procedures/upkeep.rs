@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Procedures that keep the set of nodes. Each undoes its changes to the configuration, so the next can use the same cluster.
+//! Procedures that keep the set of nodes. Each undoes its changes to the configuration, so the next can use the same
+//! cluster.
 
 use super::cluster::{Cluster, Layer};
 use super::configuration::{self, DEVICE};
@@ -40,7 +41,8 @@ impl Cluster {
     /// Stops and starts nodes, and waits until they have joined.
     pub fn restart(&mut self, machines: &[usize], layer: Layer) -> Result<()> {
         self.stop(machines, layer)?;
-        // The remaining members always get to react to the absence. Not for a remote node: the DC is busy trying to reconnect.
+        // The remaining members always get to react to the absence. Not for a remote node: the DC is busy trying to
+        // reconnect.
         if self.running_members().next().is_some() && !machines.iter().any(|machine| self.is_remote(*machine))
         {
             self.settle()?;
@@ -49,7 +51,8 @@ impl Cluster {
         self.settle()
     }
 
-    /// The name of the node on which the service runs; `None` in a bundle, whose nodes are not for administrators to change.
+    /// The name of the node on which the service runs; `None` in a bundle, whose nodes are not for administrators to
+    /// change.
     fn service_node(&self) -> Option<String> {
         match self.topology {
             Topology::Bundle => None,
@@ -198,11 +201,12 @@ pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The package's scripts restart the node. Debian's image has pacemaker-remoted without its package, so it is restarted here.
+/// The package's scripts restart the node. Debian's image has pacemaker-remoted without its package, so it is restarted
+/// here.
 pub fn reinstall(cluster: &mut Cluster) -> Result<()> {
     let machine = cluster.topology.active();
-    // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each link
-    // would copy that file up again, so it is copied up once beforehand.
+    // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each
+    // link would copy that file up again, so it is copied up once beforehand.
     cluster.run(
         machine,
         "links=$(find /usr/bin /usr/sbin /usr/lib/pacemaker -samefile /usr/sbin/pacemakerd)

@@ -92,8 +92,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until all resources run and the cluster has settled. Resources that stay stopped are no error here: they show in the
-    /// outcome, since Pacemaker may leave them stopped too.
+    /// Waits until all resources run and the cluster has settled. Resources that stay stopped are no error here: they
+    /// show in the outcome, since Pacemaker may leave them stopped too.
     pub fn recover(&mut self) -> Result<()> {
         self.recover_for(STEP_QUIET)
     }
@@ -116,8 +116,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Moves the resources to their preferred nodes, and verifies the state in which every procedure begins: all resources
-    /// running there, all nodes online, no failure recorded.
+    /// Moves the resources to their preferred nodes, and verifies the state in which every procedure begins: all
+    /// resources running there, all nodes online, no failure recorded.
     pub fn reset(&mut self) -> Result<()> {
         if self.check_initial_state().is_ok() {
             return Ok(());

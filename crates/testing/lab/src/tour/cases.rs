@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can happen to a cluster. Each case breaks something, sees that the cluster has noticed, and repairs what does not repair
-//! itself; that all is well afterwards is looked at by whoever runs it.
+//! The cases of the tour. Each injects a fault, checks the cluster's reaction, and repairs what does not recover by
+//! itself. The runner checks the final state.
 
 mod containers;
 mod daemons;
@@ -20,24 +20,24 @@ use super::stage::Stage;
 use anyhow::Result;
 use std::time::Duration;
 
-/// For what happens at once, on a busy host.
+/// The timeout for an immediate reaction, long enough for a loaded host.
 pub const SOON: Duration = Duration::from_secs(30);
-/// For what happens when Corosync has noticed, and somebody was elected, and the power switch has done its work.
+/// The timeout for a reaction that needs a membership change, a DC election and fencing.
 pub const FENCED: Duration = Duration::from_secs(60);
 
-/// What is done to a cluster.
+/// The body of a case.
 type Run = Box<dyn Fn(&mut Stage) -> Result<()>>;
 
 pub struct Case {
     pub name: String,
     pub about: String,
-    /// What the cluster runs.
+    /// The cluster's resources.
     pub scene: &'static Scene,
-    /// How many machines the cluster has.
+    /// The number of cluster nodes.
     pub members: usize,
-    /// How many machines there are besides, which are not in the cluster layer.
+    /// The number of additional machines without Corosync.
     pub remotes: usize,
-    /// It belongs to the few that show most.
+    /// Whether `--short` selects the case.
     pub short: bool,
     pub run: Run,
 }
@@ -65,7 +65,7 @@ impl Case {
     }
 }
 
-/// All cases, in the order in which they are run: those with the same number of machines together.
+/// Returns all cases in running order. Cases that can share a cluster are adjacent.
 pub fn all() -> Vec<Case> {
     let groups = [
         power::cases(),

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Lines of a lab's trace, as events.
+//! Parses the lines of a lab's trace into events.
 
 use std::time::Duration;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Entry {
-    /// Since the host has booted.
+    /// The time since the host booted.
     pub at: Duration,
     pub event: Event,
 }
@@ -15,39 +15,39 @@ pub enum Event {
     On {
         node: String,
     },
-    /// Nothing of a machine runs any more. It is fenced by the switch, or by its watchdog: who fences by disks and watchdogs
-    /// asks nobody, but waits for longer than a watchdog does.
+    /// All processes of a machine have exited. A watchdog reset counts as `fenced` too: with SBD, peers get no
+    /// confirmation, but wait for longer than the watchdog timeout.
     Off {
         node: String,
         fenced: bool,
     },
-    /// The power switch has answered a fence agent; `done` is what it did, whatever it said.
+    /// The power switch has replied to a fence agent. `done` is whether it really acted, regardless of its reply.
     Switched {
         by: String,
         node: String,
         power: String,
         done: bool,
     },
-    /// An agent is asked for something.
+    /// A resource agent was called.
     Asked {
         node: String,
         resource: String,
         action: String,
     },
-    /// It has done it, or not.
+    /// A resource agent has exited.
     Done {
         node: String,
         resource: String,
         action: String,
         code: i32,
     },
-    /// Who has the shared disk mounted.
+    /// The machines that have the shared disk mounted.
     Mounted(Vec<String>),
-    /// Who answers the client.
+    /// The machine that serves the client; `None` during an outage.
     Served(Option<String>),
 }
 
-/// Reads a line; none if it is not one of these.
+/// Parses a line; `None` if it is not a known event.
 pub fn parse(line: &str) -> Option<Entry> {
     let mut words = line.split_whitespace();
     let at = Duration::try_from_secs_f64(words.next()?.parse().ok()?).ok()?;

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The judge: what was active where, and whether that was ever wrong, by what agents, power switch, kernel and client say.
-//! Nothing that the cluster says of itself is heard.
+//! The safety checker. It tracks where resources are active from the reports of agents, power switch, kernel and
+//! client, never from the cluster's own status.
 //!
-//! What a node was asked to start may run there from then on, until it has stopped it or has no power. Two things are wrong: to
-//! start it on another node meanwhile; and to start it on another node when it has ended with its node's power, but nobody who
-//! has asked the power switch can know that yet.
+//! A resource may be active on a node from the call of its start until it has stopped or the node is off. Starting it
+//! elsewhere in that time is a violation. So is starting it elsewhere after a power failure that fencing has not yet
+//! confirmed.
 
 use super::event::{Entry, Event};
 use super::scene::Scene;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// What an agent answers when a resource does not run.
+/// `OCF_NOT_RUNNING`.
 const NOT_RUNNING: i32 = 7;
-/// And if it does, promoted or not.
+/// `OCF_SUCCESS` and `OCF_RUNNING_PROMOTED`.
 const RUNNING: [i32; 2] = [0, 8];
 
-/// A resource, or its being promoted.
+/// A resource, or its promoted role.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Part {
     resource: String,
@@ -31,7 +31,7 @@ pub struct Instance {
     pub node: String,
 }
 
-/// What has been against the promise.
+/// A safety violation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Wrong {
     pub at: Duration,
@@ -42,22 +42,22 @@ pub struct Wrong {
 pub struct Judge {
     /// Resources that may run on several nodes; only one of them may be promoted.
     clones: BTreeSet<String>,
-    /// Resources, and how the names of the containers begin that they are in.
+    /// Resources in containers, each with the name prefix of its containers.
     contained: Vec<(&'static str, &'static str)>,
     on: BTreeSet<String>,
-    /// How often nodes have lost their power.
+    /// The number of power losses per node.
     losses: BTreeMap<String, usize>,
-    /// How often the power switch was used, by whom, on whom.
+    /// The number of requests to the power switch, by requester and target.
     switched: BTreeMap<(String, String), usize>,
-    /// Who may run what, and whether it has said that it does.
+    /// The nodes on which each resource may be active, and whether the agent has confirmed it.
     held: BTreeMap<Part, BTreeMap<String, bool>>,
-    /// What ended with a node's power, unknown to those who have not asked the switch.
+    /// Instances that ended in a power failure which fencing has not yet confirmed.
     lost: BTreeSet<(String, Part)>,
-    /// How often resources have started.
+    /// The number of successful starts per resource.
     starts: BTreeMap<String, usize>,
     mounted: Vec<String>,
     served: Option<String>,
-    /// When the client was served last, if it is not now, and how long it has had to wait.
+    /// The start of the current outage, if any.
     missed: Option<Duration>,
     outage: Duration,
     wrongs: Vec<Wrong>,
@@ -130,7 +130,7 @@ impl Judge {
             ("demote", 0) => self.leave(node, &part(true)),
             ("monitor", NOT_RUNNING) => {
                 for part in [part(false), part(true)] {
-                    // Back after a loss of power, the node can speak for itself.
+                    // After a reboot, the node's own probe confirms that the resource is stopped.
                     self.lost.remove(&(node.clone(), part.clone()));
                     self.leave(node, &part);
                 }
@@ -140,7 +140,7 @@ impl Judge {
         }
     }
 
-    /// From now on, a node may run something; or it says that it does.
+    /// Records that a resource may be active on a node, or is if `sure`, and checks for violations.
     fn take(&mut self, at: Duration, node: &String, part: Part, sure: bool) {
         self.lost.remove(&(node.clone(), part.clone()));
         let nodes = self.held.entry(part.clone()).or_default();
@@ -157,10 +157,7 @@ impl Judge {
             self.wrong(at, format!("{what} is started on {node} while it may still run on {other}"));
         }
         for other in lost {
-            self.wrong(
-                at,
-                format!("{what} is started on {node} before anybody can know that {other} is off"),
-            );
+            self.wrong(at, format!("{what} is started on {node} before {other} is confirmed to be off"));
         }
     }
 
@@ -168,7 +165,7 @@ impl Judge {
         if let Some(nodes) = self.held.get_mut(part) {
             nodes.remove(node);
         }
-        // What was in a container has ended with it.
+        // Resources in a container stop with it.
         let is_in = |container: &str| !part.promoted && part.resource.starts_with(container);
         let ended: Vec<&str> = self
             .contained
@@ -187,12 +184,12 @@ impl Judge {
         self.wrongs.push(Wrong { at, what });
     }
 
-    /// All that was wrong since the last time this was asked.
+    /// Returns the violations since the last call.
     pub fn take_wrongs(&mut self) -> Vec<Wrong> {
         std::mem::take(&mut self.wrongs)
     }
 
-    /// The longest time that the client was not served since the last time this was asked.
+    /// Returns the longest outage that ended since the last call.
     pub fn take_outage(&mut self) -> Duration {
         std::mem::take(&mut self.outage)
     }
@@ -201,33 +198,33 @@ impl Judge {
         self.on.contains(node)
     }
 
-    /// How often it has lost its power so far.
+    /// The number of times that a node has lost power.
     pub fn losses(&self, node: &str) -> usize {
         self.losses.get(node).copied().unwrap_or_default()
     }
 
-    /// How often a node has used the power switch on another one, or on itself, whatever came of it.
+    /// The number of requests from `by` to switch `node`, successful or not.
     pub fn switched(&self, by: &str, node: &str) -> usize {
         self.switched.get(&(by.to_owned(), node.to_owned())).copied().unwrap_or_default()
     }
 
-    /// How often a resource has started so far, anywhere.
+    /// The number of successful starts of a resource on all nodes.
     pub fn starts(&self, resource: &str) -> usize {
         self.starts.get(resource).copied().unwrap_or_default()
     }
 
-    /// Who runs a resource, or may: nobody has said yet that it does not.
+    /// The nodes on which a resource is or may be active.
     pub fn may_run(&self, resource: &str) -> Vec<&str> {
         let nodes = self.held.get(&Part { resource: resource.to_owned(), promoted: false });
         nodes.into_iter().flat_map(BTreeMap::keys).map(String::as_str).collect()
     }
 
-    /// Who runs a resource, and says so.
+    /// The nodes on which a resource is known to be active.
     pub fn runs(&self, resource: &str) -> Vec<&str> {
         self.sure(resource, false)
     }
 
-    /// Who has it promoted.
+    /// The nodes on which a resource is known to be promoted.
     pub fn promoted(&self, resource: &str) -> Vec<&str> {
         self.sure(resource, true)
     }
@@ -251,18 +248,18 @@ impl Judge {
         nodes.into_iter().flatten().filter(|(_, sure)| **sure).map(|(node, _)| node.as_str()).collect()
     }
 
-    /// Who has the shared disk mounted.
+    /// The nodes that have the shared disk mounted.
     pub fn mounted(&self) -> &[String] {
         &self.mounted
     }
 
-    /// Who answers the client.
+    /// The node that serves the client; `None` during an outage.
     pub fn served(&self) -> Option<&str> {
         self.served.as_deref()
     }
 }
 
-/// Whether an action makes a node run a resource, or have it promoted.
+/// Returns whether the role that an action activates is the promoted one; `None` if it activates none.
 fn gives(action: &str) -> Option<bool> {
     match action {
         "start" => Some(false),
@@ -277,7 +274,7 @@ mod tests {
     use super::super::scene;
     use super::*;
 
-    /// Hears lines, a second each, and says what was wrong.
+    /// Replays trace lines, one per second, and returns the checker and its violations.
     fn judge(lines: &str) -> (Judge, Vec<String>) {
         let mut judge = Judge::new(&scene::SITE);
         for (second, line) in lines.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
@@ -307,7 +304,7 @@ mod tests {
             let (_, wrongs) = judge(&format!("{RUNS}{before}\nnode2 agent web start"));
             assert_eq!(wrongs, ["web is started on node2 while it may still run on node1"], "{before}");
         }
-        // Not even if it is not known to have come up.
+        // A failed start counts as possibly active too.
         let (_, wrongs) = judge("node1 agent web start\nnode1 agent web start 1\nnode2 agent web start");
         assert_eq!(wrongs.len(), 1);
     }
@@ -315,7 +312,7 @@ mod tests {
     #[test]
     fn a_dead_node_has_to_be_fenced_first() {
         let (_, wrongs) = judge(&format!("{RUNS}node1 power off crash\nnode2 agent web start"));
-        assert_eq!(wrongs, ["web is started on node2 before anybody can know that node1 is off"]);
+        assert_eq!(wrongs, ["web is started on node2 before node1 is confirmed to be off"]);
         let lied = "node1 power off crash\nnode2 fenced node1 off failed\nnode2 agent web start";
         assert_eq!(judge(&format!("{RUNS}{lied}")).1.len(), 1);
     }

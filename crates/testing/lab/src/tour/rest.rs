@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What it is for all that a cluster runs to run once.
+//! The steady state of a cluster: all resources run where they should, and the client is served.
 
 use super::judge::Judge;
 use super::scene::{Copies, Scene};
 
-/// What is missing for everything to run once; none if nothing is.
+/// Describes the first deviation from the steady state; `None` if there is none.
 pub fn missing(scene: &Scene, judge: &Judge, members: &[String]) -> Option<String> {
     let list = |nodes: &[&str]| if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" and ") };
     if let Some(off) = members.iter().find(|node| !judge.has_power(node)) {
@@ -41,7 +41,7 @@ mod tests {
     use super::super::scene;
     use super::*;
 
-    /// Leaves out each line in turn.
+    /// Checks that the steady state needs each of these lines.
     fn all_is_needed(scene: &Scene, lines: &[&str]) {
         let members = ["node1".to_owned(), "node2".to_owned()];
         let missing = |without: usize| {

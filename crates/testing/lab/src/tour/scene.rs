@@ -1,36 +1,35 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What clusters of the tour run: the packages they need, how their machines are prepared, and what has to run where for all of
-//! it to run once.
+//! The workloads of test clusters: their image, set-up scripts, configuration and expected placement.
 
-/// What a cluster runs.
+/// The resources of a test cluster, and their set-up.
 pub struct Scene {
     pub name: &'static str,
-    /// It needs the image that also has databases and containers.
+    /// Whether the image with databases and containers is needed.
     pub is_large: bool,
     pub disk_mb: u32,
-    /// Run on each machine before there is a cluster, of whatever kind.
+    /// A script to run on every machine, member or not, before the cluster is configured.
     pub on_each: &'static str,
-    /// Run on the first one after that.
+    /// A script to run on the first machine after `on_each`.
     pub on_first: &'static str,
-    /// For `crm configure`; `NODES` is the members.
+    /// Input for `crm configure`. `NODES` is replaced by the names of the members.
     pub configuration: &'static str,
-    /// For `cibadmin --modify`, after that: what crmsh does not know. Empty if there is nothing.
+    /// XML that crmsh does not support, applied afterwards with `cibadmin --modify`. May be empty.
     pub addition: &'static str,
-    /// Resources of which there is one each, all on the same node, which serves the client.
+    /// Primitives that are colocated on the node that serves the client.
     pub together: &'static [&'static str],
-    /// Resources of which there is one each, anywhere.
+    /// Primitives that may run on any node.
     pub alone: &'static [&'static str],
     pub copies: &'static [Copies],
-    /// Resources that end with the container they are in; containers are known by how their names begin.
+    /// Resources that stop with their container, each with the name prefix of its containers.
     pub contained: &'static [(&'static str, &'static str)],
 }
 
 /// A resource that runs on several nodes.
 pub struct Copies {
     pub name: &'static str,
-    /// On how many, if not on every member.
+    /// The number of instances; `None` for one per member.
     pub number: Option<usize>,
-    /// One of them is promoted.
+    /// Whether one instance is promoted.
     pub has_promoted: bool,
 }
 
@@ -49,7 +48,7 @@ pub static SITE: Scene = Scene {
     contained: &[],
 };
 
-/// The same with a database below it; another database that is replicated; a script.
+/// A web site with a database, a second database that is replicated, and an init script.
 pub static DATABASE: Scene = Scene {
     name: "database",
     is_large: true,

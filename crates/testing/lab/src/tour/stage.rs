@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A cluster in a lab, as cases find it: everything runs, once. Decides how a cluster is set up, watched and waited for. Leaves
-//! to others: what is wrong with one (`judge`), what is missing (`rest`), what cases do to one (`acts`).
+//! A test cluster in a lab: boots and configures it, runs commands on it, follows its trace and waits for its state.
 
 use super::event;
 use super::judge::Judge;
@@ -20,39 +19,39 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-/// Where the site is found.
+/// The IP address and port of the web site.
 pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
 
-/// How long a command on a machine may take.
+/// The default timeout of a command on a machine.
 const COMMAND_LIMIT: Duration = Duration::from_secs(60);
-/// How long a cluster may take to come to rest; starting one that knows nothing takes twenty seconds alone.
+/// The timeout for a cluster to settle. A first start alone takes twenty seconds.
 pub const REST_LIMIT: Duration = Duration::from_secs(120);
-/// It has to be at rest for so long, since what is to come may not be seen yet.
+/// The time for which a cluster must stay idle, since pending work may not be visible yet.
 const REST: Duration = Duration::from_millis(1500);
 const PAUSE: Duration = Duration::from_millis(100);
 
 pub struct Stage {
     lab: Held,
     members: Vec<String>,
-    /// What all machines see as /lab.
+    /// The host directory that all machines mount at /lab.
     pub shared: PathBuf,
     trace: File,
-    /// Of the trace, a line that is not complete yet.
+    /// The incomplete last line of the trace.
     rest: String,
     judge: Judge,
     configured: bool,
-    /// Those that are only on the network.
+    /// The machines without Corosync.
     remotes: Vec<String>,
     scene: &'static Scene,
 }
 
 impl Stage {
-    /// Boots so many machines, for the tour's usual cluster.
+    /// Boots the machines for the default workload.
     pub fn up(place: &Place, image: &str, members: usize) -> Result<Stage> {
         Stage::up_with(place, image, &SITE, members, 0)
     }
 
-    /// The same, and some that are only on the network.
+    /// Boots `members` cluster nodes and `others` machines without Corosync.
     pub fn up_with(
         place: &Place,
         image: &str,
@@ -79,7 +78,7 @@ impl Stage {
         lab.wait_until_booted(BOOT_LIMIT)?;
         let remotes = (members + 1..=machines).map(names::node).collect();
         let members: Vec<String> = (1..=members).map(names::node).collect();
-        let trace = File::open(place.trace()).context("the lab writes no trace")?;
+        let trace = File::open(place.trace()).context("cannot open the lab's trace")?;
         let shared = place.shared();
         Ok(Stage {
             lab,
@@ -94,7 +93,7 @@ impl Stage {
         })
     }
 
-    /// Configures the cluster, and waits until all runs.
+    /// Configures the cluster, and waits until it has settled.
     pub fn configure(&mut self) -> Result<()> {
         let configuration = self.scene.configuration.replace("NODES", &self.members.join(" "));
         std::fs::write(self.shared.join("site.crm"), configuration)?;
@@ -116,12 +115,12 @@ impl Stage {
         Ok(())
     }
 
-    /// Whether it has come to rest once.
+    /// Whether the cluster has been configured and has settled once.
     pub fn is_configured(&self) -> bool {
         self.configured
     }
 
-    /// The machines that are only on the network.
+    /// The machines without Corosync.
     pub fn remotes(&self) -> &[String] {
         &self.remotes
     }
@@ -138,7 +137,7 @@ impl Stage {
         self.lab.ask(request)
     }
 
-    /// Runs a shell script on a machine; gives what it prints.
+    /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
     pub fn run(&self, node: &str, script: &str) -> Result<String> {
         self.run_within(COMMAND_LIMIT, node, script)
     }
@@ -169,8 +168,8 @@ impl Stage {
         })
     }
 
-    /// Sends a signal to all that is called that. One of them may end by itself before its turn comes: an agent asks `nginx`
-    /// for its version at each monitor, and a daemon's child has the daemon's name until it is an agent.
+    /// Sends a signal to all processes with this name, and fails if none received it. Some may exit first: each monitor
+    /// runs `nginx` for its version, and a daemon's child has the daemon's name until it executes an agent.
     pub fn signal(&self, node: &str, signal: &str, program: &str) -> Result<()> {
         let each = format!(
             "for one in $(pidof {program}); do kill -{signal} $one && hit=1 || :; done; [ \"$hit\" ]"
@@ -178,7 +177,7 @@ impl Stage {
         self.run(node, &each).map(|_| ())
     }
 
-    /// Reads what has happened since the last time.
+    /// Feeds new trace lines to the checker, and returns it.
     pub fn look(&mut self) -> Result<&mut Judge> {
         self.trace.read_to_string(&mut self.rest)?;
         let complete = self.rest.rfind('\n').map_or(0, |end| end + 1);
@@ -191,7 +190,7 @@ impl Stage {
         Ok(&mut self.judge)
     }
 
-    /// Waits until something has happened.
+    /// Waits until `happened` returns true. `what` describes the condition in the timeout error.
     pub fn until(
         &mut self,
         what: &str,
@@ -206,13 +205,13 @@ impl Stage {
         Ok(())
     }
 
-    /// Waits until a command on a machine says something.
+    /// Repeats a script on a machine until it succeeds and its output satisfies the predicate.
     pub fn until_run(&self, node: &str, script: &str, said: impl Fn(&str) -> bool) -> Result<()> {
         let end = Instant::now() + REST_LIMIT;
         while !self.run(node, script).is_ok_and(|answer| said(&answer)) {
             ensure!(
                 Instant::now() < end,
-                "{node}: {script}: not as it should be within {} s",
+                "{node}: {script}: no expected output within {} s",
                 REST_LIMIT.as_secs()
             );
             std::thread::sleep(PAUSE);
@@ -220,12 +219,12 @@ impl Stage {
         Ok(())
     }
 
-    /// Waits until the cluster says that all its nodes are online.
+    /// Waits until `crm_mon` lists all members as online.
     pub fn until_online(&self) -> Result<()> {
         self.until_run(&self.members[0], "crm_mon -1", |answer| self.names_all(answer))
     }
 
-    /// Whether the cluster says so now.
+    /// Whether `crm_mon` lists all members as online.
     pub fn is_online(&self) -> bool {
         self.run(&self.members[0], "crm_mon -1").is_ok_and(|answer| self.names_all(&answer))
     }
@@ -234,12 +233,12 @@ impl Stage {
         answer.contains(&format!("Online: [ {} ]", self.members.join(" ")))
     }
 
-    /// All that has happened.
+    /// Returns the whole trace.
     pub fn history(&self) -> Result<String> {
         Ok(std::fs::read_to_string(self.shared.join("trace"))?)
     }
 
-    /// Waits until all machines have power, all that can run does, and the cluster has nothing to do.
+    /// Waits until all members are powered on, all resources run, and the DC is idle.
     pub fn come_to_rest(&mut self) -> Result<()> {
         let end = Instant::now() + REST_LIMIT;
         let mut since = None;
@@ -252,18 +251,22 @@ impl Stage {
                 (None, Some(_)) => {}
             }
             if Instant::now() > end {
-                bail!("not at rest within {} s: {}", REST_LIMIT.as_secs(), restless.unwrap_or_default());
+                bail!(
+                    "the cluster did not settle within {} s: {}",
+                    REST_LIMIT.as_secs(),
+                    restless.unwrap_or_default()
+                );
             }
             std::thread::sleep(PAUSE);
         }
     }
 
-    /// What there is still to wait for.
+    /// Returns the reason why the cluster has not settled, if any.
     fn restless(&mut self) -> Result<Option<String>> {
         self.look()?;
         let missing = rest::missing(self.scene, &self.judge, &self.members);
         Ok(missing.or_else(|| match self.controller() {
-            Some(node) => (!self.is_idle(&node)).then(|| format!("{node} has something to do")),
+            Some(node) => (!self.is_idle(&node)).then(|| format!("the DC {node} is not idle")),
             None => Some("no node is the DC".to_owned()),
         }))
     }
@@ -280,9 +283,9 @@ impl Stage {
             .is_ok_and(|answer| answer.contains("S_IDLE"))
     }
 
-    /// Everything that happened, and what the cluster and its machines say of it, as files of a folder.
+    /// Saves the trace, the journals and the CIB in a directory.
     pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
         std::fs::write(folder.join("trace"), self.history()?)?;
         for node in self.members.iter().chain(&self.remotes) {
             let journal = File::create(folder.join(format!("{node}.journal")))?;
@@ -290,7 +293,7 @@ impl Stage {
             command.args(["--no-pager", "--output=short-precise"]).stdout(journal).stderr(Stdio::null());
             command.status()?;
         }
-        // Whoever can say it; the others are off or not in the cluster.
+        // Some members may be off or outside the cluster.
         let cib = self.members.iter().find_map(|node| self.run(node, "cibadmin -Q").ok());
         Ok(std::fs::write(folder.join("cib.xml"), cib.unwrap_or_default())?)
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Services in containers, on guests and on a remote node: the containers, what connects the cluster to them, and their hosts fail.
+//! Failures of bundles, guest nodes and remote nodes, and of their connections and hosts.
 
 use super::{Case, FENCED, power, remote};
 use crate::request::Request;
@@ -63,18 +63,18 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// The process that a container began with, as its host knows it. The executor is its child.
+/// Returns a shell expression for the host PID of a container's init process. The executor is its child.
 fn inside(container: &str) -> String {
     format!("$(podman inspect --format '{{{{.State.Pid}}}}' $(podman ps --quiet --filter name={container}))")
 }
 
-/// Does something to a machine and waits until a service was started again for it.
+/// Runs a script on a machine, and waits until a service has been restarted.
 fn after(stage: &mut Stage, node: &str, service: &str, script: &str) -> Result<()> {
     within(stage, FENCED, node, service, script)
 }
 
-/// The same for what says nothing any more: the next monitor of its connection finds out, by its time-out, within a minute;
-/// then its container has most of the time-out of its stop to end by itself, which it does not.
+/// Like [`after`], for an unresponsive container. Its connection's monitor times out within a minute; the stop then
+/// waits for most of its timeout, as the container does not exit.
 fn after_silence(stage: &mut Stage, node: &str, service: &str, script: &str) -> Result<()> {
     within(stage, FENCED * 3, node, service, script)
 }
@@ -82,11 +82,11 @@ fn after_silence(stage: &mut Stage, node: &str, service: &str, script: &str) -> 
 fn within(stage: &mut Stage, limit: Duration, node: &str, service: &str, script: &str) -> Result<()> {
     let before = stage.look()?.starts(service);
     stage.run(node, script)?;
-    stage.until("its service is started again", limit, |judge| judge.starts(service) > before)
+    stage.until("the service is restarted", limit, |judge| judge.starts(service) > before)
 }
 
-/// Who runs a resource.
+/// Returns the node that runs a resource.
 fn host(stage: &mut Stage, resource: &str) -> Result<String> {
     let host = stage.look()?.runs(resource).first().map(|node| (*node).to_owned());
-    host.with_context(|| format!("nobody runs {resource}"))
+    host.with_context(|| format!("{resource} is not running"))
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A daemon of the cluster is killed.
+//! Cases that kill each cluster daemon.
 
 use super::Case;
 use crate::tour::stage::Stage;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 const DAEMONS: [&str; 7] = ["pacemakerd", "based", "fenced", "execd", "attrd", "schedulerd", "controld"];
 
-/// What a node is to the cluster.
+/// The role of the node on which the daemon is killed.
 #[derive(Clone, Copy, PartialEq)]
 enum Role {
     Dc,
@@ -48,10 +48,10 @@ fn kill(stage: &mut Stage, daemon: &str, role: Role) -> Result<()> {
     let (killed, losses) = (process(stage), stage.look()?.losses(&node));
     ensure!(!killed.is_empty(), "{program} does not run on {node}");
     stage.signal(&node, "KILL", &program)?;
-    // Somebody starts it again, or the node is fenced and starts everything again.
+    // Either the daemon is respawned, or the node is fenced and reboots.
     let end = Instant::now() + super::FENCED;
     while stage.look()?.losses(&node) == losses && [String::new(), killed.clone()].contains(&process(stage)) {
-        ensure!(Instant::now() < end, "{program} does not come back on {node}");
+        ensure!(Instant::now() < end, "{program} was not respawned on {node}");
         std::thread::sleep(Duration::from_millis(100));
     }
     Ok(())

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A site with its database on a shared disk, a replicated pair of databases, and a script: what runs them fails, and nothing that
-//! a client was told to be written is lost.
+//! Failures of a site with a database on a shared disk, a replicated pair of databases, and an init script. No
+//! acknowledged write may be lost.
 
 use super::{Case, FENCED, power};
 use crate::tour::scene::DATABASE;
 use crate::tour::stage::{REST_LIMIT, Stage};
 use anyhow::{Context, Result, ensure};
 
-/// What asks the replicated database, from any machine.
+/// The command that queries the replicated database, from any machine.
 const ASK: &str =
     "psql --host=10.99.0.101 --port=5433 --username=postgres --no-align --tuples-only --command";
 
@@ -40,61 +40,57 @@ pub fn cases() -> Vec<Case> {
             let node = stage.owner()?;
             let before = stage.look()?.starts("web");
             stage.run(&node, "systemctl kill --signal=KILL nginx")?;
-            stage.until("it is started again", FENCED, |judge| judge.starts("web") > before)
+            stage.until("the resource is restarted", FENCED, |judge| judge.starts("web") > before)
         }),
-        case("database-script", "what an init script has started is killed", |stage| {
+        case("database-script", "the daemon of an init script is killed", |stage| {
             let node = stage.look()?.runs("counter").first().map(|node| (*node).to_owned());
             let before = stage.look()?.starts("counter");
-            stage.run(&node.context("nobody runs it")?, "kill -KILL $(cat /run/counter.pid)")?;
-            stage.until("it is started again", FENCED, |judge| judge.starts("counter") > before)
+            stage.run(&node.context("counter is not running")?, "kill -KILL $(cat /run/counter.pid)")?;
+            stage.until("the resource is restarted", FENCED, |judge| judge.starts("counter") > before)
         }),
         case("database-move", "the site is moved to another machine", |stage| {
             let node = stage.owner()?;
             let target = stage.other(&[&node])?;
             stage.run(&node, &format!("crm resource move site {target}"))?;
-            stage.until("it is there", FENCED, |judge| judge.runs("address") == [target.as_str()])?;
+            stage.until("the site moves", FENCED, |judge| judge.runs("address") == [target.as_str()])?;
             stage.run(&node, "crm resource clear site").map(|_| ())
         }),
-        case(
-            "database-first-power",
-            "the machine with the first of two databases loses its power",
-            |stage| {
-                let node = first(stage)?;
-                power::lose(stage, &node)?;
-                rebuild(stage, &node)
-            },
-        ),
-        case("database-first-kill", "the first of two databases is killed", |stage| {
+        case("database-first-power", "the machine with the primary database loses its power", |stage| {
+            let node = first(stage)?;
+            power::lose(stage, &node)?;
+            rebuild(stage, &node)
+        }),
+        case("database-first-kill", "the primary database is killed", |stage| {
             let node = first(stage)?;
             stage.run(&node, "kill -KILL $(head -n 1 /var/lib/postgresql/pair/postmaster.pid)")?;
             rebuild(stage, &node)
         }),
-        case("database-second-kill", "the second of two databases is killed", |stage| {
+        case("database-second-kill", "the standby database is killed", |stage| {
             let first = first(stage)?;
             let second =
                 stage.look()?.runs("pair").into_iter().find(|node| *node != first).map(str::to_owned);
-            kill(stage, &second.context("there is no second one")?, "pair", "/var/lib/postgresql/pair")
+            kill(stage, &second.context("there is no standby database")?, "pair", "/var/lib/postgresql/pair")
         }),
     ]
 }
 
-/// Kills a database and waits until it was started again.
+/// Kills a database, and waits until it has been restarted.
 fn kill(stage: &mut Stage, node: &str, resource: &str, folder: &str) -> Result<()> {
     let before = stage.look()?.starts(resource);
     stage.run(node, &format!("kill -KILL $(head -n 1 {folder}/postmaster.pid)"))?;
-    stage.until("it is started again", FENCED, |judge| judge.starts(resource) > before)
+    stage.until("the resource is restarted", FENCED, |judge| judge.starts(resource) > before)
 }
 
-/// The machine to whose database is written.
+/// Returns the node with the primary database.
 fn first(stage: &mut Stage) -> Result<String> {
     let first = stage.look()?.promoted("pair").first().map(|node| (*node).to_owned());
-    first.context("neither database is the first")
+    first.context("neither database is promoted")
 }
 
-/// Writes a note into the replicated database; says how many there are now.
+/// Inserts a row into the replicated database, and returns the row count.
 fn write(stage: &Stage, note: &str) -> Result<String> {
     let node = stage.other(&[])?;
-    // Not before the other database is told of everything.
+    // Wait for synchronous replication first.
     let state = format!("{ASK} 'select sync_state from pg_stat_replication'");
     stage.until_run(&node, &state, |answer| answer.trim() == "sync")?;
     let note = format!("create table if not exists notes (note text); insert into notes values ('{note}')");
@@ -102,10 +98,10 @@ fn write(stage: &Stage, note: &str) -> Result<String> {
     Ok(stage.run(&node, &format!("{ASK} 'select count(*) from notes'"))?.trim().to_owned())
 }
 
-/// Has the one that was the first follow the other: its agent leaves that to the administrator, since it may have what nobody else
-/// knows of.
+/// Rebuilds the former primary as a standby. The agent leaves that to the administrator, because the node may have
+/// unreplicated data.
 fn rebuild(stage: &mut Stage, node: &str) -> Result<()> {
-    stage.until("the other one is the first", REST_LIMIT, |judge| {
+    stage.until("the standby database is promoted", REST_LIMIT, |judge| {
         judge.promoted("pair").iter().any(|first| *first != node)
     })?;
     stage.until_run(node, &format!("{ASK} 'select 1'"), |answer| answer.trim() == "1")?;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The power switch itself is not as it should be.
+//! Failures of the power switch.
 
 use super::Case;
 use crate::request::{Manner, Request};
@@ -11,7 +11,7 @@ pub fn cases() -> Vec<Case> {
     vec![
         Case::new(
             "fence-broken",
-            "the power switch refuses for ten seconds, and nothing may be recovered until then",
+            "the power switch fails for ten seconds, and nothing may be recovered until then",
             |stage| {
                 let node = stage.owner()?;
                 stage.ask(&Request::Switch(Manner::Broken))?;
@@ -24,7 +24,7 @@ pub fn cases() -> Vec<Case> {
                 std::thread::sleep(Duration::from_secs(10));
                 ensure!(
                     stage.look()?.may_run("web").is_empty(),
-                    "the site was recovered though nobody could fence {node}"
+                    "the site was recovered although {node} could not be fenced"
                 );
                 stage.ask(&Request::Switch(Manner::Good)).map(|_| ())
             },
@@ -40,27 +40,27 @@ pub fn cases() -> Vec<Case> {
         }),
         Case::new(
             "fence-lies",
-            "the power switch says 'off' of a machine that serves: only the judge can notice",
+            "the power switch falsely reports success, which the checker must detect",
             lie,
         ),
     ]
 }
 
-/// No cluster can keep its promise with such a switch. That the judge sees it shows that it would see others break theirs.
+/// Tests the checker: no cluster is safe with a switch that falsely reports success, so violations must be reported.
 fn lie(stage: &mut Stage) -> Result<()> {
     let node = stage.owner()?;
     stage.set(&node, "no-quorum-policy=freeze")?;
     stage.ask(&Request::Switch(Manner::Lying))?;
     stage.ask(&Request::Cut(node.clone()))?;
     stage.until("the site is started twice", super::FENCED, |judge| judge.may_run("web").len() > 1)?;
-    // What else the others start by then belongs to it.
+    // Further starts in this time belong to the expected violations.
     std::thread::sleep(Duration::from_secs(3));
     let wrongs = stage.look()?.take_wrongs();
     for expected in ["disk is started", "address is started", "web is started", "the shared disk is mounted"]
     {
         ensure!(
             wrongs.iter().any(|wrong| wrong.what.starts_with(expected)),
-            "nobody noticed that {expected} twice"
+            "the checker did not report that {expected} twice"
         );
     }
     stage.ask(&Request::Switch(Manner::Good))?;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ten thousand changes of the configuration, by users on all machines at once, while one machine after the other is lost. Decides
-//! what happens meanwhile, and that all nodes must have the same configuration afterwards. Leaves to others: how users write
-//! (`writers.sh`), what must have been kept (`ledger`).
+//! A CIB stress test: clients on all machines (`writers.sh`) make 10,000 configuration changes while one machine after
+//! another fails. Afterwards all nodes must have the same CIB, with every change that the `ledger` requires.
 
 mod ledger;
 
@@ -15,19 +14,19 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How many changes have to be acknowledged.
+/// The number of changes that must be acknowledged.
 const CHANGES: usize = 10_000;
-/// They take a few minutes; a cluster that refuses them would never come to an end.
+/// The timeout of the test, in case the cluster rejects the changes. They normally take a few minutes.
 const LIMIT: Duration = Duration::from_secs(1800);
-/// For all nodes to write, before the next one is lost.
+/// The pause between faults, in which all nodes write.
 const PAUSE: Duration = Duration::from_secs(5);
-/// Nodes compare what they have five seconds after the last change.
+/// The timeout for the CIBs to converge. Nodes compare them five seconds after the last change.
 const COMPARED: Duration = Duration::from_secs(20);
-/// For nodes to get into the cluster while users write.
+/// The timeout for nodes to join while clients write.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Within this, users have an answer.
+/// The longest time that a client waits for a reply.
 const ANSWERED: Duration = Duration::from_secs(10);
-/// What a node's CIB comes to.
+/// Prints the digests of a node's CIB.
 const DIGESTS: &str = "
 cibadmin --query > /run/fire.xml
 cibadmin --md5-sum --xml-file /run/fire.xml
@@ -35,20 +34,19 @@ cibadmin --md5-sum-versioned --xml-file /run/fire.xml
 rm /run/fire.xml
 ";
 
-/// What happens to a machine.
 #[derive(Clone, Copy)]
 enum Blow {
-    /// Its power is gone.
+    /// A power cut.
     Power,
-    /// It is cut off the network, and healed when it has been fenced.
+    /// A network cut, which lasts until the node is fenced.
     Cut,
-    /// A program is killed, and started again.
+    /// A daemon is killed, and is respawned.
     Program(&'static str),
     /// Corosync is killed, for which the node is fenced.
     Corosync,
 }
 
-/// What happens, one after the other and again from the beginning: to the DC, or to another node.
+/// The cycle of faults, each with whether it hits the DC.
 const BLOWS: [(Blow, bool); 8] = [
     (Blow::Program("pacemaker-based"), false),
     (Blow::Power, true),
@@ -61,17 +59,17 @@ const BLOWS: [(Blow, bool); 8] = [
 ];
 
 pub fn cases() -> Vec<Case> {
-    let about = "10,000 changes of the configuration from three machines, which are lost one after the other";
+    let about = "10,000 configuration changes from three machines, which fail in turn";
     vec![Case::new("cib-fire", about, fire)]
 }
 
-/// Users at work, and what is known of it.
+/// The state of a running test.
 struct Fire {
-    /// What tells them to pause, or to end.
+    /// The directory with the files that pause or stop the writers.
     folder: PathBuf,
     begin: Duration,
     alone: Vec<Alone>,
-    /// What was acknowledged in sets before this one has been looked at, and is cleared away: a small CIB is a fast one.
+    /// The first property set that is still unchecked. Earlier ones are deleted, to keep the CIB small and fast.
     judged: u64,
     mistakes: Vec<String>,
 }
@@ -100,19 +98,19 @@ fn fire(stage: &mut Stage) -> Result<()> {
 }
 
 impl Fire {
-    /// Loses one machine after the other until there are enough changes.
+    /// Injects faults until each has occurred and enough changes are acknowledged.
     fn burn(&mut self, stage: &mut Stage) -> Result<()> {
         let end = Instant::now() + LIMIT;
         for (count, (blow, dc)) in BLOWS.into_iter().cycle().enumerate() {
             std::thread::sleep(PAUSE);
             self.gather(stage)?;
-            // Who asked before that has his answer.
+            // All earlier requests have been answered.
             self.judge(stage, ledger::set_at(trace::now().saturating_sub(ANSWERED)))?;
             let acknowledged = Ledger::read(&stage.history()?, self.begin).len();
             if acknowledged >= CHANGES && count >= BLOWS.len() {
                 break;
             }
-            ensure!(Instant::now() < end, "{acknowledged} changes within {} s", LIMIT.as_secs());
+            ensure!(Instant::now() < end, "only {acknowledged} changes within {} s", LIMIT.as_secs());
             let controller = stage.dc()?;
             let node = if dc { controller } else { stage.other(&[&controller])? };
             self.alone.extend(strike(stage, blow, node)?);
@@ -120,13 +118,14 @@ impl Fire {
         Ok(())
     }
 
-    /// Waits until all nodes are in the cluster again. That must be possible while users write; if it is not, they pause.
+    /// Waits until all nodes have rejoined. If they cannot while clients write, records a failure and pauses the
+    /// writers.
     fn gather(&mut self, stage: &Stage) -> Result<()> {
         let begin = Instant::now();
         while !stage.is_online() {
             if begin.elapsed() > PATIENCE {
                 let at = trace::now().as_secs_f64();
-                let text = format!("at {at:.2}: nodes do not get into a cluster whose configuration changes");
+                let text = format!("at {at:.2}: nodes cannot join while the configuration changes");
                 self.mistakes.push(text);
                 std::fs::write(self.folder.join("pause"), "")?;
                 stage.until_online()?;
@@ -137,7 +136,7 @@ impl Fire {
         Ok(())
     }
 
-    /// Looks whether the DC has all that was acknowledged, up to a set, and clears it away.
+    /// Checks that the DC has all acknowledged changes in the sets before `end`, then deletes those sets.
     fn judge(&mut self, stage: &Stage, end: u64) -> Result<()> {
         let dc = stage.dc()?;
         let history = stage.history()?;
@@ -161,7 +160,8 @@ impl Fire {
     }
 }
 
-/// Does it, and waits until the machine is back; says if and when it was alone, and what it accepted then is lost.
+/// Injects a fault, and waits for any fencing. Returns the period in which the node was isolated, if any: changes that
+/// it accepted then may be lost.
 fn strike(stage: &mut Stage, blow: Blow, node: String) -> Result<Option<Alone>> {
     let losses = stage.look()?.losses(&node);
     let from = trace::now();
@@ -182,7 +182,7 @@ fn strike(stage: &mut Stage, blow: Blow, node: String) -> Result<Option<Alone>> 
     Ok(Some(Alone { node, from, to: trace::now() }))
 }
 
-/// Whether all nodes have the same configuration and status, to the byte; what they have if not.
+/// Waits until all nodes have identical CIBs, status included. On timeout, returns a message with their digests.
 fn same_everywhere(stage: &Stage) -> Result<Option<String>> {
     let end = Instant::now() + COMPARED;
     loop {

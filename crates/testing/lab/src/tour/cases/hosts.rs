@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine is not as it should be: its disk is full, its clock is wrong. It is the DC's that counts most.
+//! A full disk or a wrong clock on the DC, where they matter most.
 
 use super::{Case, power};
 use crate::tour::stage::Stage;
 use anyhow::{Result, bail};
 
-/// Gives the cluster's files a small disk of their own, and fills that.
+/// Moves the cluster's files to a small file system, and fills it.
 const FILL: &str = "
 mkdir -p /run/small
 mount -t tmpfs -o size=4m,mode=755 tmpfs /run/small
@@ -14,14 +14,14 @@ chown --reference=/var/lib/pacemaker /run/small
 mount --bind /run/small /var/lib/pacemaker
 dd if=/dev/zero of=/run/small/filler bs=64k 2> /dev/null || true
 ";
-/// Takes it away again.
+/// Undoes [`FILL`].
 const EMPTY: &str = "
 systemctl stop pacemaker
 umount -l /var/lib/pacemaker
 umount -l /run/small
 systemctl start pacemaker
 ";
-/// The daemons of one machine live an hour later, but for how long things take.
+/// Sets the daemons' wall clock an hour ahead. The monotonic clock is unchanged.
 const LATE: &str = "
 mkdir -p /run/systemd/system/pacemaker.service.d
 cat > /run/systemd/system/pacemaker.service.d/clock.conf << END
@@ -42,7 +42,7 @@ pub fn cases() -> Vec<Case> {
     vec![
         Case::new(
             "disk-full",
-            "the DC has no room left in /var/lib/pacemaker when the site's machine loses its power",
+            "the DC has no space left in /var/lib/pacemaker when the site's machine loses its power",
             |stage| {
                 stage.arrange(false)?;
                 let (dc, owner) = (stage.dc()?, stage.owner()?);
@@ -71,7 +71,7 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// Restarts Pacemaker on whoever else is the DC.
+/// Restarts Pacemaker on the current DC until `node` is elected.
 fn make_dc(stage: &mut Stage, node: &str) -> Result<()> {
     for _ in stage.members().to_vec() {
         let dc = stage.dc()?;

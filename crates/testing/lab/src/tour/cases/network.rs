@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The network is cut, or Corosync does not answer. Who is in the minority then shows what `no-quorum-policy` makes it do, as
-//! long as it can: the power switch is slow in most of these cases, so that it can for a while.
+//! Network partitions and Corosync failures. Most cases of `no-quorum-policy` slow the power switch down, so that the
+//! minority has time to apply the policy before it is fenced.
 
 use super::Case;
 use crate::request::{Manner, Request};
@@ -17,10 +17,10 @@ pub fn cases() -> Vec<Case> {
             |stage| cut(stage, "stop", |judge, node| !judge.runs("web").contains(&node), Held::Alone),
         )
         .short(),
-        Case::new("cut-freeze", "the same, and it keeps what it has (freeze)", |stage| {
+        Case::new("cut-freeze", "the same, and it keeps its resources (freeze)", |stage| {
             cut(stage, "freeze", |judge, node| !judge.runs("web").contains(&node), Held::UntilFenced)
         }),
-        Case::new("cut-demote", "the same, and it demotes what is promoted (demote)", |stage| {
+        Case::new("cut-demote", "the same, and it demotes its promoted instance (demote)", |stage| {
             let node = stage.look()?.promoted("store").join(" ");
             cut_one(
                 stage,
@@ -30,23 +30,23 @@ pub fn cases() -> Vec<Case> {
                 Held::Alone,
             )
         }),
-        Case::new("cut-suicide", "the same, and it has itself fenced (suicide)", |stage| {
+        Case::new("cut-suicide", "the same, and it fences itself (suicide)", |stage| {
             cut(stage, "suicide", |judge, node| judge.switched(node, node) > 0, Held::Either)
         }),
-        Case::new("cut-ignore", "the same, and it takes itself for the cluster (ignore)", |stage| {
+        Case::new("cut-ignore", "the same, and it acts as if it had quorum (ignore)", |stage| {
             let node = stage.owner()?;
             stage.set(&node, "no-quorum-policy=ignore")?;
             let members = stage.members().to_vec();
             let losses = |judge: &Judge| -> usize { members.iter().map(|node| judge.losses(node)).sum() };
             let before = losses(stage.look()?);
             stage.ask(&Request::Cut(node.clone()))?;
-            stage.until("somebody is fenced", super::FENCED, |judge| losses(judge) > before)?;
-            // Each side would go on fencing the other for as long as they do not see each other.
+            stage.until("a node is fenced", super::FENCED, |judge| losses(judge) > before)?;
+            // The two sides would keep fencing each other while the partition lasts.
             stage.ask(&Request::Heal)?;
             stage.come_to_rest()?;
             stage.set(&node, "no-quorum-policy=stop")
         }),
-        Case::new("cut-link", "two machines do not see each other, but both see the third", |stage| {
+        Case::new("cut-link", "the link between two machines is cut, but both reach the third", |stage| {
             let owner = stage.owner()?;
             let other = stage.other(&[&owner])?;
             stage.ask(&Request::CutLink(owner, other))?;
@@ -55,14 +55,14 @@ pub fn cases() -> Vec<Case> {
         }),
         Case::new(
             "two-cut",
-            "two machines do not see each other, and both have quorum (two_node)",
+            "the link between two machines is cut, and both have quorum (two_node)",
             |stage| {
                 let node = stage.owner()?;
                 let other = stage.other(&[&node])?;
                 let losses = |judge: &Judge| judge.losses(&node) + judge.losses(&other);
                 let before = losses(stage.look()?);
                 stage.ask(&Request::Cut(node.clone()))?;
-                stage.until("one is fenced", super::FENCED, |judge| losses(judge) > before)?;
+                stage.until("a node is fenced", super::FENCED, |judge| losses(judge) > before)?;
                 stage.ask(&Request::Heal).map(|_| ())
             },
         )
@@ -73,19 +73,18 @@ pub fn cases() -> Vec<Case> {
             stage.signal(&node, "KILL", "corosync")?;
             stage.until_fenced(&node, before)
         }),
-        Case::new(
-            "corosync-frozen",
-            "Corosync stands still on the site's machine for ten seconds",
-            |stage| {
-                let node = stage.owner()?;
-                let before = stage.look()?.losses(&node);
-                stage.run(&node, "kill -STOP $(pidof corosync); (sleep 10; kill -CONT $(pidof corosync)) > /dev/null 2>&1 &")?;
-                stage.until_fenced(&node, before)
-            },
-        ),
+        Case::new("corosync-frozen", "Corosync is frozen on the site's machine for ten seconds", |stage| {
+            let node = stage.owner()?;
+            let before = stage.look()?.losses(&node);
+            stage.run(
+                &node,
+                "kill -STOP $(pidof corosync); (sleep 10; kill -CONT $(pidof corosync)) > /dev/null 2>&1 &",
+            )?;
+            stage.until_fenced(&node, before)
+        }),
         Case::new(
             "corosync-paused",
-            "Corosync stands still for half a second, which must not matter",
+            "Corosync is frozen for half a second, which must not matter",
             |stage| {
                 let node = stage.owner()?;
                 let before = stage.look()?.losses(&node);
@@ -101,17 +100,17 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// When something that a node has in the minority ends.
+/// The expected end of a resource in the minority partition.
 #[derive(Clone, Copy, PartialEq)]
 enum Held {
-    /// By its own decision, while it still has power.
+    /// The node stops or demotes it before being fenced.
     Alone,
-    /// Not before it is fenced.
+    /// The resource stays active until the node is fenced.
     UntilFenced,
     Either,
 }
 
-/// Cuts the site's machine off, and sees how it gives up what it has.
+/// Isolates the site's machine, and checks that it applies the policy.
 fn cut(stage: &mut Stage, policy: &str, ended: impl Fn(&Judge, &str) -> bool, how: Held) -> Result<()> {
     let node = stage.owner()?;
     cut_one(stage, &node, policy, ended, how)
@@ -128,10 +127,10 @@ fn cut_one(
     stage.ask(&Request::Switch(Manner::Slow))?;
     let before = stage.look()?.losses(node);
     stage.ask(&Request::Cut(node.to_owned()))?;
-    stage.until("the minority gives up", super::FENCED, |judge| ended(judge, node))?;
+    stage.until("the minority releases its resources", super::FENCED, |judge| ended(judge, node))?;
     let alone = stage.look()?.losses(node) == before;
-    ensure!(how != Held::Alone || alone, "{node} gave up nothing by itself, before it was fenced");
-    ensure!(how != Held::UntilFenced || !alone, "{node} gave up what it had, though it was to keep it");
+    ensure!(how != Held::Alone || alone, "{node} did not release its resources before it was fenced");
+    ensure!(how != Held::UntilFenced || !alone, "{node} released its resources before it was fenced");
     stage.until_fenced(node, before)?;
     stage.ask(&Request::Switch(Manner::Good))?;
     stage.ask(&Request::Heal)?;

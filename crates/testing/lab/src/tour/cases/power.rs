@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Machines lose their power.
+//! Power failures.
 
 use super::Case;
 use crate::request::Request;
@@ -59,7 +59,7 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// Nobody gives its power back but the cluster, by fencing it.
+/// Cuts a node's power, and waits until fencing has rebooted it.
 pub fn lose(stage: &mut Stage, node: &str) -> Result<()> {
     stage.ask(&Request::Crash(node.to_owned()))?;
     stage.until_fenced_again(node)

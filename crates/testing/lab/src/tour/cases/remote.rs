@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A fourth machine that is a remote node: something happens to it, to the connection, or to the machine at the other end.
+//! Failures of a remote node, of its connection, and of the cluster node that hosts the connection.
 
 use super::{Case, FENCED, SOON};
 use crate::request::Request;
 use crate::tour::stage::Stage;
 use anyhow::{Context, Result, ensure};
 
-/// The remote node.
 const REMOTE: &str = "node4";
-/// What runs there, and nowhere else as long as that is there.
+/// A resource that runs on the remote node whenever that is available.
 const SERVICE: &str = "far";
 
-/// It loses its power, and has it again when it is fenced.
+/// Cuts the remote node's power, and waits until fencing has rebooted it.
 pub fn lose(stage: &mut Stage) -> Result<()> {
     let before = stage.look()?.losses(REMOTE);
     stage.ask(&Request::Crash(REMOTE.to_owned()))?;
     stage.until_fenced(REMOTE, before)?;
-    stage.until("it has power again", FENCED, |judge| judge.has_power(REMOTE))
+    stage.until("the remote node is powered on", FENCED, |judge| judge.has_power(REMOTE))
 }
 
-/// It is cut off the network until it is fenced.
+/// Cuts the remote node off the network until it is fenced.
 pub fn cut_off(stage: &mut Stage) -> Result<()> {
     let before = stage.look()?.losses(REMOTE);
     stage.ask(&Request::Cut(REMOTE.to_owned()))?;
@@ -56,18 +55,17 @@ pub fn cases() -> Vec<Case> {
             let host = host(stage)?;
             super::power::lose(stage, &host)?;
             stage.come_to_rest()?;
-            ensure!(
-                starts == self::starts(stage)?,
-                "{SERVICE} was started again, though nothing had happened to it"
-            );
+            ensure!(starts == self::starts(stage)?, "{SERVICE} was restarted although it had not failed");
             self::host(stage).map(|_| ())
         }),
         case("remote-leave", "the executor of a remote node is stopped, and started again", |stage| {
             stage.run(REMOTE, "systemctl stop pacemaker_remote")?;
-            stage.until("its service is elsewhere", SOON, |judge| !judge.runs(SERVICE).contains(&REMOTE))?;
+            stage.until("the service leaves the remote node", SOON, |judge| {
+                !judge.runs(SERVICE).contains(&REMOTE)
+            })?;
             stage.run(REMOTE, "systemctl start pacemaker_remote")?;
             let dc = stage.dc()?;
-            // Until something happens in the cluster, it does not look whether the node is back.
+            // The cluster does not try to reconnect until the next transition.
             stage.run(&dc, &format!("crm_resource --refresh --resource {REMOTE}")).map(|_| ())
         }),
     ]
@@ -101,7 +99,7 @@ fn connect(stage: &mut Stage) -> Result<()> {
     stage.come_to_rest()
 }
 
-/// How often the service was asked to start.
+/// Counts the trace lines of the service's start operations.
 fn starts(stage: &Stage) -> Result<usize> {
     Ok(stage.history()?.matches(&format!("agent {SERVICE} start")).count())
 }
@@ -111,5 +109,5 @@ fn host(stage: &Stage) -> Result<String> {
     let dc = stage.dc()?;
     let answer = stage.run(&dc, &format!("crm_resource --locate --resource {REMOTE}"))?;
     let node = stage.members().iter().find(|node| answer.trim_end().ends_with(node.as_str()));
-    node.cloned().with_context(|| format!("nobody is connected to {REMOTE}: {answer}"))
+    node.cloned().with_context(|| format!("no node is connected to {REMOTE}: {answer}"))
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencing without a power switch: by disks that all machines share, and by their watchdogs. Each case sets SBD up on all machines,
-//! starts them anew with it, and takes it away again.
+//! Fencing by SBD, with shared disks or watchdogs alone. Each case sets SBD up on all machines, reboots them, and
+//! removes it afterwards.
 
 use super::{Case, FENCED, SOON};
 use crate::request::Request;
@@ -12,10 +12,10 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-/// Whose SBD watches.
+/// The SBD implementation to run.
 #[derive(Clone, Copy)]
 enum Sbd {
-    /// That of the stack which is toured.
+    /// The one from the stack under test.
     Own,
     /// Debian's, whatever the stack.
     Debians,
@@ -35,9 +35,9 @@ pub fn cases() -> Vec<Case> {
             |stage| {
                 with(stage, Sbd::Own, 3, |stage, disks| {
                     disks.first().context("no disk")?.wipe()?;
-                    // Longer than any watchdog waits.
+                    // Longer than any watchdog timeout.
                     std::thread::sleep(Duration::from_secs(12));
-                    ensure!(stage.is_online(), "a machine has died of one disk of three");
+                    ensure!(stage.is_online(), "a node went offline after one of three disks failed");
                     cut_off(stage)
                 })
             },
@@ -51,7 +51,7 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// A disk that all machines see: a file as a block device.
+/// A shared disk, backed by a loop device.
 pub struct Disk {
     file: PathBuf,
     device: String,
@@ -71,7 +71,7 @@ impl Disk {
         Ok(format!("{}:{}", nix::sys::stat::major(device), nix::sys::stat::minor(device)))
     }
 
-    /// What was on it is gone.
+    /// Overwrites the disk with zeros.
     fn wipe(&self) -> Result<()> {
         std::fs::write(&self.device, vec![0; 1 << 20]).with_context(|| self.device.clone())
     }
@@ -79,13 +79,13 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // Whoever has it open keeps it until then.
+        // The device remains until its last user closes it.
         let _ = Command::new("losetup").arg("--detach").arg(&self.device).status();
         let _ = std::fs::remove_file(&self.file);
     }
 }
 
-/// Runs something in a cluster whose nodes are fenced by so many disks, or none.
+/// Calls `run` on a cluster that uses SBD with `count` disks; 0 means diskless.
 fn with(
     stage: &mut Stage,
     sbd: Sbd,
@@ -126,7 +126,7 @@ fn with(
     start_anew(stage)
 }
 
-/// SBD comes and goes with the machine.
+/// Power-cycles all members, since SBD is enabled or disabled at boot.
 fn start_anew(stage: &mut Stage) -> Result<()> {
     for node in stage.members().to_vec() {
         stage.ask(&Request::Crash(node))?;
@@ -137,7 +137,7 @@ fn start_anew(stage: &mut Stage) -> Result<()> {
     stage.come_to_rest()
 }
 
-/// Others can tell it only by the disk, or not at all.
+/// Isolates the site's machine, so that its peers reach it only through the disks, if any.
 fn cut_off(stage: &mut Stage) -> Result<()> {
     let owner = stage.owner()?;
     let before = stage.look()?.losses(&owner);
@@ -148,8 +148,8 @@ fn cut_off(stage: &mut Stage) -> Result<()> {
     stage.come_to_rest()
 }
 
-/// Nothing of it runs any more, and then everything would go on where it was, while the site is elsewhere: its watchdog sees to it
-/// that it does not.
+/// Freezes all processes of the site's machine. Its watchdog must reset it, or they could resume after the site has
+/// moved.
 fn freeze(stage: &mut Stage) -> Result<()> {
     let owner = stage.owner()?;
     let before = stage.look()?.losses(&owner);

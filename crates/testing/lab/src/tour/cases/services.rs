@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The services themselves fail, in each of the ways in which they can.
+//! Failed, hanging and slow resource operations.
 
 use super::Case;
 use crate::request::Request;
@@ -7,38 +7,30 @@ use crate::tour::stage::Stage;
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
-/// Longer than anything that is waited for here.
+/// A timeout that exceeds every operation in these cases.
 const LONG: Duration = Duration::from_secs(100);
 
 pub fn cases() -> Vec<Case> {
     vec![
-        Case::new("monitor-fails", "the web server dies, and its monitor says so", |stage| {
+        Case::new("monitor-fails", "the web server dies, and its monitor fails", |stage| {
             let node = stage.owner()?;
             stage.signal(&node, "KILL", "nginx")?;
             stage.until("the monitor fails", super::SOON, |judge| judge.runs("web").is_empty())?;
             clean_up(stage)
         })
         .short(),
-        Case::new(
-            "stop-fails",
-            "the address cannot be taken from its machine, which has to be fenced for it",
-            |stage| {
-                let node = stage.owner()?;
-                let before = stage.look()?.losses(&node);
-                stage.before(
-                    "address",
-                    "stop",
-                    &format!("[ $node != {node} ] || {{ tell 1; exit 1; }}\n"),
-                )?;
-                let target = stage.other(&[&node])?;
-                stage.run(&node, &format!("crm resource move site {target}"))?;
-                stage.until_fenced(&node, before)?;
-                stage.behave()?;
-                stage.come_to_rest()?;
-                stage.run(&target, "crm resource clear site")?;
-                clean_up(stage)
-            },
-        ),
+        Case::new("stop-fails", "the IP address fails to stop, so its node must be fenced", |stage| {
+            let node = stage.owner()?;
+            let before = stage.look()?.losses(&node);
+            stage.before("address", "stop", &format!("[ $node != {node} ] || {{ tell 1; exit 1; }}\n"))?;
+            let target = stage.other(&[&node])?;
+            stage.run(&node, &format!("crm resource move site {target}"))?;
+            stage.until_fenced(&node, before)?;
+            stage.behave()?;
+            stage.come_to_rest()?;
+            stage.run(&target, "crm resource clear site")?;
+            clean_up(stage)
+        }),
         Case::new("start-hangs", "the web server does not come up on the machine it is moved to", |stage| {
             let node = stage.owner()?;
             let target = stage.other(&[&node])?;
@@ -47,7 +39,7 @@ pub fn cases() -> Vec<Case> {
             stage.until("the start has begun", super::SOON, |judge| {
                 judge.may_run("web") == [target.as_str()]
             })?;
-            stage.until("the start is given up", LONG, |judge| {
+            stage.until("the web server is recovered on another node", LONG, |judge| {
                 judge.runs("web").iter().any(|node| *node != target)
             })?;
             stage.behave()?;
@@ -81,7 +73,7 @@ pub fn cases() -> Vec<Case> {
     ]
 }
 
-/// Lets the cluster forget failures, so that the next case finds none.
+/// Clears all failures for the next case.
 fn clean_up(stage: &mut Stage) -> Result<()> {
     stage.come_to_rest()?;
     let node = stage.owner()?;

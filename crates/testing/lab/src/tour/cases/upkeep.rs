@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What people do to a cluster that runs, and must be able to do.
+//! Routine administration of a running cluster.
 
 use super::Case;
 use crate::request::Request;
@@ -7,7 +7,7 @@ use anyhow::ensure;
 
 pub fn cases() -> Vec<Case> {
     vec![
-        Case::new("old-names", "options are set by the names they have had for twenty years", |stage| {
+        Case::new("old-names", "options are set by their legacy stonith-* names", |stage| {
             let node = stage.owner()?;
             stage.set(&node, "stonith-enabled=true stonith-timeout=50s")
         }),
@@ -35,7 +35,7 @@ pub fn cases() -> Vec<Case> {
         Case::new("standby", "the site's machine is put into standby, and back", |stage| {
             let node = stage.owner()?;
             stage.run(&node, &format!("crm node standby {node}"))?;
-            stage.until("the machine is given up", super::SOON, |judge| {
+            stage.until("all resources leave the node", super::SOON, |judge| {
                 !judge.may_run("web").contains(&node.as_str())
                     && !judge.may_run("store").contains(&node.as_str())
             })?;
@@ -44,7 +44,7 @@ pub fn cases() -> Vec<Case> {
         .short(),
         Case::new(
             "maintenance",
-            "Pacemaker is restarted in maintenance mode, and the site goes on",
+            "Pacemaker is restarted in maintenance mode, and the site keeps running",
             |stage| {
                 let node = stage.owner()?;
                 stage.set(&node, "maintenance-mode=true")?;

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What users were told is changed, and which of it a configuration must still have: all that a node with quorum has accepted.
-//! What one accepts that has not met the others yet, or not noticed that it is cut off, they go on without.
+//! The record of acknowledged changes. The CIB must keep every change that a node with quorum accepted. Changes may be
+//! lost if the node had not joined yet, or had not yet detected its isolation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 use xml::Element;
 
-/// Changes whose numbers differ in what is below this have a set together.
+/// The number of consecutive change numbers that share a property set.
 const SET: u64 = 1000;
-/// On a busy host, it takes a while until it is written down that quorum was lost.
+/// The delay with which a loaded host may record a loss of quorum.
 const LATE: Duration = Duration::from_secs(1);
-/// So many are named.
+/// The maximum number of lost changes in a report.
 const SHOWN: usize = 10;
 
-/// A time in which a node was alone.
+/// A period in which a node was isolated.
 pub struct Alone {
     pub node: String,
     pub from: Duration,
@@ -26,7 +26,7 @@ struct Change<'a> {
     at: Duration,
     node: &'a str,
     writer: &'a str,
-    /// When it was asked for, in hundredths of a second; of one writer, they grow.
+    /// The time of the request, in hundredths of a second. Increases for each writer.
     number: u64,
 }
 
@@ -37,7 +37,7 @@ pub struct Ledger<'a> {
 }
 
 impl<'a> Ledger<'a> {
-    /// Reads a trace, from a time on.
+    /// Parses a trace, ignoring lines before `since`.
     pub fn read(trace: &'a str, since: Duration) -> Ledger<'a> {
         let mut ledger = Ledger::default();
         for line in trace.lines() {
@@ -68,20 +68,20 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    /// How many changes were acknowledged.
+    /// The number of acknowledged changes.
     pub fn len(&self) -> usize {
         self.changes.len()
     }
 
-    /// Whether a node was alone between asking and being told.
+    /// Whether the node was isolated at any time between request and reply.
     fn is_lost(&self, change: &Change<'_>, alone: &[Alone]) -> bool {
         let asked = Duration::from_millis(change.number.saturating_mul(10));
         let mut times = self.alone.iter().chain(alone).filter(|alone| alone.node == change.node);
         times.any(|alone| alone.from <= change.at && asked <= alone.to)
     }
 
-    /// What is not among the properties as it was acknowledged, of some sets; nodes are known to have been alone at these times,
-    /// too.
+    /// Describes the acknowledged changes in `sets` that `properties` lacks. `alone` adds to the periods of isolation
+    /// found in the trace.
     pub fn missing(&self, sets: Range<u64>, alone: &[Alone], properties: &Element) -> Vec<String> {
         let entries = properties.elements().flat_map(Element::elements);
         let entries: BTreeMap<&str, &str> =
@@ -101,7 +101,7 @@ impl<'a> Ledger<'a> {
         }
         for (name, Change { at, node, writer, number }) in last {
             let found = entries.get(name.as_str()).copied().unwrap_or("nothing");
-            // A later one may be in without anybody having been told so; then it is there as a whole.
+            // A later change may have been applied without acknowledgement, but only atomically.
             let is_later = found.parse().is_ok_and(|found: u64| found > *number)
                 && has(&format!("{node}-{writer}-{found}"));
             if found != number.to_string() && !is_later {
@@ -113,17 +113,17 @@ impl<'a> Ledger<'a> {
     }
 }
 
-/// The set for what is asked for at that time.
+/// Returns the number of the set for changes requested at this time.
 pub fn set_at(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX) / 10 / SET
 }
 
-/// Which set has this id; none if it is not one of ours.
+/// Returns the set number in an ID; `None` if the set does not belong to this test.
 pub fn set_of(id: &str) -> Option<u64> {
     id.strip_prefix("fire-")?.rsplit('-').next()?.parse().ok()
 }
 
-/// What is missing, for people.
+/// Formats the report of lost changes.
 pub fn shown(missing: &[String]) -> String {
     let first = missing.iter().take(SHOWN).cloned().collect::<Vec<_>>().join("; ");
     let rest = if missing.len() > SHOWN { "; ..." } else { "" };
@@ -136,7 +136,7 @@ mod tests {
 
     const TRACE: &str = "10.00 node1 changed 1 950\n21.10 node1 changed 1 2100\n21.20 node2 agent web start\n\
                          25.60 node1 changed 1 2550\n26.20 node2 changed 1 2610\n";
-    /// All that has to be there of it, from the twentieth second on.
+    /// The properties that the trace requires from second 20 on.
     const ALL: [(&str, &str); 5] = [
         ("last-node1-1-2", "2550"),
         ("node1-1-2100", "1"),
@@ -201,7 +201,7 @@ mod tests {
         };
         assert!(missing(TRACE, &alone("node1"), &entries).is_empty());
         assert_eq!(missing(TRACE, &alone("node2"), &entries).len(), 2);
-        // Or it says so itself: until it has quorum, and from a moment before it has lost it.
+        // The node's own quorum reports count too: from shortly before it loses quorum until it regains it.
         for (lost, found, kept) in [("25.55", "25.58", 0), ("26.50", "27.00", 0), ("26.70", "27.00", 2)] {
             let quorum = format!("{TRACE}{lost} node1 quorum No\n{found} node1 quorum Yes\n");
             assert_eq!(missing(&quorum, &[], &entries).len(), kept, "{lost}");
