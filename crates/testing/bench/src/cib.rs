@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is done to a CIB all day, at sizes from a small cluster's to a very large one's.
+//! Benchmarks of common CIB operations, on CIBs from 0.1 to 30 MB.
 
 use super::generate::{self, PLANS, Plan};
 use super::libxml2;
@@ -12,16 +12,16 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use xml::{Element, Escaping, XPath};
 
-/// Debian's, of the version that the generated CIBs claim.
+/// Debian's schema file for the version that the generated CIBs declare.
 const SCHEMA: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
-/// One change may take so long, however large the CIB is.
+/// The target time for a status update, at any CIB size.
 const CHANGE: Duration = Duration::from_micros(200);
-/// And that of the largest CIB so many times as long as that of the smallest: what is left of the size is where in the
-/// machine's caches things are.
+/// The allowed ratio of update times between the largest and the smallest CIB. Size should matter only through CPU
+/// caches.
 const GROWTH: f64 = 3.0;
-/// A change of the configuration may take so long, the look whether it is still valid included.
+/// The target time for a configuration change, including validation.
 const CONFIGURATION: Duration = Duration::from_millis(10);
-/// How many changes are made one after the other.
+/// The number of consecutive status updates.
 const CHANGES: usize = 2_000;
 
 #[derive(clap::Args)]
@@ -29,7 +29,7 @@ pub struct Options {
     /// Only this size: 0.1, 1, 8 or 30 MB
     #[arg(long, value_name = "MB")]
     size: Option<String>,
-    /// Leave the generated CIBs in this folder
+    /// Keep the generated CIBs in this directory
     #[arg(long, value_name = "DIR")]
     keep: Option<std::path::PathBuf>,
 }
@@ -80,7 +80,7 @@ pub fn run(options: &Options) -> Result<()> {
     table.finish()
 }
 
-/// Text to trees, and whether they are CIBs.
+/// Measures parsing, validation and serialization.
 fn reading(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     let has_xmllint = libxml2::is_installed("xmllint");
     let ours = shortest(|| xml::parse(text));
@@ -97,12 +97,12 @@ fn reading(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     Ok(())
 }
 
-/// One new result after the other; how long one takes.
+/// Measures status updates and patchsets. Returns the median time of an update.
 fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     let mut tree = xml::parse(text)?;
     let context =
         cib::Context { last_written: "Mon Jan  5 12:00:01 2026".to_owned(), ..cib::Context::default() };
-    // As they come from a client: each of a message of its own.
+    // Parse each request separately, as if it came from a client.
     let requests: Vec<Request> = (0..CHANGES)
         .map(|number| {
             let input = xml::parse(&generate::update(plan, number).to_string())?;
@@ -121,12 +121,12 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     let median = times.get(CHANGES / 2).copied().unwrap_or_default();
     table.time("one result: change and patch", median, None, Wanted::Within(CHANGE));
     let high = times.get(CHANGES * 99 / 100).copied().unwrap_or_default();
-    table.time("  (99 of 100 within)", high, None, Wanted::Nothing);
+    table.time("  (99th percentile)", high, None, Wanted::Nothing);
     let xpath = XPath::parse("//node_state[@uname='node2']/lrm/lrm_resources/lrm_resource[@id='rsc7']")?;
     let mut searched = tree.clone();
     let mut searches = Vec::with_capacity(CHANGES / 10);
     for number in 0..CHANGES / 10 {
-        // What is found out about a tree for searches is partly gone with each change.
+        // Each change invalidates part of the tree's cached search data.
         let input = generate::update(plan, CHANGES + number);
         searched =
             perform(&searched, &Request::new(Operation::Modify).section("status").input(input), &context)?
@@ -141,17 +141,17 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Wanted::Nothing);
     let made = shortest_of_many(10, || patch::make(&before, &tree));
     table.time("make the patch", made, None, Wanted::Within(CHANGE));
-    let patch = patch.context("a change without a patch")?;
+    let patch = patch.context("the change produced no patchset")?;
     let applied = shortest_of_many(10, || patch::apply(&before, &patch, Escaping::Modern));
     anyhow::ensure!(
         patch::apply(&before, &patch, Escaping::Modern)?.cib == tree,
-        "the patch leads elsewhere"
+        "applying the patchset gives a different CIB"
     );
     table.time("apply the patch", applied, None, Wanted::Within(CHANGE));
     Ok(median)
 }
 
-/// Changes of the configuration: of one value, and of what there is.
+/// Measures configuration changes: modifying a value, and adding a resource.
 fn configuring(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
     let tree = xml::parse(text)?;
     let context = cib::Context { cib_is_valid: true, ..cib::Context::default() };
@@ -159,18 +159,24 @@ fn configuring(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
     let resource = generate::primitive(plan.resources);
     let requests = [
         ("one value: change and validate", Request::new(Operation::Modify).section("resources").input(value)),
-        ("one resource more, the same", Request::new(Operation::Create).section("resources").input(resource)),
+        (
+            "one resource: add and validate",
+            Request::new(Operation::Create).section("resources").input(resource),
+        ),
     ];
     for (what, request) in requests {
         let outcome = perform(&tree, &request, &context)?;
-        anyhow::ensure!(schema::stays_valid(&tree, &outcome.cib), "{what}: all of it is looked at");
+        anyhow::ensure!(
+            schema::stays_valid(&tree, &outcome.cib),
+            "{what}: incremental validation does not apply"
+        );
         let time = shortest(|| perform(&tree, &request, &context).map(|outcome| outcome.is_valid));
         table.time(what, time, None, Wanted::Within(CONFIGURATION));
     }
     Ok(())
 }
 
-/// Both digests, and whether they are C's (2.1's, which escapes as it did).
+/// Measures both digests, and checks them against Pacemaker's (2.1 uses the legacy escaping).
 fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     type Digest = fn(&Element, Escaping) -> String;
     let kinds: [(&str, &str, Digest); 2] = [
@@ -183,7 +189,11 @@ fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
         let theirs = libxml2::is_installed("cibadmin").then(|| libxml2::digest(option, file)).transpose()?;
         if let Some((theirs, _)) = &theirs {
             let known = [Escaping::Legacy, Escaping::Modern].map(|escaping| digest(&tree, escaping));
-            anyhow::ensure!(known.contains(theirs), "cibadmin {option} says {theirs}, we say {}", known[0]);
+            anyhow::ensure!(
+                known.contains(theirs),
+                "cibadmin {option} printed {theirs}, but Systole computes {}",
+                known[0]
+            );
         }
         table.time(what, ours, theirs.map(|(_, time)| time), Wanted::Nothing);
     }
@@ -213,7 +223,7 @@ fn searching(table: &mut Table, text: &str) -> Result<()> {
     Ok(())
 }
 
-/// How much memory a tree takes, seen from outside: by how much a process grows that reads it some times.
+/// Measures a tree's memory by the RSS growth of a child process that parses several copies.
 fn remembering(table: &mut Table, file: &Path, size: usize) -> Result<()> {
     let copies = (20_000_000 / size).clamp(1, 100);
     let mut child = Command::new(std::env::current_exe()?);
@@ -232,7 +242,7 @@ fn remembering(table: &mut Table, file: &Path, size: usize) -> Result<()> {
     Ok(())
 }
 
-/// The child's part: by how many bytes it grew.
+/// Runs in the child process: parses the copies, and prints the RSS growth in bytes.
 pub fn memory(file: &Path, copies: usize) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let mut trees: Vec<Element> = Vec::with_capacity(copies);

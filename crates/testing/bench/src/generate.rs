@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs of a size, always the same: what a cluster of so many nodes and resources has in its own, results of a start and
-//! a monitor for every resource on every node.
+//! Generates deterministic CIBs of a given size, with a start and a monitor result for every resource on every node.
 
 use xml::Element;
 
-/// A cluster to make a CIB of.
+/// The dimensions of a generated CIB.
 pub struct Plan {
-    /// About how large the CIB is.
+    /// The approximate file size, as a label.
     pub size: &'static str,
     pub nodes: usize,
     pub resources: usize,
@@ -22,7 +21,6 @@ pub const PLANS: [Plan; 4] = [
 
 const UUID: &str = "cd6f0a8b-1a9c-4f2d-9d0f-2f8a3e1b7c55";
 
-/// The CIB of a plan.
 pub fn cib(plan: &Plan) -> Element {
     Element::new("cib")
         .with_attr("crm_feature_set", "3.16.1")
@@ -69,7 +67,7 @@ fn typed(element: Element) -> Element {
     element.with_attr("class", "ocf").with_attr("provider", "heartbeat").with_attr("type", "IPaddr2")
 }
 
-/// A resource.
+/// Returns the IPaddr2 primitive with this number.
 pub fn primitive(number: usize) -> Element {
     let id = format!("rsc{number}");
     let address = format!("10.0.{}.{}", number / 250, number % 250);
@@ -134,9 +132,9 @@ fn result(node: usize, resource: usize, operation: &str, interval_ms: u32) -> El
         .with_attr("op-digest", "f2317cad3d54cec5d7d7aa7d0bf35cf8")
 }
 
-/// What a controller sends when a monitor has a new result.
+/// Returns the status update that a controller sends for a new monitor result.
 pub fn update(plan: &Plan, number: usize) -> Element {
-    // Another node and resource every time, so that none is found because it was just used.
+    // Vary the node and the resource, to avoid cache effects.
     let node = number % plan.nodes + 1;
     let resource = number.wrapping_mul(7_919) % plan.resources;
     let mut result = result(node, resource, "monitor", 10_000);

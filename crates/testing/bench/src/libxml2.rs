@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! C's side: what `xmllint` says of its own times, so that starting it does not count, and how long `cibadmin` takes.
+//! Reference timings of `xmllint` (excluding process start-up) and Pacemaker's `cibadmin`.
 
 use anyhow::{Context, Result};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// How many times a process is started for one result.
+/// The number of runs per measurement.
 const TIMES: usize = 3;
 
-/// Whether a program is here.
+/// Whether a program is in `PATH` or /usr/sbin.
 pub fn is_installed(program: &str) -> bool {
     let folders = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&folders).chain(["/usr/sbin".into()]).any(|folder| folder.join(program).is_file())
 }
 
-/// Reading a file and freeing what was read; small ones many times over, as `xmllint` counts milliseconds.
+/// Times parsing and freeing a file. Small files are repeated, as `xmllint` reports whole milliseconds.
 pub fn parse(file: &Path, size: usize) -> Result<Duration> {
     if size > 2_000_000 {
         return least(&["--noout"], file, &["Parsing took", "Freeing took"]);
@@ -24,10 +24,10 @@ pub fn parse(file: &Path, size: usize) -> Result<Duration> {
     Ok(all / 100)
 }
 
-/// Reading a file and checking it against a schema, which has been read before. Of small ones, what a hundred more of
-/// them add to the time of a process.
+/// Times parsing and validating a file, excluding the loading of the schema. For small files, uses the extra time that
+/// 100 more copies take.
 pub fn validate(file: &Path, size: usize, schema: &Path) -> Result<Duration> {
-    let schema = schema.to_str().context("the schema's path is no text")?;
+    let schema = schema.to_str().context("the schema's path is not valid UTF-8")?;
     if size > 2_000_000 {
         return least(&["--noout", "--relaxng", schema], file, &["Parsing took", "Validating took"]);
     }
@@ -47,7 +47,7 @@ pub fn validate(file: &Path, size: usize, schema: &Path) -> Result<Duration> {
     Ok(time(101)?.saturating_sub(time(1)?) / 100)
 }
 
-/// The least sum, over some runs, of the times that `xmllint` names so.
+/// Sums the named timings of `xmllint --timing`, and returns the minimum over several runs.
 fn least(options: &[&str], file: &Path, names: &[&str]) -> Result<Duration> {
     let mut least = Duration::MAX;
     for _ in 0..TIMES {
@@ -66,7 +66,7 @@ fn least(options: &[&str], file: &Path, names: &[&str]) -> Result<Duration> {
     Ok(least)
 }
 
-/// The digest of a file by `cibadmin`, and how long that took, with all that a process takes.
+/// Returns `cibadmin`'s digest of a file and its shortest run time, including process start-up.
 pub fn digest(option: &str, file: &Path) -> Result<(String, Duration)> {
     let mut least = Duration::MAX;
     let mut digest = String::new();

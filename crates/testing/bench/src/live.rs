@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whole clusters that run, ours and Debian's, one after the other in the same lab: how long clients wait when a machine dies,
-//! how long a cluster takes to start, what it costs while nothing happens, and how long many resources take.
-//!
-//! Decides: what is measured, and how often. Leaves to others: the cluster (`lab::tour`), the parts of an outage (`cut`), a
-//! thousand resources (`crowd`), resources of all classes (`mixed`), what daemons cost (`cost`).
+//! Benchmarks of live clusters: Systole, then Debian's Pacemaker, in the same lab. They measure failover time, start-up
+//! time, idle cost, and operations on many resources.
 
 mod cost;
 mod crowd;
@@ -20,13 +17,13 @@ use lab::tour::{DEBIAN, image};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// How often a cluster is started.
+/// The number of measured cluster starts.
 const STARTS: usize = 3;
 
-/// What can be measured alone.
+/// The benchmarks that `--only` selects.
 #[derive(clap::ValueEnum, Clone, Copy, Debug, PartialEq, Eq)]
 enum Part {
-    /// A web site: starts, outages, memory, idle time
+    /// A web site: start-up, failover, memory, idle CPU time
     Site,
     /// Many resources of one agent, started at once
     Crowd,
@@ -36,38 +33,38 @@ enum Part {
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Measure only that; several times for several
+    /// Run only this benchmark; may be repeated
     #[arg(long, value_enum)]
     only: Vec<Part>,
-    /// Our package; without it, the one that `cargo xtask deb` has made last
+    /// The package to measure, instead of the newest in target/deb
     #[arg(long, value_name = "FILE.deb")]
     package: Option<String>,
-    /// How long a cluster is watched while nothing happens
+    /// The duration of the idle measurement
     #[arg(long, value_name = "MINUTES", default_value_t = 10)]
     idle: u32,
-    /// How often the power of the machine that serves is cut
+    /// The number of power cuts of the active node
     #[arg(long, value_name = "N", default_value_t = 10)]
     cuts: usize,
-    /// How many resources are started at once
+    /// The number of resources in the `crowd` benchmark
     #[arg(long, value_name = "N", default_value_t = 1000)]
     resources: usize,
-    /// How many resources of all classes there are
+    /// The number of resources in the `mixed` benchmark
     #[arg(long, value_name = "N", default_value_t = 500)]
     mixed: usize,
-    /// Where images and labs are kept
+    /// The directory for images and labs
     #[arg(long, value_name = "DIR", default_value = FOLDER)]
     folder: PathBuf,
 }
 
-/// What was measured of one stack: what was asked for.
+/// The results of one stack; `None` for benchmarks that were not selected.
 struct Measured {
     site: Option<Site>,
-    /// In seconds.
+    /// The time to start all resources, in seconds.
     crowd: Option<f64>,
     mixed: Option<mixed::Times>,
 }
 
-/// In seconds or megabytes.
+/// The results of the site benchmark. Times are in seconds, memory in megabytes.
 struct Site {
     starts: Vec<f64>,
     cuts: Vec<cut::Parts>,
@@ -78,8 +75,8 @@ struct Site {
 pub fn run(options: &Options) -> Result<()> {
     lab::tools::verify()?;
     let place = Place::new(&options.folder, "bench")?;
-    let ours = measure(options, &place, options.package.as_deref()).context("ours")?;
-    let theirs = measure(options, &place, Some(DEBIAN)).context("Debian's")?;
+    let ours = measure(options, &place, options.package.as_deref()).context("cannot measure Systole")?;
+    let theirs = measure(options, &place, Some(DEBIAN)).context("cannot measure Debian's Pacemaker")?;
     report(options, &ours, &theirs).finish()
 }
 
@@ -108,7 +105,7 @@ fn site(options: &Options, place: &Place, image: &str) -> Result<Site> {
     stage.configure()?;
     says("starting");
     let starts = (0..STARTS).map(|_| start(&mut stage)).collect::<Result<_>>()?;
-    says("losing machines");
+    says("failover");
     let cuts = (0..options.cuts).map(|_| cut::measure(&mut stage)).collect::<Result<_>>()?;
     says("idle");
     let idle = cost::idle(&stage, Duration::from_secs(u64::from(options.idle) * 60))?;
@@ -116,7 +113,7 @@ fn site(options: &Options, place: &Place, image: &str) -> Result<Site> {
     Ok(Site { starts, cuts, memory, idle })
 }
 
-/// Gives all machines their power at once: how long it is until every node is online.
+/// Power-cycles all machines, and returns the seconds from power-on until all nodes are online.
 fn start(stage: &mut Stage) -> Result<f64> {
     let members = stage.members().to_vec();
     for node in &members {
@@ -137,14 +134,14 @@ fn report(options: &Options, ours: &Measured, theirs: &Measured) -> Table {
     if let (Some(ours), Some(theirs)) = (&ours.site, &theirs.site) {
         table.group("from power to all nodes online");
         table.spread("three machines", &ours.starts, &theirs.starts);
-        table.group("the machine that serves loses its power");
+        table.group("power failure of the active node");
         for (what, part) in cut::PARTS {
             let of = |site: &Site| site.cuts.iter().map(part).collect::<Vec<_>>();
             table.spread(what, &of(ours), &of(theirs));
         }
         table.group("cost");
         table.beside("memory of a node's daemons", ours.memory, theirs.memory, |mb| format!("{mb:.1} MB"));
-        table.beside(&format!("processor, {} min idle", options.idle), ours.idle, theirs.idle, seconds);
+        table.beside(&format!("CPU time, {} min idle", options.idle), ours.idle, theirs.idle, seconds);
     }
     if let (Some(ours), Some(theirs)) = (ours.crowd, theirs.crowd) {
         table.group("many resources");

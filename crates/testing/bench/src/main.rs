@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask bench`: how fast we are, beside C where there is a counterpart. What is measured is a file each.
+//! `cargo xtask bench`: benchmarks of the CIB, the scheduler and live clusters, compared with Pacemaker and libxml2
+//! where they have a counterpart.
 
 mod cib;
 mod generate;
@@ -41,31 +42,31 @@ struct Options {
 
 #[derive(clap::Subcommand)]
 enum What {
-    /// The CIB: reading, checking, changing, comparing it, at several sizes
+    /// Measure parsing, validating, changing and diffing CIBs of several sizes
     Cib(cib::Options),
-    /// The scheduler: whole clusters of several sizes and states planned, beside C's `crm_simulate`
+    /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
     Scheduler(scheduler::Options),
-    /// Clusters that run, ours and Debian's, in the same lab (as root; takes an hour)
+    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; takes an hour)
     Live(live::Options),
-    /// How much memory copies of a CIB need: what `cib` runs as a process of its own
+    /// For `cib`: print the memory that copies of a CIB use
     #[command(hide = true)]
     Memory { file: PathBuf, copies: usize },
-    /// What a program costs: what `scheduler` runs as a process between itself and the program
+    /// For `scheduler`: run a program, and print its CPU time and peak memory
     #[command(hide = true)]
     Cost {
         limit_s: u64,
         #[arg(last = true)]
         command: Vec<String>,
     },
-    /// How long each stage of planning a file takes: what `scheduler` runs as a process of its own
+    /// For `scheduler`: print the CPU time of each stage of scheduling a file
     #[command(hide = true)]
     Stages { file: PathBuf },
 }
 
-/// Runs the task; a build for development hands over to one for release, which alone says something about speed.
+/// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
 fn run(options: &Options) -> Result<()> {
     if let What::Live(options) = &options.what {
-        // What is measured there is not in this program.
+        // This measures the installed package, so the profile of this program does not matter.
         return live::run(options);
     }
     if cfg!(debug_assertions) {

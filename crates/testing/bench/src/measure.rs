@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Times, as short as they come: whatever else the machine does only makes them longer.
+//! Timing helpers. They report the minimum, because other load on the host can only add time.
 
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
-/// How long one thing is repeated.
+/// The time spent repeating one measurement.
 const BUDGET: Duration = Duration::from_millis(600);
-/// And how many times at least, and at most.
+/// The minimum and maximum number of repetitions.
 const TIMES: std::ops::RangeInclusive<usize> = 5..=20_000;
 
-/// The shortest time that something takes.
+/// Returns the shortest time of repeated calls.
 pub fn shortest<T>(mut work: impl FnMut() -> T) -> Duration {
     let begin = Instant::now();
     let mut shortest = Duration::MAX;
@@ -24,7 +24,7 @@ pub fn shortest<T>(mut work: impl FnMut() -> T) -> Duration {
     shortest
 }
 
-/// The shortest time that something takes on average, `count` times in a row: for what is too short for the clock.
+/// Returns the time per call in the fastest batch of `count` calls, for work below the clock's resolution.
 pub fn shortest_of_many<T>(count: u32, mut work: impl FnMut() -> T) -> Duration {
     let many = shortest(|| {
         for _ in 0..count {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whole clusters planned, side by side with C's `crm_simulate`: processor time, memory, growth, and where our time goes.
-//!
-//! Decides: sizes and states, what is wanted of each. Leaves to others: the clusters (`generate`), what a run costs
-//! (`process`), the stages (`stages`), the drawing (`plot`).
+//! Compares the scheduler with Pacemaker's `crm_simulate` on generated clusters: CPU time, memory, scaling, and
+//! Systole's time per stage.
 
 mod generate;
 mod plot;
@@ -23,24 +21,24 @@ const SIZES: [Size; 3] = [
     Size { nodes: 16, resources: 1_000 },
     Size { nodes: 32, resources: 2_000 },
 ];
-/// Only on demand: bringing a million probes to rest takes `crm_simulate -S` many minutes.
+/// Needs `--full`: simulating a million probes takes `crm_simulate -S` many minutes.
 const LARGEST: Size = Size { nodes: 100, resources: 10_000 };
 
-/// Debian's, which is C.
+/// The program from Debian's Pacemaker.
 const THEIRS: &str = "/usr/sbin/crm_simulate";
-/// No run of ours may take longer than this.
+/// The CPU time limit of each Systole run.
 const OUR_LIMIT_S: u64 = 300;
-/// How often a simulated cluster is planned anew at most until it is at rest.
+/// The maximum number of transitions for a simulated cluster to settle.
 const TRANSITIONS_MAX: usize = 5;
 
-/// What is known of a cluster's resources when it is planned.
+/// The state of the cluster in the scheduler's input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
-    /// Nothing: every node has just come up.
+    /// All nodes have just joined, and there is no resource history.
     Cold,
-    /// Everything runs, and all of it is known.
+    /// All resources are probed and running.
     Steady,
-    /// The same, but a node has just been lost.
+    /// Like `Steady`, but one node has just failed.
     NodeFail,
 }
 
@@ -58,16 +56,16 @@ impl State {
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Only these sizes, as NODESxRESOURCES; others than the usual ones too
+    /// Use this size instead of the defaults, as NODESxRESOURCES; may be repeated
     #[arg(long, value_name = "SIZE")]
     size: Vec<String>,
-    /// End C's runs after so many seconds of processor time
+    /// The CPU time limit of each Pacemaker run
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     limit: u64,
-    /// Also 100x10000, and what is known to take C longer than that: 900 seconds each, unless --limit says otherwise
+    /// Also run 100x10000, and the cases that are slow in Pacemaker, for 900 seconds each or --limit if higher
     #[arg(long)]
     full: bool,
-    /// Only ours
+    /// Measure only Systole
     #[arg(long)]
     ours: bool,
 }
@@ -76,7 +74,7 @@ pub fn run(options: &Options) -> Result<()> {
     let sizes = options.sizes()?;
     let theirs = Path::new(THEIRS).is_file() && !options.ours;
     if !theirs && !options.ours {
-        eprintln!("*** {THEIRS} is not there (package pacemaker-cli-utils): no comparison with it ***");
+        eprintln!("*** {THEIRS} is not installed (package pacemaker-cli-utils): no comparison with it ***");
     }
     dev_support::check(dev_support::cargo().args([
         "build",
@@ -89,7 +87,7 @@ pub fn run(options: &Options) -> Result<()> {
     let target = std::env::var_os("CARGO_TARGET_DIR")
         .map_or_else(|| dev_support::root().join("target"), PathBuf::from);
     let folder = target.join("bench");
-    std::fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
     let bench = Bench { ours: target.join("release/systole"), folder, options, theirs };
     let mut report = Report::new();
     for size in sizes {
@@ -118,11 +116,14 @@ impl Options {
             let size = Size { nodes: nodes.parse().ok()?, resources: resources.parse().ok()? };
             (size.nodes > 0 && size.resources >= size.nodes).then_some(size)
         };
-        let named = |text| read(text).with_context(|| format!("'{text}' is no size such as 16x1000"));
+        let named = |text| {
+            read(text)
+                .with_context(|| format!("invalid size '{text}': expected NODESxRESOURCES, such as 16x1000"))
+        };
         self.size.iter().map(named).collect()
     }
 
-    /// How long C may take for a case; none if it is not to be run.
+    /// Returns Pacemaker's CPU time limit for a case; `None` to skip it.
     fn limit_s(&self, size: Size, state: State) -> Option<u64> {
         let slow = size.product() > 64_000 || size.product() == 64_000 && state == State::Cold;
         match (slow, self.full) {
@@ -141,7 +142,7 @@ struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// The files of a size, one for each state.
+    /// Writes a CIB of this size for each state, and returns the paths.
     fn write_clusters(&self, size: Size) -> Result<[PathBuf; 3]> {
         let files = State::ALL.map(|state| self.folder.join(format!("{size}-{}.xml", state.as_str())));
         let [cold_file, steady_file, nodefail_file] = &files;
@@ -154,7 +155,7 @@ impl Bench<'_> {
         Ok(files)
     }
 
-    /// Simulates until there is nothing left to do.
+    /// Simulates transitions until the graph is empty, and returns the resulting CIB.
     fn bring_to_rest(&self, size: Size, cold: &Path) -> Result<xml::Element> {
         let simulated = self.folder.join(format!("{size}-simulated.xml"));
         let graph = self.folder.join("graph.xml");
@@ -169,7 +170,7 @@ impl Bench<'_> {
             }
             from = &simulated;
         }
-        anyhow::bail!("{size}: there is still something to do after {TRANSITIONS_MAX} transitions")
+        anyhow::bail!("{size}: the cluster has not settled after {TRANSITIONS_MAX} transitions")
     }
 
     fn measure(&self, size: Size, state: State, file: &Path) -> Result<Row> {
@@ -191,7 +192,7 @@ impl Bench<'_> {
     }
 }
 
-/// Whether a graph has nothing in it, which its begin tells: a million probes need not be read for that.
+/// Whether a graph has no synapses. Reads only the start of the file, which may hold a million probes.
 fn is_empty(graph: &Path) -> Result<bool> {
     let mut head = Vec::new();
     let file = std::fs::File::open(graph).with_context(|| format!("cannot read {}", graph.display()))?;
@@ -199,7 +200,7 @@ fn is_empty(graph: &Path) -> Result<bool> {
     Ok(!String::from_utf8_lossy(&head).contains("<synapse"))
 }
 
-/// What a graph says, but for what differs between releases: names and numbers in its head, the feature set everywhere.
+/// Reads a graph without the parts that differ between releases: the root's attributes and all feature sets.
 fn plan(graph: &Path) -> Result<String> {
     let text = std::fs::read_to_string(graph).with_context(|| format!("cannot read {}", graph.display()))?;
     let (_, synapses) = text.split_once('\n').unwrap_or_default();

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Results, a line each: ours, C's, and whether it is what we want.
+//! A table of benchmark results: Systole's, the C implementation's, and the target.
 
 use std::fmt::Write as _;
 use std::time::Duration;
 
-/// What is wanted of a result.
+/// The target of a measurement.
 #[derive(Clone, Copy)]
 pub enum Wanted {
-    /// So many times as fast as C.
+    /// The minimum speed-up over the C implementation.
     TimesC(f64),
-    /// No longer than this.
+    /// The maximum time.
     Within(Duration),
-    /// It is only shown.
+    /// No target.
     Nothing,
 }
 
@@ -22,20 +22,20 @@ pub struct Table {
 
 impl Table {
     pub fn new() -> Table {
-        println!("{:<34} {:>12} {:>12} {:>9}  wanted", "", "systole", "C", "ratio");
+        println!("{:<34} {:>12} {:>12} {:>9}  target", "", "systole", "C", "ratio");
         Table::default()
     }
 
-    /// The heading of a group.
+    /// Prints a group heading.
     pub fn group(&self, title: &str) {
         println!("{title}");
     }
 
-    /// A time of ours, with C's if there is one.
+    /// Prints a time, with the C implementation's if there is one.
     pub fn time(&mut self, what: &str, ours: Duration, theirs: Option<Duration>, wanted: Wanted) {
         let ratio = theirs.map(|theirs| theirs.as_secs_f64() / ours.as_secs_f64());
         let (wish, met) = match wanted {
-            // Where C is not there to compare with, nothing is missed.
+            // Without a reference, the target counts as met.
             Wanted::TimesC(times) => (format!(">= {times}x"), ratio.is_none_or(|ratio| ratio >= times)),
             Wanted::Within(limit) => (format!("< {}", shown(limit)), ours < limit),
             Wanted::Nothing => (String::new(), true),
@@ -45,12 +45,12 @@ impl Table {
         self.line(what, &shown(ours), &theirs, &ratio, &wish, met);
     }
 
-    /// Two results of which the smaller one is better.
+    /// Prints two results, for which lower is better.
     pub fn beside(&mut self, what: &str, ours: f64, theirs: f64, shown: impl Fn(f64) -> String) {
         self.line(what, &shown(ours), &shown(theirs), &format!("{:.1}x", theirs / ours), "", true);
     }
 
-    /// Times in seconds of something done several times: the median, and between which they were.
+    /// Prints the medians and ranges of repeated timings, in seconds.
     pub fn spread(&mut self, what: &str, ours: &[f64], theirs: &[f64]) {
         let (ours, theirs) = (Spread::of(ours), Spread::of(theirs));
         let between = format!("{} | {}", ours.between(), theirs.between());
@@ -58,7 +58,7 @@ impl Table {
         self.line(what, &seconds(ours.median), &seconds(theirs.median), &ratio, &between, true);
     }
 
-    /// Anything else, with whether it is what we want.
+    /// Prints a preformatted result.
     pub fn other(&mut self, what: &str, ours: &str, ratio: &str, wish: &str, met: bool) {
         self.line(what, ours, "-", ratio, wish, met);
     }
@@ -72,11 +72,11 @@ impl Table {
         println!("{}", line.trim_end());
     }
 
-    /// Says what was missed, if anything was.
+    /// Fails if any target was missed.
     pub fn finish(self) -> anyhow::Result<()> {
         anyhow::ensure!(
             self.missed.is_empty(),
-            "missed: {} (a busy machine may be why; only what is missed again and again counts)",
+            "missed: {} (host load can cause this; run again to confirm)",
             self.missed.join(", ")
         );
         Ok(())

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a cluster's daemons cost its machines.
+//! CPU time and memory of the cluster daemons.
 
 use anyhow::{Context, Result};
 use lab::request::Request;
 use lab::tour::stage::Stage;
 use std::time::Duration;
 
-/// The daemons that run on a machine, Corosync excepted: it is the same for both.
+/// Prints the PIDs of the daemons. Corosync is excluded, as both stacks use the same.
 const DAEMONS: &str = "pidof pacemakerd pacemaker-based pacemaker-fenced pacemaker-execd pacemaker-attrd \
                        pacemaker-schedulerd pacemaker-controld";
-/// What the kernel counts processor time in.
+/// Clock ticks per second (`USER_HZ`).
 const TICKS_S: f64 = 100.0;
 
-/// Seconds of processor time that the daemons of all machines take while nothing happens.
+/// Returns the CPU seconds that the daemons of all nodes use in an idle period.
 pub fn idle(stage: &Stage, period: Duration) -> Result<f64> {
     let used = || -> Result<f64> {
         let script = format!("for process in $({DAEMONS}); do cat /proc/$process/stat; done");
@@ -24,7 +24,7 @@ pub fn idle(stage: &Stage, period: Duration) -> Result<f64> {
     Ok(used()? - before)
 }
 
-/// What a process has used itself, by its line in /proc/PID/stat.
+/// Returns user plus system ticks from /proc/PID/stat, excluding children.
 fn ticks(stat: &str) -> Option<u64> {
     // The name, in parentheses, may have spaces.
     let (_, fields) = stat.rsplit_once(") ")?;
@@ -32,10 +32,10 @@ fn ticks(stat: &str) -> Option<u64> {
     Some(fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?)
 }
 
-/// Megabytes that the daemons of one machine need; what they share counts once. Afterwards, only that machine has power: others
-/// run the same files from the same memory, as no other machine of a real cluster does.
+/// Returns the total PSS of one node's daemons, in megabytes. Powers the other nodes off first and leaves them off:
+/// unlike real machines, they share mapped files with this one.
 pub fn memory(stage: &Stage) -> Result<f64> {
-    let (node, others) = stage.members().split_first().context("a cluster of none")?;
+    let (node, others) = stage.members().split_first().context("the cluster has no nodes")?;
     for other in others {
         stage.ask(&Request::Crash(other.clone()))?;
     }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Many resources that a cluster has never seen, started at once. They run when their agents say so: each leaves a file where it
-//! has been started.
+//! Measures the start of many new resources at once. Running resources are counted by their agents' state files.
 
 use anyhow::{Context, Result, ensure};
 use lab::place::Place;
@@ -8,16 +7,16 @@ use lab::tour::stage::Stage;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
-/// Past this, a cluster does not get there.
+/// The timeout for all resources to start.
 const LIMIT: Duration = Duration::from_secs(1200);
 
-/// How many seconds that takes three machines.
+/// Returns the seconds that three nodes take to start `count` resources.
 pub fn start(place: &Place, image: &str, count: usize) -> Result<f64> {
     let stage = Stage::up(place, image, 3)?;
     let members = stage.members();
-    let first = members.first().context("a cluster of none")?;
+    let first = members.first().context("the cluster has no nodes")?;
     stage.until_online()?;
-    // Nothing in this cluster may ever be in doubt, so it needs no fencing.
+    // No node fails in this benchmark, so it needs no fencing.
     stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
     std::fs::write(stage.shared.join("resources.xml"), resources(count))?;
     let begin = Instant::now();

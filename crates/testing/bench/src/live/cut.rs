@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An outage, in parts: Corosync notices that a machine is gone, the cluster has it fenced, and starts its services elsewhere.
+//! Measures the phases of a failover: failure detection by Corosync, fencing, and recovery.
 
 use anyhow::{Context, Result};
 use lab::request::Request;
@@ -7,7 +7,7 @@ use lab::tour::event::{Entry, Event, parse};
 use lab::tour::stage::Stage;
 use std::time::Duration;
 
-/// In seconds.
+/// The duration of each phase, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Parts {
     noticed: f64,
@@ -24,7 +24,7 @@ pub const PARTS: [(&str, Part); 4] = [
     ("  until it is served again", |parts| parts.started),
 ];
 
-/// Cuts the power of the machine that serves.
+/// Cuts the power of the active node, and measures the failover.
 pub fn measure(stage: &mut Stage) -> Result<Parts> {
     let node = stage.owner()?;
     let witness = stage.other(&[&node])?;
@@ -33,10 +33,11 @@ pub fn measure(stage: &mut Stage) -> Result<Parts> {
     stage.come_to_rest()?;
     let memberships =
         stage.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
-    split(&stage.history()?, &node, &memberships).context("the trace does not tell how the outage went")
+    split(&stage.history()?, &node, &memberships)
+        .context("cannot find all failover phases in the trace and Corosync's log")
 }
 
-/// The parts of a node's last outage, by the trace, and by what Corosync has said on another one.
+/// Splits a node's last outage into phases, using the trace and a peer's Corosync log.
 fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
     let entries: Vec<Entry> = trace.lines().filter_map(parse).collect();
     let lost = entries.iter().rposition(
@@ -59,7 +60,7 @@ fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
     })
 }
 
-/// When a line of Corosync's says that there is a new membership.
+/// Returns the timestamp of a Corosync log line that announces a new membership.
 fn membership(line: &str) -> Option<Duration> {
     let (at, text) = line.strip_prefix('[')?.split_once(']')?;
     text.contains("A new membership").then(|| Duration::try_from_secs_f64(at.trim().parse().ok()?).ok())?

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources of all classes that people mix: how long it takes to start all of them, to move those of one node away, and to
-//! stop all. What runs is not what the cluster says but what agents and services leave: each has a file while it runs.
+//! Measures starting, moving and stopping resources of mixed classes. Running resources are counted by the files that
+//! agents and services create, not by the cluster's status.
 
 use anyhow::{Context, Result, ensure};
 use lab::place::Place;
@@ -8,11 +8,11 @@ use lab::tour::stage::Stage;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
-/// Past this, a cluster does not get there.
+/// The timeout of each step.
 const LIMIT: Duration = Duration::from_secs(1200);
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// What is mixed: how a resource is configured, and the name of its service if that has one. `#` is its number.
+/// The agent attributes of each kind of resource. `#` is replaced by a number.
 const KINDS: [&str; 5] = [
     r#"class="ocf" provider="pacemaker" type="Dummy""#,
     r#"class="ocf" provider="heartbeat" type="Dummy""#,
@@ -21,7 +21,7 @@ const KINDS: [&str; 5] = [
     r#"class="service" type="mixed@service#""#,
 ];
 
-/// In seconds.
+/// The duration of each step, in seconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Times {
     start: f64,
@@ -33,29 +33,29 @@ type Time = fn(&Times) -> f64;
 
 pub const TIMES: [(&str, Time); 3] = [
     ("all started", |times| times.start),
-    ("those of a node moved away", |times| times.standby),
+    ("moved off one node", |times| times.standby),
     ("all stopped", |times| times.stop),
 ];
 
-/// How many resources run on each node.
+/// The number of running resources on each node.
 type Running = Vec<usize>;
 
-/// So many resources on three machines.
+/// Runs the benchmark with `count` resources on three nodes.
 pub fn measure(place: &Place, image: &str, count: usize) -> Result<Times> {
     let stage = Stage::up(place, image, 3)?;
-    let first = stage.members().first().context("a cluster of none")?;
+    let first = stage.members().first().context("the cluster has no nodes")?;
     for node in stage.members() {
         stage.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
     }
     stage.until_online()?;
-    // Nothing in this cluster may ever be in doubt, so it needs no fencing.
+    // No node fails in this benchmark, so it needs no fencing.
     stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
     std::fs::write(stage.shared.join("mixed.xml"), resources(count))?;
     let all = |running: &Running| running.iter().sum::<usize>() == count;
     let start = time(&stage, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
     let moved = |running: &Running| all(running) && running.first() == Some(&0);
     let standby = time(&stage, &format!("crm_standby --node {first} --update on"), moved)?;
-    // All three have something to stop again.
+    // Rebalance, so that all three nodes have resources to stop.
     time(&stage, &format!("crm_standby --node {first} --delete"), |running| {
         all(running) && running.iter().all(|running| *running >= count / 4)
     })?;
@@ -64,9 +64,9 @@ pub fn measure(place: &Place, image: &str, count: usize) -> Result<Times> {
     Ok(Times { start, standby, stop })
 }
 
-/// How many seconds there are between a command and what comes of it.
+/// Runs a command, and returns the seconds until `reached` is true.
 fn time(stage: &Stage, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
-    let first = stage.members().first().context("a cluster of none")?;
+    let first = stage.members().first().context("the cluster has no nodes")?;
     let begin = Instant::now();
     stage.run(first, command)?;
     loop {
@@ -89,7 +89,7 @@ fn time(stage: &Stage, command: &str, reached: impl Fn(&Running) -> bool) -> Res
     }
 }
 
-/// Every resource is monitored, as people have them.
+/// Returns the `resources` section. Each resource has a monitor, as in real clusters.
 fn resources(count: usize) -> String {
     let mut text = "<resources>\n".to_owned();
     for (number, kind) in (0..count).zip(KINDS.iter().cycle()) {

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Clusters of a size, always the same: many small services and groups of them, some clones, and what ties them to nodes
-//! and to each other.
-//!
-//! Decides: the CIB of a cluster at its first start, and how one with a node just lost differs from the same one at rest.
-//! Leaves to others: what a cluster at rest looks like (the simulation of the first start tells).
+//! Generates deterministic scheduler inputs with primitives, groups, clones and constraints. The steady state takes its
+//! status from a simulation of the cold start.
 
 use anyhow::{Context, Result};
 use xml::Element;
 
-/// A cluster's size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Size {
     pub nodes: usize,
@@ -17,7 +13,7 @@ pub struct Size {
 }
 
 impl Size {
-    /// What the cost is measured against.
+    /// Nodes times resources, the measure of size for scaling.
     pub fn product(self) -> usize {
         self.nodes * self.resources
     }
@@ -26,7 +22,7 @@ impl Size {
         (self.resources / (20 * self.nodes)).max(1)
     }
 
-    /// Half of what is not in clones is in groups of three to six.
+    /// Returns the group sizes. Half of the uncloned resources are in groups of three to six.
     fn groups(self) -> Vec<usize> {
         let mut left = self.resources.saturating_sub(self.clones() * self.nodes) / 2;
         let mut groups = Vec::new();
@@ -47,7 +43,7 @@ impl std::fmt::Display for Size {
     }
 }
 
-/// The CIB of a cluster whose nodes have just come up: nothing is known of any resource.
+/// Returns the CIB of a cluster whose nodes have just joined, without resource history.
 pub fn cold(size: Size) -> Element {
     let groups = size.groups();
     let in_groups: usize = groups.iter().sum();
@@ -71,8 +67,8 @@ pub fn cold(size: Size) -> Element {
     parts.into_cib()
 }
 
-/// A cluster with the status that its simulation ended with. (The simulation brings the configuration to today's schema,
-/// which older peers do not read.)
+/// Combines the original configuration with the simulated status. The simulation upgrades the configuration to a schema
+/// that older Pacemaker releases cannot read.
 pub fn at_rest(cold: &Element, simulated: &Element) -> Result<Element> {
     let mut cib = cold.clone();
     let simulated = simulated.child("status").context("no status in the simulated CIB")?;
@@ -80,7 +76,7 @@ pub fn at_rest(cold: &Element, simulated: &Element) -> Result<Element> {
     Ok(cib)
 }
 
-/// The same cluster when its first node has just been lost: what ran there is to be recovered, after its fencing.
+/// Marks the first node as lost, so that it must be fenced and its resources recovered.
 pub fn with_lost_node(rest: &Element) -> Result<Element> {
     let mut cib = rest.clone();
     let status = cib.child_mut("status").context("no status in the CIB")?;
@@ -107,7 +103,8 @@ impl Parts {
         self.resources.push(device);
     }
 
-    /// A group; every fifth comes after a clone and where that runs, some keep away from the one before.
+    /// Adds a group. Every fifth is ordered after and colocated with a clone; every eighth is anti-colocated with the
+    /// previous group.
     fn add_group(&mut self, number: usize, length: usize) {
         let id = format!("group{number}");
         let members = (0..length).map(|member| primitive(&format!("group{number}-{member}")));
@@ -123,7 +120,7 @@ impl Parts {
         }
     }
 
-    /// A resource of its own; every tenth comes after a clone.
+    /// Adds a primitive. Every tenth is ordered after a clone.
     fn add_single(&mut self, number: usize) {
         let id = format!("single{number}");
         self.resources.push(primitive(&id));

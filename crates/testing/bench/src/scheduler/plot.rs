@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The cost against the size, drawn: both axes logarithmic, so that what grows evenly is a line.
+//! A log-log plot of CPU time against cluster size, as SVG.
 
 use super::State;
 use super::report::Row;
@@ -7,13 +7,13 @@ use std::fmt::Write as _;
 
 const WIDTH: f64 = 760.0;
 const HEIGHT: f64 = 520.0;
-/// Room for the axes' names and numbers, and for the legend.
+/// Margins for the axis labels and the legend.
 const LEFT: f64 = 80.0;
 const RIGHT: f64 = 150.0;
 const TOP: f64 = 40.0;
 const BOTTOM: f64 = 60.0;
 
-/// An axis: powers of ten from one end to the other.
+/// A logarithmic axis that spans whole powers of ten.
 struct Axis {
     least: i32,
     most: i32,
@@ -26,7 +26,7 @@ impl Axis {
         let logs: Vec<f64> = values.map(f64::log10).collect();
         let least = logs.iter().copied().fold(f64::INFINITY, f64::min).floor();
         let most = logs.iter().copied().fold(f64::NEG_INFINITY, f64::max).ceil();
-        // Without values, or with one only, there still is something to draw.
+        // Span at least one decade, even with fewer than two values.
         let least = if least.is_finite() { least as i32 } else { 0 };
         let most = if most.is_finite() { (most as i32).max(least + 1) } else { least + 1 };
         Axis { least, most, from, to }
@@ -54,7 +54,6 @@ fn color(state: State) -> &'static str {
     }
 }
 
-/// The drawing.
 pub fn svg(rows: &[Row]) -> String {
     let costs = rows
         .iter()
@@ -160,7 +159,7 @@ mod tests {
         };
         // Two lines of the legend have two points each.
         assert_eq!((points(State::Cold), points(State::Steady)), (3 + 1 + 4, 4));
-        // Nothing to draw is no reason to fail either.
+        // An empty plot is valid too.
         assert!(xml::parse(&svg(&[])).is_ok());
     }
 }

@@ -1,31 +1,28 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a program costs: processor time and memory, as the kernel counts them.
+//! Measures a program's CPU time and peak memory with `getrusage`.
 //!
-//! Decides: how a program is run so that these are its own. The kernel sums up what all children of a process cost, so each
-//! run has a small process of its own between us and the program, which has no other child.
+//! The kernel aggregates usage over all children of a process, so each run gets a wrapper process with no other child.
 
 use anyhow::{Context, Result};
 use nix::sys::resource::{Resource, UsageWho, getrusage, setrlimit};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// What one run cost.
+/// The resource usage of one run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Cost {
-    /// Of the processor, by the program and by the kernel for it, in seconds.
+    /// User plus system time, in seconds.
     pub cpu_s: f64,
-    /// At most resident at a time, in megabytes.
+    /// Peak RSS, in megabytes.
     pub peak_mb: f64,
 }
 
-/// What came of trying to run a program.
+/// The result of a measurement.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Outcome {
-    /// It did what it should.
     Done(Cost),
-    /// It was ended when it had used up so many seconds of the processor.
+    /// Killed at this CPU time limit, in seconds.
     Over(u64),
-    /// It was not run.
     NotRun,
 }
 
@@ -38,13 +35,13 @@ impl Outcome {
     }
 }
 
-/// What is repeated, until it has taken this many seconds together.
+/// Runs are repeated until their total CPU time exceeds this.
 const ENOUGH_S: f64 = 1.5;
-/// And at most so many times.
+/// The maximum number of runs.
 const TIMES_MAX: usize = 5;
 
-/// Plans a file with a `crm_simulate`, some times over if that is quick; the cheapest run counts, as whatever else the
-/// machine does only adds to it.
+/// Runs a `crm_simulate` on a file, repeatedly if it is quick. Returns the fastest run, because other load can only add
+/// time.
 pub fn simulate(program: &[&Path], file: &Path, graph: &Path, limit_s: u64) -> Result<Outcome> {
     let (mut least, mut spent_s) = (None::<Cost>, 0.0);
     for _ in 0..TIMES_MAX {
@@ -63,7 +60,7 @@ pub fn simulate(program: &[&Path], file: &Path, graph: &Path, limit_s: u64) -> R
 }
 
 fn simulate_once(program: &[&Path], file: &Path, graph: &Path, limit_s: u64) -> Result<Option<Cost>> {
-    // Each writes a new file; what replacing one takes is not the point here.
+    // Exclude the cost of overwriting a file.
     if graph.exists() {
         std::fs::remove_file(graph)?;
     }
@@ -78,13 +75,13 @@ fn simulate_once(program: &[&Path], file: &Path, graph: &Path, limit_s: u64) -> 
     let mut numbers = said.split_whitespace().map(str::parse::<f64>);
     match (numbers.next(), numbers.next()) {
         (Some(Ok(cpu_s)), Some(Ok(peak_mb))) => Ok(Some(Cost { cpu_s, peak_mb })),
-        _ => anyhow::bail!("the process between says '{said}'"),
+        _ => anyhow::bail!("unexpected output from the wrapper process: '{said}'"),
     }
 }
 
 const OVER: &str = "over";
 
-/// The part of the process between: runs a program and says what it cost.
+/// Runs in the wrapper process: runs a program, and prints its CPU time and peak memory.
 pub fn cost(limit_s: u64, command: &[String]) -> Result<()> {
     setrlimit(Resource::RLIMIT_CPU, limit_s, limit_s.saturating_add(5))?;
     let (program, arguments) = command.split_first().context("no program given")?;

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The table of what was measured, and what is wanted of it.
-//!
-//! Decides: the targets. Given: what each run cost.
+//! The result table of the scheduler benchmark, and its performance targets.
 
 use super::State;
 use super::generate::Size;
 use super::process::{Cost, Outcome};
 use super::stages::{self, Times};
 
-/// What was measured of one size in one state.
+/// The measurements for one size and state.
 pub struct Row {
     pub size: Size,
     pub state: State,
     pub ours: Cost,
     pub theirs: Outcome,
-    /// Whether C planned the same to the byte, if it planned.
+    /// Whether Pacemaker's graph is identical; `None` if it produced none.
     pub same_plan: Option<bool>,
     pub stages: Times,
 }
@@ -29,19 +27,19 @@ impl Row {
     }
 }
 
-/// So many times faster than C, at these sizes.
+/// Target speed-ups over Pacemaker: nodes, resources, states, factor.
 const TIMES_FASTER: [(usize, usize, &[State], f64); 3] = [
     (8, 200, &[State::Cold, State::NodeFail], 5.0),
     (16, 1_000, &[State::Cold, State::NodeFail], 30.0),
     (32, 2_000, &[State::NodeFail], 50.0),
 ];
-/// Within so many seconds, at these.
+/// Target CPU times: nodes, resources, state, seconds.
 const WITHIN_S: [(usize, usize, State, f64); 2] =
     [(32, 2_000, State::Cold, 2.0), (100, 10_000, State::NodeFail, 10.0)];
-/// The share of C's memory that we may take, from this size on: below it most of ours is the program itself.
+/// The target fraction of Pacemaker's memory. It applies from [`MEMORY_FROM`] on: below that, the executable dominates.
 const MEMORY_SHARE: f64 = 0.25;
 const MEMORY_FROM: usize = 16_000;
-/// Four times the nodes and resources may cost so many times as much.
+/// The allowed growth of CPU time when nodes times resources grows fourfold.
 const GROWTH_FOR_FOUR: f64 = 5.0;
 
 /// Prints rows as they come.
@@ -52,9 +50,9 @@ pub struct Report {
 impl Report {
     pub fn new() -> Report {
         println!(
-            "Times are of the processor, in seconds; growth is from the size before, and in brackets that of nodes x"
+            "Times are CPU seconds; C is Pacemaker. Growth is relative to the previous size; (size) is that of nodes x"
         );
-        println!("resources. The stages of ours are in milliseconds.");
+        println!("resources. Systole's stages are in milliseconds.");
         println!();
         print!(
             "{:<10} {:<8} {:>8} {:>8} {:>7} {:>6} {:>6}",
@@ -102,7 +100,7 @@ impl Report {
         self.rows.push(row);
     }
 
-    /// Says which targets were met and which not.
+    /// Prints the result of each target, and fails if any was missed.
     pub fn finish(self) -> anyhow::Result<()> {
         let mut missed = Vec::new();
         let mut judge = |what: String, met: Option<bool>| {
@@ -122,7 +120,7 @@ impl Report {
             for (nodes, resources, states, times) in TIMES_FASTER {
                 if here(nodes, resources) && states.contains(&row.state) {
                     judge(
-                        format!("{}: {times} times faster than C", row.name()),
+                        format!("{}: {times} times faster than Pacemaker", row.name()),
                         row.ratio().map(|r| r >= times),
                     );
                 }
@@ -132,23 +130,23 @@ impl Report {
                     judge(format!("{}: under {limit_s} s", row.name()), Some(row.ours.cpu_s < limit_s));
                 }
             }
-            // Releases differ in which of two equal nodes comes first, so another plan of another release is no fault.
+            // Releases break ties between nodes differently, so a different graph is not a failure.
             if let Some(same) = row.same_plan {
-                let what = format!("{}: the same plan as this C, to the byte", row.name());
+                let what = format!("{}: graph identical to Pacemaker's", row.name());
                 println!("  {what:<62} {}", if same { "yes" } else { "no" });
             }
             if row.size.product() >= MEMORY_FROM
                 && let Some(theirs) = row.theirs.cost()
             {
                 let met = row.ours.peak_mb <= theirs.peak_mb * MEMORY_SHARE;
-                judge(format!("{}: a quarter of C's memory", row.name()), Some(met));
+                judge(format!("{}: a quarter of Pacemaker's memory", row.name()), Some(met));
             }
         }
         for state in State::ALL {
             let rows: Vec<&Row> = self.rows.iter().filter(|row| row.state == state).collect();
             for pair in rows.windows(2) {
                 let &[small, large] = pair else { continue };
-                // What is asked of four times the size, of any.
+                // Scale the allowed growth to the actual size ratio.
                 let grown = large.size.product() as f64 / small.size.product() as f64;
                 let allowed = GROWTH_FOR_FOUR.powf(grown.log(4.0));
                 let cost = large.ours.cpu_s / small.ours.cpu_s;
@@ -162,7 +160,7 @@ impl Report {
         }
         anyhow::ensure!(
             missed.is_empty(),
-            "missed: {} (a busy machine may be why; only what is missed again and again counts)",
+            "missed: {} (host load can cause this; run again to confirm)",
             missed.join("; ")
         );
         Ok(())

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where our time goes, stage by stage.
-//!
-//! Decides: which stages are told apart. The scheduler reads no clock; it says which stage begins, and the time is taken
-//! here: that of the processor, as for whole runs.
+//! Measures the CPU time of each scheduler stage. The scheduler reads no clock, but reports the start of each stage
+//! through a callback.
 
 use anyhow::Result;
 use model::{CompatLevel, WallTime};
@@ -30,7 +28,7 @@ fn place(stage: Stage) -> usize {
     }
 }
 
-/// The stages of planning a file, measured in a process of its own.
+/// Measures the stages for a file, in a child process.
 pub fn of(file: &Path) -> Result<Times> {
     let mut child = Command::new(std::env::current_exe()?);
     let output = child.args(["bench", "stages"]).arg(file).output()?;
@@ -43,7 +41,8 @@ pub fn of(file: &Path) -> Result<Times> {
     Ok(times)
 }
 
-/// The child's part: does what `crm_simulate -R -Q -x FILE -G GRAPH` does, and prints how long each part took.
+/// Runs in the child process: does the work of `crm_simulate -R -Q -x FILE -G GRAPH`, and prints the time of each
+/// stage.
 pub fn measure(file: &Path) -> Result<()> {
     let mut clock = Clock { times: Times::default(), running: 0, since: used()? };
     let text = std::fs::read_to_string(file)?;
@@ -70,7 +69,7 @@ struct Clock {
 }
 
 impl Clock {
-    /// Another stage begins.
+    /// Ends the current stage, and starts the one with this index.
     fn enter(&mut self, place: usize) {
         let Ok(now) = used() else { return };
         if let Some(time) = self.times.get_mut(self.running) {
@@ -81,7 +80,7 @@ impl Clock {
     }
 }
 
-/// How long this process has used the processor.
+/// Returns the CPU time of this process.
 fn used() -> nix::Result<Duration> {
     clock_gettime(ClockId::CLOCK_PROCESS_CPUTIME_ID).map(Duration::from)
 }
