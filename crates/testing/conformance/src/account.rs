@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether the account of scores holds: in every case the terms add up to the very scores that are shown, every term has
-//! its cause, and keeping the account changes nothing. And the plan that it is for starts nothing that may still run elsewhere.
+//! Checks the scheduler's score explanations on every case: the terms add up to the reported scores, each has a cause,
+//! and recording them changes nothing. Also checks that no transition starts a resource that may still be active
+//! elsewhere.
 
 use super::case::Case;
 use anyhow::{Context, Result, bail, ensure};
@@ -9,7 +10,7 @@ use scheduler::{Cause, Options, ScoreLine};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The cases in which it does not, each with the reason.
+/// Returns the name and the error of each case that fails.
 pub fn verify(cases: &[Case]) -> Result<Vec<(String, String)>> {
     let mut wrong = Vec::new();
     for case in cases {
@@ -24,7 +25,7 @@ pub fn verify(cases: &[Case]) -> Result<Vec<(String, String)>> {
 }
 
 fn check(case: &Case) -> Result<()> {
-    // What cannot be upgraded is refused before anything is scheduled.
+    // A CIB that cannot be upgraded is rejected before scheduling.
     let Ok(accepted) = cib::upgrade::acceptable(&case.cib()?, model::CompatLevel::NEWEST) else {
         return Ok(());
     };
@@ -35,12 +36,12 @@ fn check(case: &Case) -> Result<()> {
     let plain = scheduler::schedule(&scheduler::unpack(&cib, now).0, &options);
     let (cluster, _) = scheduler::unpack_with_reasons(&cib, now);
     let schedule = scheduler::schedule(&cluster, &options);
-    ensure!(plain.scores == schedule.scores, "keeping an account changes the scores");
-    ensure!(plain.graph.to_xml() == schedule.graph.to_xml(), "keeping an account changes the graph");
+    ensure!(plain.scores == schedule.scores, "recording reasons changes the scores");
+    ensure!(plain.graph.to_xml() == schedule.graph.to_xml(), "recording reasons changes the graph");
     if let Some(action) = schedule.unsafe_actions(&cluster).first() {
         bail!("the plan is not safe: {}", action.text(&cluster));
     }
-    let reasons = schedule.reasons.as_ref().context("no account was kept")?;
+    let reasons = schedule.reasons.as_ref().context("no reasons were recorded")?;
     let allocations = schedule.scores.iter().filter_map(|line| match line {
         ScoreLine::Allocation { score, .. } => Some((line, score.value())),
         _ => None,
@@ -49,9 +50,9 @@ fn check(case: &Case) -> Result<()> {
         let terms = reasons.terms_of_line(index);
         let sum = scheduler::sum(&terms);
         ensure!(sum == score, "{line}: the terms add up to {sum}: {terms:?}");
-        ensure!(terms.iter().all(|term| term.cause != Cause::Unknown), "{line}: a cause is not known");
+        ensure!(terms.iter().all(|term| term.cause != Cause::Unknown), "{line}: a term has no cause");
     }
-    // Of each instance the last line counts.
+    // The last line for each instance wins.
     let promotions: BTreeMap<&str, i32> = schedule
         .scores
         .iter()
@@ -61,13 +62,14 @@ fn check(case: &Case) -> Result<()> {
         })
         .collect();
     for (resource, score) in promotions {
-        let terms =
-            reasons.promotion(cluster.resource_named(resource).context("an instance without a name")?);
+        let terms = reasons.promotion(
+            cluster.resource_named(resource).context("a promotion score names an unknown instance")?,
+        );
         let sum = scheduler::sum(terms);
         ensure!(sum == score, "{resource} promotion {score}: the terms add up to {sum}: {terms:?}");
         ensure!(
             terms.iter().all(|term| term.cause != Cause::Unknown),
-            "{resource}: a cause is not known: {terms:?}"
+            "{resource}: a term has no cause: {terms:?}"
         );
     }
     Ok(())

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One CIB, two programs: what each says of it, and where that differs.
-//!
-//! Decides: what counts as the same. Given: a CIB, arguments, the other `crm_simulate`. Leaves to others: where CIBs come from.
+//! Differential testing: runs Systole's and a reference `crm_simulate` on one CIB, and compares their output.
 
 use super::case::{Shared, sorted_dot, without_release};
 use super::given_up;
@@ -15,67 +13,66 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What a program made of a CIB, in the form that is compared.
+/// The normalized output of one program.
 struct Answer {
-    /// Both streams of a simulation, as people see them.
+    /// Interleaved stdout and stderr of a simulation.
     summary: String,
     graph: String,
     dot: String,
     scores: Vec<String>,
     complaints: String,
-    /// It walked its graph to the end.
+    /// Whether the transition ran to completion.
     complete: bool,
 }
 
-/// Our graph, where theirs cannot be walked to its end.
+/// The result of Systole's transition when the reference's cannot complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Ours {
-    /// It can, and is theirs but for what we say we gave up.
+    /// Completes, and differs only by the actions and orderings that it reports as dropped.
     Explained,
-    /// It can, and differs in something else too.
+    /// Completes, but has other differences too.
     Different,
-    /// It cannot either.
+    /// Cannot complete either.
     Stuck,
 }
 
-/// How two answers compare.
+/// The result of a comparison.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// All is the same.
     Same,
-    /// The other program does not take the CIB, or dies of it.
+    /// The reference rejected the CIB or crashed.
     NoAnswer,
-    /// The other program's graph cannot be walked to its end; what of ours.
+    /// The reference's transition cannot complete.
     TheirsIsStuck(Ours),
-    /// Ours panicked.
+    /// Systole panicked.
     Panicked,
-    /// They differ where the other program is known to be wrong: in what.
+    /// The outputs differ in this situation, in which the reference is known to be wrong.
     Better(&'static str),
     /// These outputs differ.
     Different(Vec<&'static str>),
 }
 
 impl Verdict {
-    /// What it is called in a tally.
+    /// Returns the label for the summary.
     pub fn words(&self) -> String {
         match self {
             Verdict::Same => "the same".to_owned(),
-            Verdict::NoAnswer => "theirs gives no answer".to_owned(),
+            Verdict::NoAnswer => "no output from the reference".to_owned(),
             Verdict::TheirsIsStuck(ours) => {
                 let ours = match ours {
-                    Ours::Explained => "ours can, and is the same but for what we say we gave up",
-                    Ours::Different => "ours can, but DIFFERS IN MORE than we say we gave up",
-                    Ours::Stuck => "NEITHER CAN OURS",
+                    Ours::Explained => "Systole's can, and differs only by what it reports as dropped",
+                    Ours::Different => "Systole's can, but has UNREPORTED DIFFERENCES",
+                    Ours::Stuck => "NEITHER CAN SYSTOLE'S",
                 };
-                format!("theirs cannot be walked to its end, {ours}")
+                format!("the reference's transition cannot complete; {ours}")
             }
-            Verdict::Panicked => "OURS PANICKED".to_owned(),
-            Verdict::Better(what) => format!("different where theirs is wrong: {what}"),
+            Verdict::Panicked => "SYSTOLE PANICKED".to_owned(),
+            Verdict::Better(what) => format!("different where the reference is wrong: {what}"),
             Verdict::Different(what) => format!("DIFFERENT: {}", what.join(", ")),
         }
     }
 
-    /// Whether somebody has to look at it.
+    /// Whether the result needs investigation.
     pub fn is_wrong(&self) -> bool {
         !matches!(
             self,
@@ -83,7 +80,7 @@ impl Verdict {
         )
     }
 
-    /// Whether this shows at least one of the things that another shows.
+    /// Whether this verdict reproduces `other`: it is equal, or includes the first of its differing outputs.
     pub fn shares(&self, other: &Verdict) -> bool {
         match (self, other) {
             (Verdict::Different(here), Verdict::Different(there)) => {
@@ -95,7 +92,7 @@ impl Verdict {
 }
 
 impl Answer {
-    /// Without what a program says of its own broken assumptions, and all its log, which it tells from then on.
+    /// Removes reports of failed assertions, and the log lines that a program prints after one.
     fn without_own_faults(self) -> Answer {
         let logged = |line: &str| line.strip_prefix('(').is_some_and(|rest| rest.contains(") \t"));
         let rest = |text: &str| text.split_inclusive('\n').filter(|line| !logged(line)).collect();
@@ -103,14 +100,15 @@ impl Answer {
     }
 }
 
-/// Two programs, and a folder of their own to write to.
+/// The reference program and a scratch directory.
 pub struct Beside<'a> {
     pub against: &'a Path,
     pub scratch: &'a Path,
 }
 
 impl Beside<'_> {
-    /// Asks both; and again if they differ, since a second may have passed in between.
+    /// Compares both programs. With extra arguments, retries once on a difference, since the clock may have advanced
+    /// between the runs.
     pub fn compare(&self, cib: &str, arguments: &[String]) -> Result<Verdict> {
         match self.compare_once(cib, arguments)? {
             Verdict::Different(_) if !arguments.is_empty() => self.compare_once(cib, arguments),
@@ -125,7 +123,7 @@ impl Beside<'_> {
         let Ok(ours) = catch_unwind(AssertUnwindSafe(|| self.own(&input, arguments))) else {
             return Ok(Verdict::Panicked);
         };
-        // Whatever theirs dies of, ours has to come to an end.
+        // Systole's transition must complete even if the reference crashes.
         let theirs = match (theirs, &ours) {
             (Some(theirs), _) => theirs,
             (None, Ok(ours)) if !ours.complete => return Ok(Verdict::TheirsIsStuck(Ours::Stuck)),
@@ -146,8 +144,8 @@ impl Beside<'_> {
             ("scores", ours.scores == theirs.scores),
             ("dot", ours.dot == theirs.dot),
             ("summary", ours.summary == theirs.summary),
-            ("complaints", ours.complaints == theirs.complaints),
-            ("walk", ours.complete),
+            ("stderr", ours.complaints == theirs.complaints),
+            ("completion", ours.complete),
         ];
         let different: Vec<&str> = parts.iter().filter(|(_, same)| !same).map(|&(name, _)| name).collect();
         Ok(match migrate::deliberate::situation(cib) {
@@ -159,14 +157,14 @@ impl Beside<'_> {
 
     fn files(&self) -> (PathBuf, PathBuf) {
         let files = (self.scratch.join("dot"), self.scratch.join("graph"));
-        // What an earlier run left behind is no answer.
+        // Remove the output of the previous run.
         for old in [&files.0, &files.1] {
             fs::remove_file(old).unwrap_or_default();
         }
         files
     }
 
-    /// The other program's answer; none if it ended before it had one.
+    /// Runs the reference; `None` if it crashed or wrote no graph.
     fn other(&self, input: &Path, arguments: &[String]) -> Result<Option<Answer>> {
         let (dot, graph) = self.files();
         let command = |words: Vec<OsString>| {
@@ -193,7 +191,7 @@ impl Beside<'_> {
     }
 
     fn own(&self, input: &Path, arguments: &[String]) -> Result<Answer> {
-        // The other one can be told no other time than it is.
+        // The reference's clock cannot be set, so use the real time.
         let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
         let now = WallTime::from_secs(i64::try_from(now)?);
         let (dot, graph) = self.files();
@@ -234,7 +232,7 @@ fn answer(dot: &Path, graph: &Path, summary: String, out: &str, complaints: Stri
     Some(Answer { summary, graph, dot: sorted_dot(&dot), scores, complaints, complete })
 }
 
-/// A graph as of a program that is installed at the usual place: what is in containers is told where that is.
+/// Replaces a custom installation prefix, which appears in the parameters of containers, with the standard paths.
 fn installed_as_usual(graph: &str) -> String {
     let program = "/sbin/pacemaker-remoted";
     let prefix =

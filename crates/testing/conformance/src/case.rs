@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! One case: how it is run, what comes out, and what was expected.
+//! Runs one case of the corpus, and compares its output with the expected files.
 
 use anyhow::{Context, Result};
 use model::{ExitCode, WallTime};
@@ -12,26 +12,22 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-/// What is compared.
+/// The kinds of output that are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// What people read: status, summary, simulated execution, status after it.
+    /// The text report: status, transition summary, simulated execution and revised status.
     Summary,
     /// The transition graph.
     Graph,
-    /// The drawing of the graph.
+    /// The graph in Graphviz format.
     Dot,
-    /// Scores.
     Scores,
-    /// Complaints.
     Stderr,
 }
 
 impl Kind {
-    /// All of them.
     pub const ALL: [Kind; 5] = [Kind::Summary, Kind::Graph, Kind::Dot, Kind::Scores, Kind::Stderr];
 
-    /// Its name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Kind::Summary => "summary",
@@ -46,9 +42,8 @@ impl Kind {
 /// A case of the corpus.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// Its name.
     pub name: String,
-    /// With what `crm_simulate` is asked besides.
+    /// Extra arguments for `crm_simulate`.
     pub arguments: Vec<String>,
     folder: PathBuf,
 }
@@ -65,22 +60,20 @@ pub fn read_all(folder: &Path) -> Result<Vec<Case>> {
     Ok(cases.collect())
 }
 
-/// What came out of a case, in the form that is compared.
+/// The normalized outputs of a case.
 #[derive(Clone, Debug, Default)]
 pub struct Outputs([String; 5]);
 
 impl Outputs {
-    /// The output of a kind.
     pub fn of(&self, kind: Kind) -> &String {
         &self.0[kind as usize]
     }
 }
 
-/// How a case did.
+/// The result of a case.
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
     matching: [bool; 5],
-    /// It did not get to its end.
     pub panicked: bool,
 }
 
@@ -90,18 +83,18 @@ impl Verdict {
         self.matching[kind as usize]
     }
 
-    /// Whether all outputs were.
+    /// Whether all outputs were as expected.
     pub fn matches_fully(&self) -> bool {
         self.matching.iter().all(|&matches| matches)
     }
 
-    /// Whether all outputs but those of a kind were.
+    /// Whether this kind of output is the only one that differs.
     pub fn fails_only(&self, kind: Kind) -> bool {
         Kind::ALL.into_iter().all(|other| self.matches(other) == (other != kind))
     }
 }
 
-/// A stream into memory; clones write to the same place.
+/// An in-memory writer whose clones share one buffer.
 #[derive(Clone, Default)]
 pub struct Shared(Rc<RefCell<Vec<u8>>>);
 
@@ -116,33 +109,33 @@ impl Write for Shared {
 }
 
 impl Shared {
-    /// What has been written.
+    /// Returns the text written so far.
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.0.borrow()).into_owned()
     }
 }
 
 impl Case {
-    /// Its CIB as it stands in the file.
+    /// Reads the input CIB, without upgrading it.
     pub fn cib(&self) -> Result<xml::Element> {
         let path = self.folder.join("xml").join(format!("{}.xml", self.name));
         let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
         xml::parse(&text).with_context(|| format!("cannot read {}", path.display()))
     }
 
-    /// The expected output of a kind. Only complaints may have no file: then none are expected.
+    /// Reads the expected output. Only the file for stderr may be missing, which means empty.
     pub fn expected(&self, kind: Kind) -> Result<String> {
         let path = super::expectation(&self.folder, kind, &self.name);
         if kind == Kind::Stderr && !path.exists() {
             return Ok(String::new());
         }
         let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-        // Complaints were stored without their last line feed.
+        // The corpus stores stderr without its final newline.
         let unended = kind == Kind::Stderr && !text.ends_with('\n');
         Ok(if unended { text + "\n" } else { text })
     }
 
-    /// Runs it and compares.
+    /// Runs the case, catching panics, and compares its outputs.
     pub fn judge(&self) -> Verdict {
         let outputs = catch_unwind(AssertUnwindSafe(|| self.run()));
         let Ok(Ok(outputs)) = outputs else {
@@ -152,13 +145,13 @@ impl Case {
         Verdict { matching, panicked: false }
     }
 
-    /// Runs it.
+    /// Runs `crm_simulate` in this process, and normalizes its outputs.
     pub fn run(&self) -> Result<Outputs> {
         let input = self.folder.join("xml").join(format!("{}.xml", self.name));
         let scratch = tempfile::tempdir()?;
         let (dot, graph) = (scratch.path().join("dot"), scratch.path().join("graph"));
 
-        // People see both streams at once, so they are compared as one.
+        // Both streams are compared interleaved, as on a terminal.
         let both = Shared::default();
         self.simulate(&["-x".into(), input.clone().into(), "-S".into()], &both, &both);
         let (out, err) = (Shared::default(), Shared::default());
@@ -191,13 +184,13 @@ impl Case {
         let program = std::iter::once(OsString::from("crm_simulate"));
         let extra = self.arguments.iter().map(OsString::from);
         let all: Vec<OsString> = program.chain(arguments.iter().cloned()).chain(extra).collect();
-        // Cases that depend on the present moment say which it is; for all others any will do.
+        // Time-dependent cases set their own time; any will do for the rest.
         let now = WallTime::from_secs(1_767_225_600);
         tools::crm_simulate::run(&all, now, &mut io::empty(), &mut out.clone(), &mut err.clone())
     }
 }
 
-/// A graph without what differs from release to release.
+/// Removes the graph attributes that differ between releases.
 pub fn without_release(graph: &str) -> String {
     let digits = |value: &str| value.bytes().all(|byte| byte.is_ascii_digit());
     without_attribute(&without_attribute(graph, "crm_feature_set", |_| true), "batch-limit", digits)
@@ -219,7 +212,7 @@ fn without_attribute(text: &str, name: &str, removable: impl Fn(&str) -> bool) -
     out + rest
 }
 
-/// A drawing with its lines in order, each once, between the first and the last.
+/// Sorts and deduplicates the lines of a dot file, except for the first and the last.
 pub fn sorted_dot(dot: &str) -> String {
     let mut lines: Vec<&str> = dot.lines().collect();
     let (Some(last), false) = (lines.pop(), lines.is_empty()) else { return dot.to_owned() };

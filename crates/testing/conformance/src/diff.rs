@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How two texts differ, line by line, for people.
+//! A line-based diff for reports.
 
-/// How many equal lines are shown around a difference.
+/// The number of context lines around a difference.
 const CONTEXT: usize = 3;
 
-/// The differing lines, `-` those of the first text and `+` those of the second, with some of what is around them.
+/// Formats the differences with context. `-` marks lines of the first text, `+` those of the second.
 pub fn lines(first: &str, second: &str) -> String {
     let (a, b): (Vec<&str>, Vec<&str>) = (first.lines().collect(), second.lines().collect());
     let marked = mark(&a, &b);
@@ -25,14 +25,14 @@ pub fn lines(first: &str, second: &str) -> String {
     out
 }
 
-/// All lines of both, equal ones once, by their longest common subsequence.
+/// Merges and marks the lines of both texts, using their longest common subsequence (LCS).
 fn mark<'t>(a: &[&'t str], b: &[&'t str]) -> Vec<(char, &'t str)> {
     let same_start = a.iter().zip(b).take_while(|(x, y)| x == y).count();
     let rest = a.len().min(b.len()) - same_start;
     let same_end = a.iter().rev().zip(b.iter().rev()).take(rest).take_while(|(x, y)| x == y).count();
     let (middle_a, middle_b) = (&a[same_start..a.len() - same_end], &b[same_start..b.len() - same_end]);
 
-    // lengths[i][j]: how long a subsequence the rests from i and j have in common.
+    // lengths[i][j] is the LCS length of the suffixes from i and j.
     let mut lengths = vec![vec![0u32; middle_b.len() + 1]; middle_a.len() + 1];
     for i in (0..middle_a.len()).rev() {
         for j in (0..middle_b.len()).rev() {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask conformance --events N --against PATH`: cases of the corpus with made-up events and options, side by side
-//! with another `crm_simulate`.
-//!
-//! Decides: what is asked, and what counts as the same. Given: the cases, a seed, how many, the other program. Leaves to
-//! others: making choices (`random`).
+//! `cargo xtask conformance --events N --against PATH`: runs corpus cases with random events and options, and compares
+//! the output with a reference `crm_simulate`.
 
 use super::case::Case;
 use super::diff;
@@ -20,16 +17,16 @@ use std::process::{Command, Stdio};
 use std::time::SystemTime;
 use xml::Element;
 
-/// What may be written, each by its option.
+/// The options that write a file, and the file names.
 const FILES: [(&str, &str); 4] = [("-I", "input"), ("-O", "output"), ("-G", "graph"), ("-D", "dot")];
 
 /// The CIB that is simulated, in the scratch folder.
 const CIB: &str = "cib.xml";
 
-/// What a program did, part by part.
+/// A program's exit code, streams and files, by name.
 type Answer = Vec<(&'static str, String)>;
 
-/// Compares, and prints how often what was seen, with the seeds; of a single one, how it differs.
+/// Runs the comparisons, and prints the count and seeds of each result. With a count of 1, also prints the diff.
 pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> {
     let mut seen: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let scratch = tempfile::tempdir()?;
@@ -39,7 +36,7 @@ pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> 
         let question = Question::made(&mut choices, case, scratch.path())?;
         let (theirs, from) = question.ask_them(scratch.path(), against)?;
         let Some(theirs) = theirs else {
-            seen.entry("theirs gives no answer".to_owned()).or_default().push(seed.to_string());
+            seen.entry("no output from the reference".to_owned()).or_default().push(seed.to_string());
             continue;
         };
         let ours = question.ask_us(scratch.path(), from);
@@ -51,7 +48,7 @@ pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> 
         if count == 1 {
             println!("{} crm_simulate {}", case.name, question.arguments.join(" "));
             for (name, theirs, ours) in &different {
-                println!("{name}: - theirs, + ours\n{}", diff::lines(theirs, ours));
+                println!("{name}: - reference, + Systole\n{}", diff::lines(theirs, ours));
             }
         }
         let names: Vec<&str> = different.iter().map(|(name, ..)| **name).collect();
@@ -76,8 +73,8 @@ fn now() -> i64 {
     i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
 }
 
-/// A text without what is no difference: when programs ran, where theirs is, and the notes that theirs leaves in the failed
-/// operations of the CIB it was given.
+/// Removes irrelevant differences: timestamps of the run, the program's path, and the attributes that the reference
+/// adds to failed operations in its input.
 fn comparable(text: &str, from: i64, until: i64) -> String {
     let text = (from..=until).fold(text.to_owned(), |text, moment| text.replace(&moment.to_string(), "NOW"));
     let plain = |line: &str| {
@@ -95,7 +92,7 @@ fn comparable(text: &str, from: i64, until: i64) -> String {
     text.lines().map(plain).collect()
 }
 
-/// What both are asked.
+/// The input and arguments for both programs.
 struct Question {
     cib: String,
     arguments: Vec<String>,
@@ -128,19 +125,19 @@ impl Question {
             }
         }
         for (option, name) in FILES {
-            // Theirs writes resources it has thought out for guest nodes into the input it was given.
+            // The reference writes the implicit resources of guest nodes into the saved input.
             if choices.chance(30) && !(option == "-I" && known.has_guests) {
                 arguments.extend([option.to_owned(), path(name)]);
             }
         }
-        // Told in XML, theirs loses all that comes after modifications.
+        // With XML output, the reference loses everything after the modifications.
         let xml = choices.chance(25);
         if xml {
             arguments.push("--output-as=xml".to_owned());
         }
         for _ in 0..choices.rarely(5) {
             let (option, value) = known.event(choices);
-            // ... and remote nodes, where a node comes up, it takes for cluster nodes that are gone.
+            // With --node-up, it also treats remote nodes as lost cluster nodes.
             let lost = xml && !matches!(option, "-F" | "-t" | "-q") || option == "-u" && known.has_remotes;
             if !lost {
                 arguments.extend([option.to_owned(), value]);
@@ -149,7 +146,7 @@ impl Question {
         Ok(Question { cib: cib.to_string(), arguments })
     }
 
-    /// Writes what is asked about, and removes what an earlier answer has left.
+    /// Writes the input, and removes the output of the previous run.
     fn prepare(&self, scratch: &Path) -> Result<()> {
         for (_, name) in FILES {
             fs::remove_file(scratch.join(name)).unwrap_or_default();
@@ -157,7 +154,7 @@ impl Question {
         fs::write(scratch.join(CIB), &self.cib).context("cannot write the CIB")
     }
 
-    /// The other program's answer, if it lives to give one, and when it was asked.
+    /// Runs the reference. Returns its output (`None` if it crashed) and its start time in Unix seconds.
     fn ask_them(&self, scratch: &Path, against: &Path) -> Result<(Option<Answer>, i64)> {
         self.prepare(scratch)?;
         let from = now();
@@ -194,7 +191,7 @@ fn answer(scratch: &Path, code: i32, out: &[u8], err: &[u8]) -> Answer {
         .collect()
 }
 
-/// What of a CIB events may speak of.
+/// The objects of a CIB that events can refer to.
 #[derive(Default)]
 struct Known {
     nodes: Vec<String>,
@@ -202,9 +199,9 @@ struct Known {
     tickets: Vec<String>,
     /// Operations that are in the history, with their nodes.
     operations: Vec<String>,
-    /// There are nodes within resources, of which the configuration says so in a word.
+    /// Whether any resource has the `remote-node` meta-attribute.
     has_guests: bool,
-    /// There are nodes that are reached through others.
+    /// Whether there are remote, guest or bundle nodes.
     has_remotes: bool,
 }
 
@@ -253,7 +250,7 @@ impl Known {
         }
     }
 
-    /// What an operation has come to: one that was, or one that might be.
+    /// Returns a random operation result to inject, for a recorded operation or a new one.
     fn operation(&self, choices: &mut Choices) -> String {
         let rc = choices.of(&["0", "1", "5", "6", "7", "8", "9", "193", "189"]);
         if let (true, Some(operation)) = (choices.chance(40), choices.pick(&self.operations)) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask faults`: faults put into the corpus' CIBs, and what `systole explain` has to say of them.
-//!
-//! Decides: how they are counted, and how much may go wrong. Given: a seed, how many. Leaves to others: the faults and the judging,
-//! which the program's own test shares.
+//! `cargo xtask faults`: injects faults into the corpus' CIBs, and scores the diagnoses of `systole explain`. The
+//! faults and their checks are shared with the tests of the `systole` crate.
 
 #[path = "../../../systole/tests/faults/mod.rs"]
 mod judge;
@@ -20,33 +18,35 @@ mod choices {
     pub use super::random_cib::Choices;
 }
 
-/// Of a hundred causes so many have to be named first.
+/// The required percentage of faults that are named as the first cause.
 const NAMED_PERCENT: usize = 97;
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// How many faults that make a difference
+    /// The number of faults to test; those without effect do not count
     #[arg(long, value_name = "N", default_value_t = 200)]
     count: usize,
-    /// Where to begin with making up
+    /// The initial random seed
     #[arg(long, value_name = "S", default_value_t = 0)]
     seed: u64,
-    /// Also take resources that something was the matter with before, so that the fault is not alone
+    /// Include resources that already had a problem before the fault
     #[arg(long)]
     ailing: bool,
-    /// The program to ask, instead of one built for it
+    /// Test this program instead of building one
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
-    /// Put CIBs whose fault was not named, or for which a wrong command was offered, into this folder
+    /// Save CIBs with a missed fault or a wrong suggested command in this directory
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
 }
 
-/// Runs the task.
+/// Fails if too few faults are diagnosed, or if any suggested command is wrong.
 pub fn run(options: &Options) -> Result<()> {
     let Some(cases) = corpus()? else { return Ok(()) };
     let program = match &options.program {
-        Some(program) => program.canonicalize().with_context(|| format!("no {}", program.display()))?,
+        Some(program) => {
+            program.canonicalize().with_context(|| format!("cannot find {}", program.display()))?
+        }
         None => Build::Release.program()?,
     };
     if let Some(folder) = &options.keep {
@@ -55,7 +55,7 @@ pub fn run(options: &Options) -> Result<()> {
     let scratch = tempfile::tempdir()?;
     let mut stage = Stage::new(&program, scratch.path())?;
     stage.takes_ailing = options.ailing;
-    // How many of each kind were tried, and named.
+    // Per kind of fault: the numbers tried and diagnosed.
     let mut kinds: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     let (mut tried, mut named, mut offered, mut wrong) = (0, 0, 0, 0);
     let mut seed = options.seed;
@@ -75,9 +75,9 @@ pub fn run(options: &Options) -> Result<()> {
         }
         println!("seed {seed} ({}): {} of {}", case.name, verdict.kind, verdict.resource);
         if !verdict.named {
-            println!("    said instead: {}", verdict.said);
+            println!("    reported instead: {}", verdict.said);
         }
-        verdict.wrong.iter().for_each(|command| println!("    does not do it: {command}"));
+        verdict.wrong.iter().for_each(|command| println!("    ineffective command: {command}"));
         if let Some(folder) = &options.keep {
             fs::write(folder.join(format!("{seed}.xml")), xml::write_indented(&verdict.cib))?;
         }
@@ -87,12 +87,12 @@ pub fn run(options: &Options) -> Result<()> {
     }
     println!("faults: {named} of {tried} named first; {offered} commands offered, {wrong} of them wrong");
     if named * 100 < tried * NAMED_PERCENT || wrong > 0 {
-        bail!("an adviser that is wrong is not asked again");
+        bail!("expected at least {NAMED_PERCENT}% of the faults to be named first, and no wrong command");
     }
     Ok(())
 }
 
-/// A case's CIB in today's words.
+/// Returns a case's CIB, upgraded to the newest schema.
 fn upgraded(case: &Case) -> Result<xml::Element> {
     Ok(cib::upgrade::upgrade(&case.cib()?, None, model::CompatLevel::NEWEST).cib)
 }

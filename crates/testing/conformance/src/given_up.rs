@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where another program's graph cannot be walked to its end: whether ours is the same but for what we say we gave up.
-//!
-//! Decides: that. Given: both graphs, the CIB. Leaves to others: whether each can be walked.
+//! Compares graphs when the reference's transition cannot complete. Systole's may differ only by the actions and
+//! orderings that it reports as dropped.
 
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
-/// Actions, by what they are, each with its own numbers and those of what it waits for.
+/// Maps the XML of each action set to its action IDs and the IDs of its inputs.
 type Synapses = BTreeMap<String, (BTreeSet<String>, BTreeSet<String>)>;
 
 fn synapses(graph: &str) -> Option<Synapses> {
@@ -28,7 +27,7 @@ fn synapses(graph: &str) -> Option<Synapses> {
     graph.elements_named("synapse").map(take_apart).collect()
 }
 
-/// Whether our graph is theirs without as many actions and orderings as we name.
+/// Whether `ours` equals `theirs` minus exactly as many actions and orderings as the scheduler reports.
 pub fn explains(cib: &str, ours: &str, theirs: &str) -> bool {
     let (Some(ours), Some(theirs)) = (synapses(ours), synapses(theirs)) else { return false };
     let Ok(cib) = xml::parse(cib) else { return false };

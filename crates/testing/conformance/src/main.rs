@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask conformance`: our scheduler against the cases of another.
+//! `cargo xtask conformance`: checks the scheduler against Pacemaker's regression cases.
 //!
-//! Decides: what counts as the same. Given: a corpus of cases (inputs with the outputs that are expected of them), which
-//! is no part of this project. Leaves to others: the answers (`tools::crm_simulate`, run within this process).
+//! The corpus of inputs and expected outputs is not part of this project. Cases run in this process, through
+//! `crm_simulate`'s entry point.
 
 mod account;
 mod beside;
@@ -13,7 +13,7 @@ mod faults;
 mod given_up;
 mod mutation;
 mod random;
-#[allow(dead_code, clippy::unwrap_used)] // it is made for tests
+#[allow(dead_code, clippy::unwrap_used)] // shared test code
 #[path = "../../../domain/scheduler/tests/random_cib/mod.rs"]
 pub mod random_cib;
 mod reduce;
@@ -27,7 +27,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-/// Where the number of cases that must match is kept, below the workspace's root.
+/// The file with the minimum number of matching cases, relative to the workspace.
 const FLOOR: &str = "crates/testing/conformance/conformance.floor";
 
 /// The allocator that the scheduler has in the product.
@@ -52,30 +52,30 @@ fn main() -> Result<()> {
 
 #[derive(clap::Args)]
 struct Options {
-    /// Show how these cases differ, instead of counting all
+    /// Show the differences in these cases, instead of the totals
     names: Vec<String>,
-    /// List the cases that match in everything (or in nothing else but KIND, if one is given)
+    /// List the cases that match fully, or that differ only in KIND
     #[arg(long, value_name = "KIND", num_args = 0..=1, default_missing_value = "all")]
     list: Option<String>,
-    /// Count only the cases named in this file, a name a line
+    /// Run only the cases named in this file, one per line
     #[arg(long, value_name = "FILE")]
     only: Option<PathBuf>,
-    /// Make CIBs up, this many, and compare with another crm_simulate instead
+    /// Generate N random CIBs, and compare with a reference crm_simulate
     #[arg(long, value_name = "N", requires = "against")]
     random: Option<u64>,
-    /// Make events and options up, this many times, for cases of the corpus, and compare with another crm_simulate instead
+    /// Run N corpus cases with random events and options, and compare with a reference crm_simulate
     #[arg(long, value_name = "N", requires = "against", conflicts_with = "random")]
     events: Option<u64>,
-    /// Change the corpus' CIBs as operators and clusters would, instead of making CIBs up
+    /// Mutate the corpus' CIBs instead of generating new ones
     #[arg(long, requires = "random")]
     mutate: bool,
-    /// Put CIBs that show a difference into this folder, as small as they can be made
+    /// Save minimized CIBs that show a difference in this directory
     #[arg(long, value_name = "DIR", requires = "random")]
     keep: Option<PathBuf>,
-    /// Where to begin with making up
+    /// The first random seed
     #[arg(long, value_name = "S", default_value_t = 0)]
     seed: u64,
-    /// The other crm_simulate (its schemas are found as it is told by PCMK_schema_directory)
+    /// The reference crm_simulate; set PCMK_schema_directory to its schemas
     #[arg(long, value_name = "PATH")]
     against: Option<PathBuf>,
 }
@@ -111,7 +111,7 @@ fn run(options: &Options) -> Result<()> {
     if !options.names.is_empty() {
         return show(&cases, &options.names);
     }
-    // A case that panics is reported as such; the trace would drown the others.
+    // Panics are counted per case; their messages would flood the output.
     std::panic::set_hook(Box::new(|_| {}));
     let started = Instant::now();
     let verdicts = judge_all(&cases);
@@ -133,7 +133,7 @@ fn run(options: &Options) -> Result<()> {
     }
     if let Some((name, why)) = unaccounted.first() {
         bail!(
-            "the plan or its account of scores is wrong in {} cases, in {name} for one: {why}",
+            "the transition or its score explanations are wrong in {} cases, for example {name}: {why}",
             unaccounted.len()
         );
     }
@@ -150,9 +150,9 @@ fn count(verdicts: &[Verdict], matches: impl Fn(&Verdict) -> bool) -> usize {
 fn check_floor(full: usize) -> Result<()> {
     let path = dev_support::root().join(FLOOR);
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let floor: usize = text.trim().parse().with_context(|| format!("{FLOOR} holds no number"))?;
+    let floor: usize = text.trim().parse().with_context(|| format!("{FLOOR} does not contain a number"))?;
     if full < floor {
-        bail!("{full} cases match in everything, and {floor} did before: see `cargo xtask conformance NAME`");
+        bail!("{full} cases match fully, expected at least {floor}: see `cargo xtask conformance NAME`");
     }
     if full > floor {
         println!("({full} is more than the floor of {floor}: raise it in {FLOOR})");
@@ -160,7 +160,7 @@ fn check_floor(full: usize) -> Result<()> {
     Ok(())
 }
 
-/// The corpus' cases; none (and that is said, and a failure in CI) if there is no corpus.
+/// Reads the corpus. If there is none, prints a notice and returns `None`, or fails in CI.
 pub fn corpus() -> Result<Option<Vec<Case>>> {
     let Some(corpus) = find_corpus() else {
         eprintln!(
@@ -170,7 +170,7 @@ pub fn corpus() -> Result<Option<Vec<Case>>> {
              the folder that holds `scheduler`."
         );
         if std::env::var("CI").is_ok_and(|value| value == "true") {
-            bail!("CI is set, and a check that does not run is a check that fails");
+            bail!("the corpus is required when CI=true");
         }
         return Ok(None);
     };
@@ -209,7 +209,9 @@ fn list(cases: &[Case], verdicts: &[Verdict], kind: &str) -> Result<()> {
         Some(kind) => Box::new(move |verdict| verdict.fails_only(kind)),
         None if kind == "all" => Box::new(Verdict::matches_fully),
         None if kind == "panicked" => Box::new(|verdict| verdict.panicked),
-        None => bail!("'{kind}' is none of all, panicked, summary, graph, dot, scores, stderr"),
+        None => {
+            bail!("invalid kind '{kind}': expected one of all, panicked, summary, graph, dot, scores, stderr")
+        }
     };
     for (case, _) in cases.iter().zip(verdicts).filter(|(_, verdict)| wanted(verdict)) {
         println!("{}", case.name);
@@ -229,7 +231,7 @@ fn show(cases: &[Case], names: &[String]) -> Result<()> {
                 println!("{name}: {}: the same", kind.as_str());
             } else {
                 same = false;
-                println!("{name}: {}: - expected, + ours", kind.as_str());
+                println!("{name}: {}: - expected, + actual", kind.as_str());
                 print!("{}", diff::lines(&expected, actual));
             }
         }
@@ -240,7 +242,7 @@ fn show(cases: &[Case], names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The folder of a kind's expectations.
+/// Returns the path of a case's expected output.
 fn expectation(folder: &Path, kind: Kind, name: &str) -> PathBuf {
     let (sub, extension) = match kind {
         Kind::Summary => ("summary", "summary"),

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask conformance --random N --against PATH`: CIBs nobody has seen, side by side with another `crm_simulate`.
-//!
-//! Decides: which CIBs, and how differences are sorted. Given: a seed, how many, the other program. Leaves to others: what is
-//! in made-up CIBs (the generator of the scheduler's own tests) and what is changed in the corpus' (`mutation`).
+//! `cargo xtask conformance --random N --against PATH`: compares Systole with a reference `crm_simulate` on random
+//! CIBs. These come from the generator of the scheduler's tests, or from a `mutation` of the corpus.
 
 use super::beside::{Beside, Verdict};
 use super::case::Case;
@@ -15,23 +13,23 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What is to be compared.
+/// The parameters of a run.
 pub struct Plan<'a> {
     pub count: u64,
     pub seed: u64,
     pub against: &'a Path,
-    /// What is changed; without these, CIBs are made up.
+    /// The cases to mutate; `None` to generate CIBs.
     pub cases: Option<&'a [Case]>,
-    /// Where CIBs that show a difference go, as small as they can be made.
+    /// The directory for minimized CIBs that show a difference.
     pub keep: Option<PathBuf>,
 }
 
-/// Compares, prints how often what was seen, with the seeds where something differs.
+/// Runs the comparisons, and prints the count and seeds of each verdict.
 pub fn run(plan: &Plan<'_>) -> Result<()> {
     if let Some(folder) = &plan.keep {
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     }
-    // A CIB that makes us panic is reported as such.
+    // Panics are reported as verdicts.
     std::panic::set_hook(Box::new(|_| {}));
     let seen = Mutex::new(BTreeMap::<Verdict, Vec<u64>>::new());
     let next = AtomicU64::new(plan.seed);

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The smallest CIB that still shows something.
-//!
-//! Decides: what is left out. Given: a CIB, and a judge. Leaves to others: what is shown.
+//! Minimizes a CIB that reproduces a difference.
 
 use xml::{Element, Node};
 
-/// Leaves out elements, the largest first, then attributes, as long as the judge still sees it.
+/// Removes elements, outermost first, as long as `shows` stays true.
 pub fn reduce(cib: &Element, shows: &mut dyn FnMut(&Element) -> bool) -> Element {
     let mut smallest = cib.clone();
     loop {
         let before = size(&smallest);
         let mut at = vec![Vec::new()];
-        // Level by level: a whole node state goes before its operations are looked at.
+        // Breadth first: try a whole node state before its operations.
         while !at.is_empty() {
             let mut below = Vec::new();
             for path in at {
@@ -35,7 +33,7 @@ fn find<'a>(cib: &'a mut Element, path: &[usize]) -> Option<&'a mut Element> {
     path.iter().try_fold(cib, |element, &index| element.element_at_mut(index))
 }
 
-/// Leaves out children of one element: all, halves, quarters ..., single ones.
+/// Tries to remove an element's children in shrinking chunks: all, halves, quarters, down to single ones.
 fn children(smallest: &mut Element, path: &[usize], shows: &mut dyn FnMut(&Element) -> bool) {
     let mut many = find(smallest, path).map_or(0, |element| element.children().len());
     while many > 0 {

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources that the cluster has to leave alone: unmanaged, blocked, in maintenance, not to be started, without a fence device,
-//! with others that depend on them.
-//!
-//! Decides: which, why, and what depends on them. Given: the site, choices. Leaves to others: what it means.
+//! Mutations that keep the cluster from acting on a resource (unmanaged, blocked, in maintenance, disabled, or without
+//! fencing), and that make other resources depend on it.
 
 use super::super::random_cib::Choices;
 use super::site::{Path, Site};
 use xml::{Element, Name};
 
-/// Everything about one resource in one step: one setting alone seldom shows anything.
+/// Applies several such mutations to one resource, since one alone rarely exposes a difference.
 pub fn left_alone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["clone", "clone", "group", "primitive"])?;
     for _ in 0..=choices.next(3) {
@@ -23,7 +21,7 @@ pub fn left_alone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-/// Why it is left alone: by what is said of it, of what it is in, of a part of it, or of its node.
+/// Adds a failed stop, a node's maintenance attribute, or a meta-attribute of the resource or a descendant.
 fn reason(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
     const SETTINGS: [(&str, &str); 6] = [
         ("is-managed", "false"),
@@ -47,7 +45,7 @@ fn reason(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> 
     site.set(&part.unwrap_or(path.to_vec()), "meta_attributes", name, value)
 }
 
-/// The last that is known of it somewhere is that it could not be stopped.
+/// Records a failed stop as the resource's latest operation on one node.
 fn failed_stop(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
     let ids: Vec<String> = site.at(path)?.descendants().filter_map(Element::id).map(str::to_owned).collect();
     let histories: Vec<Path> = site.all(&["lrm_resource"]);
@@ -82,7 +80,7 @@ fn failed_stop(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option
     Some(())
 }
 
-/// Fencing that is off, or on without a device.
+/// Disables or enables fencing, and may remove the fence devices.
 fn fencing(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let options = site.one(choices, &["cluster_property_set"])?;
     let set = site.at(&options)?;
@@ -103,7 +101,7 @@ fn fencing(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-/// Something that is to be with it, or it with something.
+/// Colocates the resource with a random one, in either direction.
 fn companion(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
     let id = site.at(path).and_then(|resource| resource.id().map(str::to_owned))?;
     let other = choices.pick(&site.known.ids)?.clone();

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints that come and go.
-//!
-//! Decides: which. Given: the site, choices. Leaves to others: what they are made of (the generator of whole CIBs).
+//! Mutations that add or remove constraints. New ones come from the random CIB generator.
 
 use super::super::random_cib::{Choices, constraints};
 use super::site::Site;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes of what has happened: results of every kind, more of them, fewer of them.
-//!
-//! Decides: what is said to have happened. Given: the site, choices. Leaves to others: whether it can have.
+//! Mutations that change, add or remove operation history. The result need not be reachable in a real cluster.
 
 use super::super::random_cib::{Choices, status};
 use super::site::Site;
 
-/// Another result of something that was done.
+/// Changes a recorded operation.
 pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["lrm_rsc_op"])?;
     let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
@@ -32,7 +30,7 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
                     operation.attr("operation_key")?.split(&format!("_{name}_")).next()?.to_owned();
                 let id = format!("{resource}_last_failure_0");
                 operation.set_attr("id", &id);
-                // No history has two of one id.
+                // IDs must be unique within a resource's history.
                 let (last, history) = path.split_last()?;
                 let known = site.at(history)?;
                 let others = known.children().iter().enumerate().filter(|(place, _)| place != last);
@@ -68,7 +66,7 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-/// Something has a history where it had none.
+/// Adds or replaces the history of a resource on a node.
 pub fn more(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["lrm_resources"])?;
     let primitive = choices.pick_any(&site.known.primitives)?;

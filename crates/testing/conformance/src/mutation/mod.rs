@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs as their operators and their clusters would change them: several changes at once, of every kind.
-//!
-//! Decides: what is changed. Given: a CIB, choices. Leaves to others: what comes of it. What the schema forbids is not done.
+//! Random CIB mutations that imitate administrators and cluster events. Mutations that violate the schema are
+//! discarded.
 
 mod alone;
 mod constraints;
@@ -17,10 +16,10 @@ use model::CompatLevel;
 use site::Site;
 use xml::Element;
 
-/// A change; false if there was nothing to change.
+/// A mutation. Returns `None` if it does not apply.
 type Change = fn(&mut Site, &mut Choices) -> Option<()>;
 
-/// What is changed, and how often one of its kind is.
+/// The mutations, with their relative weights.
 const CHANGES: [(usize, Change); 21] = [
     (8, alone::left_alone),
     (6, options::cluster_option),
@@ -45,10 +44,10 @@ const CHANGES: [(usize, Change); 21] = [
     (2, history::gone),
 ];
 
-/// A CIB with some changes, and what time it is in it.
+/// Returns the CIB with several mutations and a fixed `execution-date`.
 pub fn mutate(cib: &Element, choices: &mut Choices) -> Element {
     let mut cib = cib.clone();
-    // What is new can be said only in new words; and they are read faster.
+    // Usually upgrade first: new features need the newest schema, which also loads faster.
     if !choices.chance(7) {
         cib = upgrade(&cib, None, CompatLevel::NEWEST).cib;
     }
@@ -72,12 +71,12 @@ pub fn mutate(cib: &Element, choices: &mut Choices) -> Element {
     cib
 }
 
-/// A CIB in which some resources have to be left alone.
+/// Returns the CIB with some resources unmanaged, blocked or disabled.
 pub fn leave_alone(cib: &Element, choices: &mut Choices) -> Element {
     (0..=choices.next(2)).fold(cib.clone(), |cib, number| changed(cib, number, alone::left_alone, choices))
 }
 
-/// The CIB with a change, if that can be and what comes of it is valid.
+/// Applies a mutation. Returns the CIB unchanged if it does not apply or the result is invalid.
 fn changed(cib: Element, number: usize, change: Change, choices: &mut Choices) -> Element {
     let newest = SchemaVersion::newest(CompatLevel::NEWEST);
     let version = cib.attr("validate-with").and_then(|text| text.parse().ok()).unwrap_or(newest);

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes of what concerns the cluster as a whole and its nodes.
-//!
-//! Decides: which option or attribute gets which value. Given: the site, choices. Leaves to others: what it means.
+//! Mutations of cluster options, defaults, node attributes and node states.
 
 use super::super::random_cib::Choices;
 use super::site::Site;
 
-/// Names, and the values they may have.
+/// An option's name and candidate values.
 pub type Values = (&'static str, &'static [&'static str]);
 
 const BOTH: &[&str] = &["true", "false"];
@@ -122,7 +120,7 @@ pub fn fail_count(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let operation = choices.of(&["monitor_10000", "start_0", "stop_0", "monitor_0", "promote_0"]);
     let count = choices.of(&["1", "3", "1000000", "INFINITY", "0"]);
     let ago = [10, 1_000, 100_000][choices.next(3)];
-    // Both are on one node, or not.
+    // Set both attributes on one node, or only the fail count.
     let path = site.one(choices, &["instance_attributes"]).filter(|path| path.first() == Some(&1));
     let (counted, last) = (format!("fail-count-{id}#{operation}"), format!("last-failure-{id}#{operation}"));
     match path {
@@ -160,7 +158,7 @@ pub fn node_state(site: &mut Site, choices: &mut Choices) -> Option<()> {
         return Some(());
     }
     match choices.next(8) {
-        // Whole states that there are.
+        // Consistent states.
         0 => set_all(
             state,
             [("in_ccm", "false"), ("crmd", "offline"), ("join", "down"), ("expected", "member")],
@@ -177,7 +175,7 @@ pub fn node_state(site: &mut Site, choices: &mut Choices) -> Option<()> {
             state,
             [("in_ccm", "true"), ("crmd", "online"), ("join", "member"), ("expected", "member")],
         ),
-        // Anything.
+        // Arbitrary combinations.
         5 => state.set_attr("in_ccm", choices.of(&["true", "false", "0", &since])),
         6 => state.set_attr("crmd", choices.of(&["online", "offline", "0", &since])),
         _ => {

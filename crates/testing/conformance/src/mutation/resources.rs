@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes of resources and of what is done with them.
-//!
-//! Decides: which option gets which value, what comes and what goes. Given: the site, choices. Leaves to others: what it means.
+//! Mutations of resources and their operations.
 
 use super::super::random_cib::Choices;
 use super::options::Values;
@@ -10,7 +8,7 @@ use xml::Element;
 
 const BOTH: &[&str] = &["true", "false"];
 
-/// Options of resources.
+/// Resource meta-attributes.
 pub const META: &[Values] = &[
     ("target-role", &["Started", "Stopped", "Promoted", "Unpromoted"]),
     ("is-managed", BOTH),
@@ -66,7 +64,7 @@ pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let &(name, values) = choices.pick_any(table)?;
     let value = choices.of(values);
     if choices.chance(12) {
-        // Only where a rule says so.
+        // Make the value conditional on a rule.
         let index = site.at(&path)?.position("meta_attributes", xml::Ids::Any);
         let node = choices.pick(&nodes)?;
         let (block, pair, rule, inner) =
@@ -85,7 +83,7 @@ pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
     site.set(&path, "meta_attributes", name, value)
 }
 
-/// A condition on what a block is for: a kind of resource, a time.
+/// Returns a random resource, date or node expression.
 fn condition(choices: &mut Choices, node: &str, id: &str) -> Element {
     let with = |name: &'static str, attributes: &[(&'static str, &str)]| {
         let element = Element::new(name).with_attr("id", id);
@@ -190,7 +188,7 @@ pub fn resource_gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["primitive", "group", "clone", "bundle"])?;
     let (last, parent) = path.split_last()?;
     let within = site.at(parent)?;
-    // What holds nothing goes too.
+    // Remove a parent that would become empty.
     let alone = within.name() != "resources" && within.elements_named("primitive").count() < 2;
     if alone && within.name() != "bundle" {
         site.remove(parent)
@@ -199,7 +197,7 @@ pub fn resource_gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     }
 }
 
-/// What ran once is to run everywhere; or what ran alone is to run with others.
+/// Wraps a top-level resource in a clone or a group.
 pub fn into_clone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["primitive", "group"])?;
     let (last, parent) = path.split_last()?;
@@ -214,7 +212,7 @@ pub fn into_clone(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-/// What one resource is becomes what others are.
+/// Moves a primitive's agent, and sometimes its operations, into a new template.
 pub fn template(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let path = site.one(choices, &["primitive"])?;
     let id = site.id("template");

@@ -1,41 +1,39 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A CIB that is being changed: what is in it, and where.
-//!
-//! Decides: nothing. Given: a CIB. Leaves to others: what is changed.
+//! Helpers for finding and editing the elements of a CIB during a mutation.
 
 use super::super::random_cib::{Choices, Made, Primitive};
 use xml::Element;
 
-/// What leads from the CIB's top to an element.
+/// The child indices that lead from the root to an element.
 pub type Path = Vec<usize>;
 
-/// The building site.
+/// A CIB that is being mutated.
 pub struct Site {
     pub cib: Element,
-    /// What there is, for new things to speak of.
+    /// The existing objects that new elements can refer to.
     pub known: Made,
-    /// Makes ids that are new.
+    /// The counter for new IDs.
     serial: usize,
     number: usize,
 }
 
 impl Site {
-    /// The site for a change of a number.
+    /// Copies a CIB for the mutation with this sequence number.
     pub fn new(cib: &Element, number: usize) -> Site {
-        // Ids of changes that this CIB has been through before stay apart from ours.
+        // The epoch keeps new IDs distinct from those of earlier mutations.
         let before = cib.attr("epoch").and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut cib = cib.clone();
         cib.set_attr("epoch", before + 1);
         Site { known: known(&cib), cib, serial: 0, number: number + before * 100 }
     }
 
-    /// An id that nothing has.
+    /// Returns an unused ID.
     pub fn id(&mut self, kind: &str) -> String {
         self.serial += 1;
         format!("x{}-{kind}-{}", self.number, self.serial)
     }
 
-    /// All elements of these names.
+    /// Returns the paths of all elements with one of these names.
     pub fn all(&self, names: &[&str]) -> Vec<Path> {
         let mut found = Vec::new();
         let mut open: Vec<(Path, &Element)> = vec![(Path::new(), &self.cib)];
@@ -52,17 +50,16 @@ impl Site {
         found
     }
 
-    /// One element of these names.
+    /// Picks a random element with one of these names.
     pub fn one(&self, choices: &mut Choices, names: &[&str]) -> Option<Path> {
         choices.pick_any(&self.all(names)).cloned()
     }
 
-    /// The element at a place.
     pub fn at(&mut self, path: &[usize]) -> Option<&mut Element> {
         path.iter().try_fold(&mut self.cib, |element, &index| element.element_at_mut(index))
     }
 
-    /// Takes an element away, and what speaks of what was in it.
+    /// Removes an element, and the constraints and tags that refer to it or its descendants.
     pub fn remove(&mut self, path: &[usize]) -> Option<()> {
         let (last, parent) = path.split_last()?;
         let gone = self.at(parent)?.remove(*last)?;
@@ -80,7 +77,7 @@ impl Site {
         Some(())
     }
 
-    /// Gives a name a value, in a block of an element.
+    /// Sets an nvpair in an element's first set of type `block`, creating the set if needed.
     pub fn set(&mut self, path: &[usize], block: &str, name: &str, value: &str) -> Option<()> {
         let (block_id, pair_id) = (self.id("block"), self.id("pair"));
         let owner = self.at(path)?;
