@@ -14,7 +14,7 @@ use std::process::Command;
 
 #[derive(Args)]
 pub struct Options {
-    /// The folder that the package is put into
+    /// The output directory
     #[arg(long, default_value_os_t = root().join("target/deb"))]
     into: PathBuf,
     #[command(flatten)]

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fuzzing: builds libFuzzer's programs in `fuzz/` with stable Rust, runs a campaign, and keeps the few inputs that show
-//! most.
+//! `fuzz`: builds the libFuzzer programs in `fuzz/` with stable Rust, runs a campaign, and keeps a minimized corpus.
 //!
-//! What must hold is in `crates/testing/fuzz_targets`; what was kept, in `fuzz/corpus`, is replayed by its tests. All that a
-//! campaign tried stays below `fuzz/target`, so that the next one begins where it ended.
+//! The properties are in `crates/testing/fuzz_targets`, whose tests replay `fuzz/corpus`. The working corpus stays in
+//! `fuzz/target`, so that the next campaign resumes from it.
 
 mod corpus;
 
@@ -13,36 +12,35 @@ use fuzz_targets::{TARGETS, Target};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What libFuzzer needs to see where an input leads. These are options of stable Rust; sanitizers are not, but there is
-/// no unsafe code of ours that one could catch.
+/// Coverage instrumentation for libFuzzer. Sanitizers need nightly Rust, and the fuzzed crates have no unsafe code.
 const INSTRUMENTATION: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
     -Cllvm-args=-sanitizer-coverage-trace-compares --cfg fuzzing";
 
-/// What no input may need: more memory, and more time.
+/// The memory and time limits per input.
 const BOUNDS: [&str; 2] = ["-rss_limit_mb=1024", "-timeout=10"];
 
-/// A whole configuration fits; longer inputs show nothing that shorter ones do not, only slower.
+/// The maximum input length in bytes. A whole configuration fits; longer inputs only slow the fuzzer down.
 const fn longest_input(target: &Target) -> usize {
     if target.is_xml { 12_000 } else { 2_000 }
 }
 
 #[derive(Args)]
 pub struct Options {
-    /// What to fuzz: xml, xpath, patch, schema, rules or dates
+    /// The fuzz target: xml, xpath, patch, schema, rules or dates
     target: String,
-    /// How long
+    /// The duration of the campaign
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     minutes: u64,
-    /// Only check these inputs, such as one that a campaign failed with
+    /// Replay these inputs instead of fuzzing, for example to reproduce a failure
     inputs: Vec<PathBuf>,
 }
 
-/// A campaign, or the replay of some inputs.
+/// Runs a campaign, or replays the given inputs.
 pub fn run(options: &Options) -> Result<()> {
     let target = TARGETS.iter().find(|known| known.name == options.target).with_context(|| {
         let names: Vec<&str> = TARGETS.iter().map(|known| known.name).collect();
-        format!("there is no target '{}', only {}", options.target, names.join(", "))
+        format!("unknown target '{}': expected one of {}", options.target, names.join(", "))
     })?;
     let program = build(target)?;
     if !options.inputs.is_empty() {
@@ -54,7 +52,7 @@ pub fn run(options: &Options) -> Result<()> {
 }
 
 fn build(target: &Target) -> Result<PathBuf> {
-    // With a target named, build scripts and macros stay without instrumentation.
+    // With an explicit --target, build scripts and proc macros are not instrumented.
     let host = host()?;
     let folder = folder().join("target");
     let mut command = dev_support::cargo();
@@ -74,7 +72,7 @@ fn host() -> Result<String> {
     Ok(host.context("rustc -vV names no host")?.to_owned())
 }
 
-/// The folder of all that fuzzing needs and keeps.
+/// The root of the fuzzing workspace.
 fn folder() -> PathBuf {
     dev_support::root().join("fuzz")
 }
@@ -100,7 +98,7 @@ fn campaign(program: &Path, target: &Target, work: &corpus::Work, minutes: u64) 
     );
 }
 
-/// Every program of `fuzz/` is a target and the other way round.
+/// Checks that every target has a program in `fuzz/Cargo.toml`.
 pub fn verify() -> Result<()> {
     let manifest = std::fs::read_to_string(folder().join("Cargo.toml"))?;
     for target in &TARGETS {

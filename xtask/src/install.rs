@@ -10,29 +10,29 @@ use std::process::Command;
 
 #[derive(Args)]
 pub struct Options {
-    /// The folder below which `sbin/`, `libexec/pacemaker/`, `lib/ocf/` and `share/` are laid
+    /// The installation prefix, for `sbin/`, `libexec/pacemaker/`, `lib/ocf/` and `share/`
     #[arg(long)]
     prefix: PathBuf,
-    /// Also replace files that something else has installed there; --undo puts them back
+    /// Also replace files of other software; --undo restores them
     #[arg(long)]
     force: bool,
-    /// Remove what was installed there, and nothing else
+    /// Uninstall: remove only the files that were installed under the prefix
     #[arg(long, conflicts_with = "force")]
     undo: bool,
 }
 
-/// Builds, then lays out; or takes that back.
+/// Builds and installs the program, or uninstalls it.
 pub fn run(options: &Options) -> Result<()> {
     let prefix = &options.prefix;
     if options.undo {
         let changed = installed::remove(prefix)?;
-        println!("removed what was installed below {}", prefix.display());
+        println!("removed the installation under {}", prefix.display());
         for path in changed {
-            println!("  but for {}, which was changed since", prefix.join(path).display());
+            println!("  kept {}, which was modified after installation", prefix.join(path).display());
         }
         return Ok(());
     }
-    std::fs::create_dir_all(prefix).with_context(|| format!("cannot make {}", prefix.display()))?;
+    std::fs::create_dir_all(prefix).with_context(|| format!("cannot create {}", prefix.display()))?;
     let staging = tempfile::Builder::new().prefix(".systole-").tempdir_in(prefix);
     let staging = staging.with_context(|| format!("cannot write in {}", prefix.display()))?;
     let program = Program::new(Build::Release.program()?);
@@ -47,7 +47,7 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// The program to lay out.
+/// The program to install.
 pub struct Program {
     /// The file that is run to get the names, man pages and completions.
     pub built: PathBuf,
@@ -62,8 +62,8 @@ impl Program {
     }
 }
 
-/// Lays out programs, agents, man pages and completions below a prefix, and the daemons in their own folder. Returns the
-/// number of names.
+/// Installs programs, agents, man pages and completions under `prefix`, and the daemons in `daemons`. Returns the
+/// number of hard links.
 pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
     let sbin = prefix.join("sbin");
     std::fs::create_dir_all(&sbin)?;
@@ -83,7 +83,7 @@ pub fn lay(program: &Program, prefix: &Path, daemons: &Path) -> Result<usize> {
     Ok(laid)
 }
 
-/// Man pages and completion of all tools that have them, as the binary itself prints them.
+/// Installs the man pages and shell completions that the binary generates.
 fn lay_documents(binary: &Path, share: &Path) -> Result<()> {
     let printed = |arguments: &[&str]| -> Result<Vec<u8>> {
         let output = Command::new(binary).args(arguments).output().context("cannot run the program")?;
@@ -97,7 +97,7 @@ fn lay_documents(binary: &Path, share: &Path) -> Result<()> {
     };
     for name in String::from_utf8(printed(&["man"])?)?.lines() {
         lay("man/man8", &format!("{name}.8"), &printed(&["man", name])?)?;
-        // What is no command of its own, a shell does not complete.
+        // Subcommands need no completion file of their own.
         if name.starts_with("systole-") {
             continue;
         }
@@ -108,23 +108,23 @@ fn lay_documents(binary: &Path, share: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Makes a file beside its place and moves it there, so that a running program keeps its own.
+/// Creates a file under a temporary name and renames it, so that a running program keeps the old inode.
 fn replace(path: &Path, make: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<()> {
     let fresh = path.with_extension("new");
     match std::fs::remove_file(&fresh) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error.into()),
         _ => {}
     }
-    make(&fresh).with_context(|| format!("cannot make {}", fresh.display()))?;
+    make(&fresh).with_context(|| format!("cannot create {}", fresh.display()))?;
     // Renaming one hard link of a file onto another does nothing and leaves both, so the old one goes first.
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error.into()),
         _ => {}
     }
-    std::fs::rename(&fresh, path).with_context(|| format!("cannot make {}", path.display()))
+    std::fs::rename(&fresh, path).with_context(|| format!("cannot create {}", path.display()))
 }
 
-/// Copies all that is in a folder, modes included.
+/// Copies the contents of a directory recursively, with file modes.
 pub fn copy_tree(from: &Path, to: &Path) -> Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))? {

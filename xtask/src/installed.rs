@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What an installation has laid below a prefix: a list of its files, so that it replaces nobody else's and can be undone.
-//!
-//! Decides: which files are ours. Given: a folder that is laid out as the prefix is to be. Leaves to others: what is in it
-//! (`install`).
+//! The manifest of an installation. It protects the files of other software from being overwritten, and allows
+//! uninstalling.
 
 use anyhow::{Context, Result, ensure};
 use md5::{Digest, Md5};
@@ -12,20 +10,20 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The list: a line for each file with its digest, and one for each folder that was made.
+/// The manifest: a line for each file with its digest, and one for each created directory.
 const LIST: &str = "share/systole/installed";
-/// Where files of others are kept that were to be replaced.
+/// The backup directory for files that `--force` replaced.
 const REPLACED: &str = "share/systole/replaced";
 
-/// What is written of an installation.
+/// The contents of the manifest.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct List {
     files: BTreeMap<PathBuf, String>,
     folders: BTreeSet<PathBuf>,
 }
 
-/// Moves everything in `from` to its place below the prefix, on the same disk. Files there that are not ours stop it before
-/// anything is changed, unless it is forced.
+/// Moves all files from `from` into the prefix, which must be on the same file system. Without `force`, fails before
+/// any change if a foreign or modified file would be replaced.
 pub fn place(from: &Path, prefix: &Path, force: bool) -> Result<()> {
     let mut digests = Digests::default();
     let mut fresh = List::default();
@@ -45,8 +43,8 @@ pub fn place(from: &Path, prefix: &Path, force: bool) -> Result<()> {
     }
     ensure!(
         force || foreign.is_empty(),
-        "these files below {} are of somebody else, or were changed since they were installed:\n{}\nNothing was changed. \
-         --force replaces them; --undo then puts them back.",
+        "these files below {} belong to other software, or were modified after installation:\n{}\nNothing was changed. \
+         --force replaces them; --undo restores them.",
         prefix.display(),
         foreign.iter().map(|path| format!("  {}", path.display())).collect::<Vec<String>>().join("\n")
     );
@@ -58,14 +56,15 @@ pub fn place(from: &Path, prefix: &Path, force: bool) -> Result<()> {
     for path in paths {
         fresh.rename(prefix, &from.join(&path), &path)?;
     }
-    // What an older version had and this one has not.
+    // Remove the files that only the previous version had.
     for (path, digest) in old.files.iter().filter(|(path, _)| !fresh.files.contains_key(*path)) {
         remove_own(&prefix.join(path), digest, &mut digests)?;
     }
     fresh.write(prefix)
 }
 
-/// Removes what an installation has laid, and puts back what it replaced. Says which files stay, as they were changed since.
+/// Removes the installed files, and restores those they replaced. Returns the files that were kept because they were
+/// modified.
 pub fn remove(prefix: &Path) -> Result<Vec<PathBuf>> {
     let no_list = || format!("there is no installation below {} to undo (no {LIST} there)", prefix.display());
     let list = List::read(prefix)?.with_context(no_list)?;
@@ -81,20 +80,20 @@ pub fn remove(prefix: &Path) -> Result<Vec<PathBuf>> {
         for path in files_in(&replaced)? {
             let target = prefix.join(&path);
             if target.symlink_metadata().is_err() {
-                let put_back = || format!("cannot put back {}", target.display());
+                let put_back = || format!("cannot restore {}", target.display());
                 fs::rename(replaced.join(&path), &target).with_context(put_back)?;
             }
         }
     }
     fs::remove_file(prefix.join(LIST))?;
-    // The deepest first. Those that somebody else uses by now are not empty, and stay.
+    // Deepest first. Directories with other files in them stay.
     for folder in list.folders.iter().rev() {
         let _ = fs::remove_dir(prefix.join(folder));
     }
     Ok(changed)
 }
 
-/// Removes a file if it is the one that was laid; says whether it is gone.
+/// Removes a file if its digest matches. Returns whether it is gone.
 fn remove_own(path: &Path, digest: &str, digests: &mut Digests) -> Result<bool> {
     match path.symlink_metadata() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
@@ -106,7 +105,8 @@ fn remove_own(path: &Path, digest: &str, digests: &mut Digests) -> Result<bool> 
     }
 }
 
-/// Installations of before there was a list: they are known by their daemons being links of the program.
+/// Reconstructs the manifest of an older installation without one, recognized by a daemon that is a hard link to
+/// `systole`.
 fn unlisted(prefix: &Path, fresh: &List, digests: &mut Digests) -> Result<List> {
     let number = |path: &str| prefix.join(path).metadata().map(|file| (file.dev(), file.ino())).ok();
     let mut list = List::default();
@@ -131,7 +131,7 @@ impl List {
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             let broken = || format!("{}: expected DIGEST PATH, found '{line}'", path.display());
             let (digest, path) = line.split_once(' ').with_context(broken)?;
-            // A path that leads out of the prefix is none of ours.
+            // Reject paths that escape the prefix.
             let path = PathBuf::from(path);
             ensure!(path.components().all(|part| matches!(part, std::path::Component::Normal(_))), broken());
             match digest {
@@ -151,17 +151,17 @@ impl List {
         for (path, digest) in &self.files {
             text.push_str(&format!("{digest} {}\n", path.display()));
         }
-        fs::write(prefix.join(LIST), text).context("cannot write the list of what was installed")
+        fs::write(prefix.join(LIST), text).context("cannot write the installation manifest")
     }
 
     /// Moves a file to a path below the prefix.
     fn rename(&mut self, prefix: &Path, from: &Path, to: &Path) -> Result<()> {
         self.make_folders(prefix, to)?;
         fs::rename(from, prefix.join(to))
-            .with_context(|| format!("cannot make {}", prefix.join(to).display()))
+            .with_context(|| format!("cannot create {}", prefix.join(to).display()))
     }
 
-    /// Makes the folders that a path needs, and remembers those that were not there.
+    /// Creates the parent directories of a path, and records the new ones.
     fn make_folders(&mut self, prefix: &Path, path: &Path) -> Result<()> {
         let folders: Vec<&Path> =
             path.ancestors().skip(1).filter(|path| !path.as_os_str().is_empty()).collect();
@@ -171,7 +171,7 @@ impl List {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
                 Err(error) => {
                     return Err(error)
-                        .with_context(|| format!("cannot make {}", prefix.join(folder).display()));
+                        .with_context(|| format!("cannot create {}", prefix.join(folder).display()));
                 }
             }
         }
@@ -179,7 +179,7 @@ impl List {
     }
 }
 
-/// All that is in a folder and is no folder, by its path in there.
+/// Lists the files under a directory recursively, as sorted relative paths.
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     let mut open = vec![PathBuf::new()];
@@ -195,7 +195,7 @@ fn files_in(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Digests of files; one with many names is read once.
+/// A cache of file digests by inode, so that hard links are read once.
 #[derive(Default)]
 struct Digests(BTreeMap<(u64, u64), String>);
 
@@ -215,7 +215,7 @@ impl Digests {
 }
 
 #[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test may")]
+#[allow(clippy::unwrap_used, reason = "test code")]
 mod tests {
     use super::*;
 
@@ -234,7 +234,7 @@ mod tests {
         }
     }
 
-    /// What is there, but for our list.
+    /// Returns the paths and contents of all files except the manifest.
     fn there(folder: &Path) -> Vec<(String, String)> {
         let files = files_in(folder).unwrap().into_iter().filter(|path| path != Path::new(LIST));
         files
@@ -266,7 +266,7 @@ mod tests {
         let expected =
             [("sbin/a", "2"), ("sbin/new", "2")].map(|(path, text)| (path.to_owned(), text.to_owned()));
         assert_eq!(there(prefix.path()), expected);
-        // What somebody has changed since is theirs now.
+        // A modified file counts as foreign.
         lay(prefix.path(), &[("sbin/a", "mine")]);
         assert!(place(folder(&[("sbin/a", "3")]).path(), prefix.path(), false).is_err());
         assert_eq!(remove(prefix.path()).unwrap(), [PathBuf::from("sbin/a")]);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The notices of all libraries that the program is linked with, which their licences want beside it.
-//!
-//! Decides: which libraries those are, and which of their licences is taken. Given: what cargo knows. Leaves to others: where
-//! the file goes (`package`, `portable`).
+//! Collects the licence notices that must be shipped with the program, for all linked crates in `cargo metadata`.
 
 use anyhow::{Context, Result, ensure};
 use dev_support::cargo;
@@ -12,23 +9,19 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Files that hold a licence or a notice, by how their names begin (in capitals).
+/// The upper-case name prefixes of licence and notice files.
 const FILES: [&str; 4] = ["LICEN", "COPY", "NOTICE", "UNLICEN"];
 
-/// One text, with the libraries that it belongs to above each part. Equal parts are there once.
+/// Returns all distinct notices as one text, each headed by the crates that it applies to.
 pub fn notices() -> Result<String> {
     let metadata = metadata()?;
     let mut parts: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for package in linked(&metadata)? {
         let name = format!("{} {}", text(package, "name")?, text(package, "version")?);
         let manifest = Path::new(text(package, "manifest_path")?);
-        let folder = manifest.parent().context("a manifest without a folder")?;
+        let folder = manifest.parent().context("the manifest path has no parent directory")?;
         let files = chosen(folder)?;
-        ensure!(
-            !files.is_empty(),
-            "{name} comes without the text of its licence: look for it in {}",
-            folder.display()
-        );
+        ensure!(!files.is_empty(), "{name} has no licence file: look for it in {}", folder.display());
         for file in files {
             let path = folder.join(file);
             let notice =
@@ -47,7 +40,7 @@ pub fn notices() -> Result<String> {
     Ok(notices)
 }
 
-/// What cargo knows of all packages, for this machine's kind.
+/// Returns `cargo metadata` for the host platform.
 fn metadata() -> Result<Value> {
     let version = Command::new("rustc").arg("-vV").output().context("cannot run rustc")?;
     let version = String::from_utf8(version.stdout)?;
@@ -59,7 +52,7 @@ fn metadata() -> Result<Value> {
     Ok(serde_json::from_slice(&output.stdout)?)
 }
 
-/// Packages of others that are part of the program: not what only builds or tests it, nor macros.
+/// Returns the third-party packages linked into the program, excluding build and dev dependencies and proc macros.
 fn linked(metadata: &Value) -> Result<Vec<&Value>> {
     let packages = by_id(&metadata["packages"])?;
     let nodes = by_id(&metadata["resolve"]["nodes"])?;
@@ -76,7 +69,7 @@ fn linked(metadata: &Value) -> Result<Vec<&Value>> {
             continue;
         }
         let dependencies = nodes.get(id).into_iter().flat_map(|node| list(&node["deps"]));
-        // The kind of those that are linked has no name.
+        // Normal dependencies have a null kind.
         let linked =
             dependencies.filter(|other| list(&other["dep_kinds"]).any(|kind| kind["kind"].is_null()));
         open.extend(linked.filter_map(|other| other["pkg"].as_str()));
@@ -96,7 +89,7 @@ fn text<'a>(package: &'a Value, key: &str) -> Result<&'a str> {
     package[key].as_str().with_context(|| format!("cargo metadata: a package without {key}"))
 }
 
-/// The files to show. Of a library that may be had under several licences, the shortest: MIT's.
+/// Returns a crate's licence files. Among alternative licences, MIT is chosen as the shortest.
 fn chosen(folder: &Path) -> Result<Vec<String>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {

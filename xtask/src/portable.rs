@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `portable`: one `systole` program for every distribution with glibc 2.28 or later.
 //!
-//! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it loads GnuTLS
-//! and PAM at run time and looks users up through NSS.
+//! cargo-zigbuild links against the symbol versions of that glibc. The program stays dynamically linked, because it
+//! loads GnuTLS and PAM at run time and looks users up through NSS.
 
 use crate::linkage::{Glibc, Linkage};
 use crate::notices::notices;

@@ -16,7 +16,7 @@ use std::process::Command;
 pub struct Options {
     /// The distributions to make packages for [default: all]
     distributions: Vec<Distribution>,
-    /// The folder that the packages are put into
+    /// The output directory
     #[arg(long, default_value_os_t = root().join("target/rpm"))]
     into: PathBuf,
     #[command(flatten)]
@@ -59,8 +59,8 @@ impl Distribution {
     }
 }
 
-/// The SELinux policy labels these paths `cluster_exec_t` (`rhcs.fc`) and all our other programs `bin_t`. A label belongs to an
-/// inode, so these two share a copy of their own.
+/// The SELinux policy labels these paths `cluster_exec_t` (`rhcs.fc`) and all our other programs `bin_t`. A label
+/// belongs to an inode, so these two share a copy of their own.
 const SELINUX_ENTRY_POINTS: [&str; 2] = ["usr/sbin/pacemakerd", "usr/sbin/pacemaker-remoted"];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 

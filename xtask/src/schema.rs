@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `schema`: the RNG files that we ship, written from the table of the schema, and the files that Pacemaker's libraries
-//! expect beside them.
+//! `schema`: generates the shipped RNG files from the schema table, and the files that Pacemaker's libraries expect
+//! beside them.
 
 use anyhow::{Context, Result, anyhow};
 use cib::schema::{SchemaVersion, rng_file};
@@ -8,25 +8,25 @@ use dev_support::root;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// The one file in the folder that is written by hand.
+/// The only file in the directory that is not generated.
 const STYLESHEET: &str = "upgrade-for-readers.xsl";
 
 /// The names under which the libraries of Pacemaker 2.1 and 3.0 look for upgrades (`lib/common/schemas.c`).
 ///
-/// `upgrade-3.10.xsl` is left out on purpose. Without it, a 2.1 library ends its list of schemas at 3.10, and so reads a
-/// 3.x CIB as it is. With it, the library would validate and upgrade the whole CIB at every change.
+/// `upgrade-3.10.xsl` is left out on purpose. Without it, a 2.1 library ends its list of schemas at 3.10, and so reads
+/// a 3.x CIB as it is. With it, the library would validate and upgrade the whole CIB at every change.
 const UPGRADES: [&str; 5] =
     ["upgrade-1.3.xsl", "upgrade-2.10.xsl", "upgrade-1.3-0.xsl", "upgrade-2.10-0.xsl", "upgrade-3.10-0.xsl"];
 
 const HEAD: &str =
     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- SPDX-License-Identifier: GPL-2.0-or-later -->\n";
 
-/// Where they are kept.
+/// The directory of the shipped schemas.
 pub fn folder() -> PathBuf {
     root().join("schemas")
 }
 
-/// Writes all of them; what else is there goes.
+/// Writes all generated files, and removes unexpected ones.
 pub fn run() -> Result<()> {
     std::fs::create_dir_all(folder())?;
     for name in strangers()? {
@@ -40,18 +40,18 @@ pub fn run() -> Result<()> {
     Ok(())
 }
 
-/// Refuses files that are not what the table says.
+/// Fails if a file is missing, out of date or unexpected.
 pub fn verify() -> Result<()> {
     let mut wrong: Vec<String> =
-        strangers()?.into_iter().map(|name| format!("{name} is of no version")).collect();
+        strangers()?.into_iter().map(|name| format!("{name} is unexpected")).collect();
     for (name, text) in files()? {
         if std::fs::read_to_string(folder().join(&name)).is_ok_and(|found| found == text) {
             continue;
         }
-        wrong.push(format!("{name} is not as the table says"));
+        wrong.push(format!("{name} is out of date"));
     }
     anyhow::ensure!(wrong.is_empty(), "schemas: {}; run `cargo xtask schema`", wrong.join(", "));
-    println!("schema: {} RNG files are as the table says", SchemaVersion::ALL.len());
+    println!("schema: {} RNG files are up to date", SchemaVersion::ALL.len());
     Ok(())
 }
 
@@ -89,7 +89,7 @@ fn versions() -> String {
     )
 }
 
-/// What is in the folder and should not be.
+/// Returns the names of unexpected files in the directory.
 fn strangers() -> Result<Vec<String>> {
     let known: BTreeSet<String> =
         files()?.into_iter().map(|(name, _)| name).chain([STYLESHEET.to_owned()]).collect();
@@ -98,7 +98,7 @@ fn strangers() -> Result<Vec<String>> {
     for entry in entries {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
-        // What tools print (`api/`) is no version of the CIB.
+        // Skip `api/`, which has the schemas of tool output.
         if !known.contains(&name) && entry.file_type()?.is_file() {
             strangers.push(name);
         }

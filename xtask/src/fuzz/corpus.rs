@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a campaign begins with, and what of it is kept.
+//! The seeds and dictionary of a fuzzing campaign, and the minimization of its corpus.
 
 use super::{BOUNDS, folder};
 use anyhow::{Context, Result};
@@ -9,22 +9,22 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Inputs kept of a target, and the longest of them.
+/// Limits on the number and size of checked-in inputs per target.
 const MOST_KEPT: usize = 200;
 const LONGEST_KEPT_BYTES: u64 = 3_000;
 
-/// Configurations with everything in them.
+/// Feature-rich CIBs that seed the XML targets.
 const EXAMPLES: &str = "crates/domain/cib/tests/verdicts/cibs";
 
 /// The folders and files of a campaign.
 pub struct Work {
-    /// Where libFuzzer puts every input that showed something new.
+    /// The working corpus, to which libFuzzer adds inputs with new coverage.
     pub tried: PathBuf,
-    /// What it begins with besides.
+    /// Additional seed directories.
     pub seeds: Vec<PathBuf>,
-    /// Words to put into inputs.
+    /// The libFuzzer dictionary file.
     pub dictionary: PathBuf,
-    /// Where the inputs are put that failed.
+    /// The directory for failing inputs.
     pub failures: PathBuf,
 }
 
@@ -33,7 +33,7 @@ impl Work {
         let base = folder().join("target").join("campaigns").join(target.name);
         let (tried, failures) = (base.join("tried"), base.join("failures"));
         for folder in [&tried, &failures, &kept(target)] {
-            fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+            fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
         }
         let dictionary = base.join("dictionary");
         fs::write(&dictionary, dictionary_of(&(target.words)()))?;
@@ -45,12 +45,12 @@ impl Work {
     }
 }
 
-/// The inputs of a target that are in the project.
+/// The directory of a target's checked-in corpus.
 fn kept(target: &Target) -> PathBuf {
     folder().join("corpus").join(target.name)
 }
 
-/// libFuzzer's format: a quoted word a line, everything but plain characters by its number.
+/// Formats a libFuzzer dictionary: one quoted word per line, with non-printable bytes in hex.
 fn dictionary_of(words: &[&str]) -> String {
     let mut text = String::new();
     for word in words {
@@ -67,14 +67,14 @@ fn dictionary_of(words: &[&str]) -> String {
     text
 }
 
-/// Adds to the kept inputs the fewest of those tried that lead wherever those led.
+/// Minimizes the working corpus, and adds its new inputs to the checked-in one, within the limits.
 pub fn keep(program: &Path, target: &Target, work: &Work) -> Result<()> {
     let fewest = work.tried.with_file_name("fewest");
     if fewest.exists() {
         fs::remove_dir_all(&fewest)?;
     }
     fs::create_dir_all(&fewest)?;
-    // What is kept already comes first, so it stays; then as few as cover the places (not how often each was passed).
+    // Merge the checked-in inputs first, so that they stay. Only edge coverage matters, not hit counts.
     for from in [kept(target), work.tried.clone()] {
         let mut merge = Command::new(program);
         merge.args(BOUNDS).args(["-merge=1", "-use_counters=0"]).args([&fewest, &from]).stderr(Stdio::null());

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! `check-packages`: runs lintian, and installs, upgrades and removes the packages in throwaway roots.
 //!
-//! The packages are the real ones, except that a small program stands in for `systole`: lintian and rpm read the program once
-//! for each of its names, which takes minutes. The lab runs the package with the real program.
+//! The packages are the real ones, except that a small program stands in for `systole`: lintian and rpm read the
+//! program once for each of its names, which takes minutes. The lab runs the package with the real program.
 
 use crate::install::Program;
 use crate::rpm::Distribution;
