@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The client side of a lab: starts and stops it, sends requests, and runs programs in its machines.
 
-use super::keeper::READY;
 use super::place::Place;
 use super::request::Request;
 use super::setup::Setup;
-use super::{image, leash, root};
+use super::supervisor::READY;
+use super::{image, root, subprocess};
 use anyhow::{Context, Result, bail, ensure};
 use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
 use std::fs::File;
@@ -17,7 +17,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// The timeout of a request. Stopping many machines takes longest.
-const ANSWER_LIMIT: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The possible mount points of the host's cgroup v2 hierarchy.
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 
@@ -25,9 +25,9 @@ const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 pub struct Lab(Place);
 
 /// A guard that stops the lab when it is dropped or the process exits, unless it is detached.
-pub struct Held {
+pub struct LabGuard {
     lab: Lab,
-    keeper: Option<Child>,
+    supervisor: Option<Child>,
 }
 
 impl Lab {
@@ -36,7 +36,7 @@ impl Lab {
     }
 
     /// Boots the machines of a setup.
-    pub fn up(&self, setup: &Setup) -> Result<Held> {
+    pub fn up(&self, setup: &Setup) -> Result<LabGuard> {
         setup.verify()?;
         drop(image::use_all(&self.0, &setup.images)?);
         ensure!(
@@ -49,23 +49,23 @@ impl Lab {
         let log = self.0.lab().join("log");
         let mut arguments = self.0.arguments("keep");
         arguments.extend(setup.arguments());
-        let mut command = leash::ourselves(&["--net"], &arguments)?;
-        let mut keeper = command.stdout(Stdio::piped()).stderr(File::create(&log)?).spawn()?;
+        let mut command = subprocess::reexec(&["--net"], &arguments)?;
+        let mut supervisor = command.stdout(Stdio::piped()).stderr(File::create(&log)?).spawn()?;
         let mut line = String::new();
-        BufReader::new(keeper.stdout.take().context("the lab's supervisor has no stdout")?)
+        BufReader::new(supervisor.stdout.take().context("the lab's supervisor has no stdout")?)
             .read_line(&mut line)?;
         if line.trim_end() != READY {
-            let _ = keeper.wait();
+            let _ = supervisor.wait();
             bail!("the lab failed to start: {}", std::fs::read_to_string(log).unwrap_or_default().trim_end());
         }
-        Ok(Held { lab: self.clone(), keeper: Some(keeper) })
+        Ok(LabGuard { lab: self.clone(), supervisor: Some(supervisor) })
     }
 
     /// Sends a request, waits until it has been carried out, and returns the text of the reply.
     pub fn ask(&self, request: &Request) -> Result<String> {
         let mut stream = UnixStream::connect(self.0.socket())
             .context("this lab is not running: cargo xtask lab up IMAGE...")?;
-        stream.set_read_timeout(Some(ANSWER_LIMIT))?;
+        stream.set_read_timeout(Some(REQUEST_TIMEOUT))?;
         writeln!(stream, "{request}")?;
         let mut answer = String::new();
         BufReader::new(stream).read_line(&mut answer)?;
@@ -149,14 +149,17 @@ impl Lab {
     pub fn down(&self) -> Result<()> {
         match UnixStream::connect(self.0.socket()) {
             Ok(stream) => {
-                let keeper = getsockopt(&stream, PeerCredentials)
+                let supervisor = getsockopt(&stream, PeerCredentials)
                     .context("cannot get the PID of the lab's supervisor")?
                     .pid();
                 drop(stream);
                 // The supervisor exits without a reply.
                 let _ = self.ask(&Request::Down);
-                if Path::new(&format!("/proc/{keeper}")).exists() {
-                    nix::sys::signal::kill(nix::unistd::Pid::from_raw(keeper), nix::sys::signal::SIGKILL)?;
+                if Path::new(&format!("/proc/{supervisor}")).exists() {
+                    nix::sys::signal::kill(
+                        nix::unistd::Pid::from_raw(supervisor),
+                        nix::sys::signal::SIGKILL,
+                    )?;
                 }
             }
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused) => {}
@@ -166,14 +169,14 @@ impl Lab {
     }
 }
 
-impl Held {
+impl LabGuard {
     /// Lets the lab outlive this process.
-    pub fn stay(mut self) -> Result<()> {
-        self.keeper.take().map_or(Ok(()), leash::release)
+    pub fn detach(mut self) -> Result<()> {
+        self.supervisor.take().map_or(Ok(()), subprocess::release)
     }
 }
 
-impl Deref for Held {
+impl Deref for LabGuard {
     type Target = Lab;
 
     fn deref(&self) -> &Lab {
@@ -181,11 +184,11 @@ impl Deref for Held {
     }
 }
 
-impl Drop for Held {
+impl Drop for LabGuard {
     fn drop(&mut self) {
-        if let Some(mut keeper) = self.keeper.take() {
+        if let Some(mut supervisor) = self.supervisor.take() {
             // `wait()` first closes the child's stdin, which makes it exit.
-            let _ = keeper.wait();
+            let _ = supervisor.wait();
         }
     }
 }

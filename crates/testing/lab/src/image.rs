@@ -7,7 +7,7 @@
 
 use super::place::Place;
 use super::root::{self, Root};
-use super::{base, leash};
+use super::{base, subprocess};
 use anyhow::{Context, Result, ensure};
 use std::fmt::Write as _;
 use std::fs::{File, TryLockError};
@@ -103,11 +103,11 @@ pub fn make(place: &Place, options: &Options) -> Result<()> {
     ensure!(name != base::NAME, "'{name}' is reserved for the base image");
     let mut arguments = place.arguments("make");
     arguments.extend(options.arguments());
-    let mut child = leash::ourselves(&[], &arguments)?.spawn().context("cannot run unshare")?;
+    let mut child = subprocess::reexec(&[], &arguments)?.spawn().context("cannot run unshare")?;
     // `wait()` would close the child's stdin, which makes it exit.
-    let leash = child.stdin.take();
+    let stdin = child.stdin.take();
     let status = child.wait()?;
-    drop(leash);
+    drop(stdin);
     ensure!(status.success(), "cannot build the image {name}");
     Ok(())
 }
@@ -115,7 +115,7 @@ pub fn make(place: &Place, options: &Options) -> Result<()> {
 /// Builds the image in the current process, which must have its own namespaces.
 pub fn make_here(place: &Place, options: &Options) -> Result<()> {
     // The kernel kills all other processes of the PID namespace when this one exits.
-    leash::hold(|| std::process::exit(1))?;
+    subprocess::on_parent_exit(|| std::process::exit(1))?;
     let name = options.name.as_str();
     std::fs::create_dir_all(place.images())?;
     base::ensure_made(place)?;

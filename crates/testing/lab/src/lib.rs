@@ -9,8 +9,6 @@ mod base;
 mod change_over;
 mod handle;
 mod image;
-mod keeper;
-mod leash;
 mod names;
 pub mod place;
 mod procedures;
@@ -19,6 +17,8 @@ mod release;
 pub mod request;
 mod root;
 mod setup;
+mod subprocess;
+mod supervisor;
 mod table;
 pub mod tools;
 pub mod tour;
@@ -34,7 +34,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The timeout for booting, long enough for a loaded host.
-const BOOT_LIMIT: Duration = Duration::from_secs(120);
+const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The default directory for images and labs.
 pub const FOLDER: &str = "/var/tmp/systole-lab";
@@ -85,7 +85,7 @@ enum What {
         options: Vec<String>,
     },
     /// Set the failure mode of the power switch
-    Switch { manner: request::Manner },
+    Switch { mode: request::SwitchMode },
     /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
     Tour(tour::Options),
     /// Repeat a fence race between two nodes; exactly one must survive
@@ -115,9 +115,9 @@ pub fn run(options: &Options) -> Result<()> {
     match &options.what {
         What::Image(options) => image::make(&place, options),
         What::Make(options) => image::make_here(&place, options),
-        What::Up(setup) => lab.up(setup)?.stay(),
-        What::Keep(setup) => keeper::run(&place, setup),
-        What::Wait => lab.wait_until_booted(BOOT_LIMIT),
+        What::Up(setup) => lab.up(setup)?.detach(),
+        What::Keep(setup) => supervisor::run(&place, setup),
+        What::Wait => lab.wait_until_booted(BOOT_TIMEOUT),
         What::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
         What::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
         What::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
@@ -126,7 +126,7 @@ pub fn run(options: &Options) -> Result<()> {
             lab.ask(&Request::CutLink(node(name)?, node(other)?)).map(|_| ())
         }
         What::Heal => lab.ask(&Request::Heal).map(|_| ()),
-        What::Switch { manner } => lab.ask(&Request::Switch(*manner)).map(|_| ()),
+        What::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
         What::Tour(options) => tour::run(&place, options),
         What::Race(options) => race::run(&place, options),
         What::Procedures(options) => procedures::run(&place, options),

@@ -16,7 +16,7 @@ pub enum Power {
 
 /// The failure mode of the power switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Manner {
+pub enum SwitchMode {
     /// Work normally
     Good,
     /// Fail every power change
@@ -40,7 +40,7 @@ pub enum Request {
     CutLink(String, String),
     Heal,
     /// Sets the failure mode of the switch.
-    Switch(Manner),
+    Switch(SwitchMode),
     /// Starts an HTTP client that polls this address for the lifetime of the lab.
     Watch(SocketAddr),
     Down,
@@ -55,16 +55,16 @@ impl Power {
     }
 }
 
-impl Manner {
-    const ALL: [(&'static str, Manner); 4] = [
-        ("good", Manner::Good),
-        ("broken", Manner::Broken),
-        ("slow", Manner::Slow),
-        ("lying", Manner::Lying),
+impl SwitchMode {
+    const ALL: [(&'static str, SwitchMode); 4] = [
+        ("good", SwitchMode::Good),
+        ("broken", SwitchMode::Broken),
+        ("slow", SwitchMode::Slow),
+        ("lying", SwitchMode::Lying),
     ];
 
     fn as_str(self) -> &'static str {
-        Manner::ALL.iter().find(|(_, manner)| *manner == self).map_or("", |(word, _)| word)
+        SwitchMode::ALL.iter().find(|(_, mode)| *mode == self).map_or("", |(word, _)| word)
     }
 }
 
@@ -78,7 +78,7 @@ impl fmt::Display for Request {
             Request::Cut(node) => write!(out, "cut {node}"),
             Request::CutLink(node, other) => write!(out, "cut {node} {other}"),
             Request::Heal => write!(out, "heal"),
-            Request::Switch(manner) => write!(out, "switch {}", manner.as_str()),
+            Request::Switch(mode) => write!(out, "switch {}", mode.as_str()),
             Request::Watch(address) => write!(out, "watch {address}"),
             Request::Down => write!(out, "down"),
         }
@@ -100,7 +100,7 @@ pub fn parse(line: &str) -> Option<Request> {
         ["cut", node] => Request::Cut(owned(node)),
         ["cut", node, other] => Request::CutLink(owned(node), owned(other)),
         ["heal"] => Request::Heal,
-        ["switch", manner] => Request::Switch(Manner::ALL.into_iter().find(|(word, _)| *word == manner)?.1),
+        ["switch", mode] => Request::Switch(SwitchMode::ALL.into_iter().find(|(word, _)| *word == mode)?.1),
         ["watch", address] => Request::Watch(address.parse().ok()?),
         ["down"] => Request::Down,
         _ => return None,
@@ -123,7 +123,7 @@ mod tests {
             Request::Cut(node()),
             Request::CutLink(node(), "node3".to_owned()),
             Request::Heal,
-            Request::Switch(Manner::Lying),
+            Request::Switch(SwitchMode::Lying),
             Request::Watch(([10, 99, 0, 1], 80).into()),
             Request::Down,
         ];

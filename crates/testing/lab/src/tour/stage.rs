@@ -5,8 +5,8 @@ use super::event;
 use super::judge::Judge;
 use super::rest;
 use super::scene::{SITE, Scene};
-use crate::BOOT_LIMIT;
-use crate::handle::{Held, Lab};
+use crate::BOOT_TIMEOUT;
+use crate::handle::{Lab, LabGuard};
 use crate::names;
 use crate::place::{INSIDE, Place};
 use crate::request::Request;
@@ -31,7 +31,7 @@ const REST: Duration = Duration::from_millis(1500);
 const PAUSE: Duration = Duration::from_millis(100);
 
 pub struct Stage {
-    lab: Held,
+    lab: LabGuard,
     members: Vec<String>,
     /// The host directory that all machines mount at /lab.
     pub shared: PathBuf,
@@ -75,7 +75,7 @@ impl Stage {
     pub fn boot(place: &Place, setup: &Setup, scene: &'static Scene) -> Result<Stage> {
         let (members, machines) = (setup.members(), setup.images.len());
         let lab = Lab::new(place.clone()).up(setup)?;
-        lab.wait_until_booted(BOOT_LIMIT)?;
+        lab.wait_until_booted(BOOT_TIMEOUT)?;
         let remotes = (members + 1..=machines).map(names::node).collect();
         let members: Vec<String> = (1..=members).map(names::node).collect();
         let trace = File::open(place.trace()).context("cannot open the lab's trace")?;

@@ -2,7 +2,7 @@
 //! Failures of the power switch.
 
 use super::Case;
-use crate::request::{Manner, Request};
+use crate::request::{Request, SwitchMode};
 use crate::tour::stage::Stage;
 use anyhow::{Result, ensure};
 use std::time::Duration;
@@ -14,7 +14,7 @@ pub fn cases() -> Vec<Case> {
             "the power switch fails for ten seconds, and nothing may be recovered until then",
             |stage| {
                 let node = stage.owner()?;
-                stage.ask(&Request::Switch(Manner::Broken))?;
+                stage.ask(&Request::Switch(SwitchMode::Broken))?;
                 stage.ask(&Request::Crash(node.clone()))?;
                 let others: Vec<String> =
                     stage.members().iter().filter(|other| **other != node).cloned().collect();
@@ -26,17 +26,17 @@ pub fn cases() -> Vec<Case> {
                     stage.look()?.may_run("web").is_empty(),
                     "the site was recovered although {node} could not be fenced"
                 );
-                stage.ask(&Request::Switch(Manner::Good)).map(|_| ())
+                stage.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
             },
         ),
         Case::new("fence-slow", "the power switch takes ten seconds longer", |stage| {
             let node = stage.owner()?;
             let before = stage.look()?.losses(&node);
-            stage.ask(&Request::Switch(Manner::Slow))?;
+            stage.ask(&Request::Switch(SwitchMode::Slow))?;
             stage.ask(&Request::Cut(node.clone()))?;
             stage.until_fenced(&node, before)?;
             stage.ask(&Request::Heal)?;
-            stage.ask(&Request::Switch(Manner::Good)).map(|_| ())
+            stage.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
         }),
         Case::new(
             "fence-lies",
@@ -50,7 +50,7 @@ pub fn cases() -> Vec<Case> {
 fn lie(stage: &mut Stage) -> Result<()> {
     let node = stage.owner()?;
     stage.set(&node, "no-quorum-policy=freeze")?;
-    stage.ask(&Request::Switch(Manner::Lying))?;
+    stage.ask(&Request::Switch(SwitchMode::Lying))?;
     stage.ask(&Request::Cut(node.clone()))?;
     stage.until("the site is started twice", super::FENCED, |judge| judge.may_run("web").len() > 1)?;
     // Further starts in this time belong to the expected violations.
@@ -63,7 +63,7 @@ fn lie(stage: &mut Stage) -> Result<()> {
             "the checker did not report that {expected} twice"
         );
     }
-    stage.ask(&Request::Switch(Manner::Good))?;
+    stage.ask(&Request::Switch(SwitchMode::Good))?;
     stage.ask(&Request::Crash(node.clone()))?;
     stage.ask(&Request::Heal)?;
     stage.ask(&Request::Boot(node.clone()))?;

@@ -3,7 +3,7 @@
 //! minority has time to apply the policy before it is fenced.
 
 use super::Case;
-use crate::request::{Manner, Request};
+use crate::request::{Request, SwitchMode};
 use crate::tour::judge::Judge;
 use crate::tour::stage::Stage;
 use anyhow::{Result, ensure};
@@ -124,7 +124,7 @@ fn cut_one(
     how: Held,
 ) -> Result<()> {
     stage.set(node, &format!("no-quorum-policy={policy}"))?;
-    stage.ask(&Request::Switch(Manner::Slow))?;
+    stage.ask(&Request::Switch(SwitchMode::Slow))?;
     let before = stage.look()?.losses(node);
     stage.ask(&Request::Cut(node.to_owned()))?;
     stage.until("the minority releases its resources", super::FENCED, |judge| ended(judge, node))?;
@@ -132,7 +132,7 @@ fn cut_one(
     ensure!(how != Held::Alone || alone, "{node} did not release its resources before it was fenced");
     ensure!(how != Held::UntilFenced || !alone, "{node} released its resources before it was fenced");
     stage.until_fenced(node, before)?;
-    stage.ask(&Request::Switch(Manner::Good))?;
+    stage.ask(&Request::Switch(SwitchMode::Good))?;
     stage.ask(&Request::Heal)?;
     stage.come_to_rest()?;
     stage.set(node, "no-quorum-policy=stop")

@@ -5,23 +5,23 @@
 //! It is process 1 of its own PID, mount and network namespaces. However it exits, the kernel removes the machines,
 //! their mounts and their network.
 
-mod answers;
+mod cgroup;
 mod client;
 mod disk;
-mod groups;
-mod holders;
 mod machine;
+mod mounts;
 mod network;
+mod requests;
 mod switch;
 mod watchdog;
 
 use super::place::{INSIDE, Place};
 use super::setup::Setup;
 use super::trace::Trace;
-use super::{base, image, leash, names, root};
+use super::{base, image, names, root, subprocess};
 use anyhow::{Context, Result, bail};
+use cgroup::Cgroup;
 use disk::Disk;
-use groups::Group;
 use machine::{Hardware, Machine};
 use network::Network;
 use std::os::unix::net::UnixListener;
@@ -33,12 +33,12 @@ use switch::Switch;
 /// The line printed on stdout once the lab has started.
 pub const READY: &str = "ready";
 
-struct Keeper {
+struct Supervisor {
     place: Place,
     machines: Vec<Arc<Machine>>,
     network: Network,
     switch: Switch,
-    group: Group,
+    group: Cgroup,
     trace: Arc<Trace>,
     _disk: Option<Disk>,
     _images: image::InUse,
@@ -46,41 +46,41 @@ struct Keeper {
 
 /// Starts the lab, prints [`READY`], and serves requests until shutdown.
 pub fn run(place: &Place, setup: &Setup) -> Result<()> {
-    let keeper = Arc::new(Keeper::start(place, setup)?);
+    let supervisor = Arc::new(Supervisor::start(place, setup)?);
     let listener = UnixListener::bind(place.socket())?;
-    let last = Arc::clone(&keeper);
-    leash::hold(move || last.end())?;
+    let last = Arc::clone(&supervisor);
+    subprocess::on_parent_exit(move || last.end())?;
     println!("{READY}");
     for stream in listener.incoming().flatten() {
         // Fencing is slow, and must not block other requests.
-        let keeper = Arc::clone(&keeper);
-        std::thread::Builder::new().name("request".into()).spawn(move || keeper.answer(stream))?;
+        let supervisor = Arc::clone(&supervisor);
+        std::thread::Builder::new().name("request".into()).spawn(move || supervisor.answer(stream))?;
     }
     Ok(())
 }
 
-impl Keeper {
-    fn start(place: &Place, setup: &Setup) -> Result<Keeper> {
+impl Supervisor {
+    fn start(place: &Place, setup: &Setup) -> Result<Supervisor> {
         setup.verify()?;
         let images = image::use_all(place, &setup.images)?;
         std::fs::create_dir_all(place.shared())?;
         let trace = Arc::new(Trace::open(&place.trace())?);
         // Keep run-time files apart from the host's.
         dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
-        let group = Group::make(&place.control_group()?)?;
+        let group = Cgroup::make(&place.control_group()?)?;
         let network = Network::make()?;
         let disk =
             setup.disk.map(|megabytes| Disk::make(&place.lab().join("disk"), megabytes)).transpose()?;
         let machines = install(place, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
         if let Some(disk) = &disk {
-            holders::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
+            mounts::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
         }
         for machine in &machines {
             machine.boot()?;
             watchdog::watch(machine, Duration::from_secs(setup.watchdog.into()))?;
         }
         let (place, switch) = (place.clone(), Switch::default());
-        Ok(Keeper { place, machines, network, switch, group, trace, _disk: disk, _images: images })
+        Ok(Supervisor { place, machines, network, switch, group, trace, _disk: disk, _images: images })
     }
 
     fn machine(&self, node: &str) -> Result<&Arc<Machine>> {
@@ -109,7 +109,7 @@ impl Keeper {
 fn install(
     place: &Place,
     setup: &Setup,
-    group: &Group,
+    group: &Cgroup,
     disk: Option<&str>,
     trace: &Arc<Trace>,
 ) -> Result<Vec<Arc<Machine>>> {

@@ -20,14 +20,14 @@ pub fn make(path: &Path) -> Result<PathBuf> {
 }
 
 /// Starts the machine's watchdog thread, for the lifetime of the lab.
-pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
+pub fn watch(machine: &Arc<Machine>, timeout: Duration) -> Result<()> {
     let machine = Arc::clone(machine);
     let watch = move || {
         // Opening blocks until the machine opens the other end.
         while let Ok(pipe) = File::open(machine.watchdog()) {
             let armed_in = machine.boots();
             if let Some(boots) = armed_in
-                && !was_disarmed(pipe, patience)
+                && !was_disarmed(pipe, timeout)
                 && let Err(error) = machine.reset("watchdog", boots)
             {
                 eprintln!("{}: {error:#}", machine.name());
@@ -39,12 +39,12 @@ pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
 }
 
 /// Waits until the watchdog is closed or times out. Returns whether it was closed with the magic 'V'.
-fn was_disarmed(mut pipe: File, patience: Duration) -> bool {
-    let timeout = PollTimeout::try_from(patience).unwrap_or(PollTimeout::MAX);
+fn was_disarmed(mut pipe: File, timeout: Duration) -> bool {
+    let poll_timeout = PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX);
     let mut last = None;
     let mut fed = [0; 4096];
     loop {
-        match poll(&mut [PollFd::new(pipe.as_fd(), PollFlags::POLLIN)], timeout) {
+        match poll(&mut [PollFd::new(pipe.as_fd(), PollFlags::POLLIN)], poll_timeout) {
             Err(nix::errno::Errno::EINTR) => continue,
             Ok(0) | Err(_) => return false,
             Ok(_) => {}
@@ -73,14 +73,14 @@ mod tests {
     }
 
     #[test]
-    fn only_a_v_at_last_disarms() {
+    fn only_a_magic_close_disarms() {
         assert!(fed(|dog| dog.write_all(b"1").and_then(|()| dog.write_all(b"V")).unwrap()));
         assert!(!fed(|dog| dog.write_all(b"V").and_then(|()| dog.write_all(b"1")).unwrap()));
         assert!(!fed(|_| {}));
     }
 
     #[test]
-    fn a_hungry_one_bites() {
+    fn an_unfed_watchdog_expires() {
         assert!(!fed(|dog| {
             dog.write_all(b"1").unwrap();
             std::thread::sleep(Duration::from_millis(900));

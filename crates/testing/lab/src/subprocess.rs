@@ -12,7 +12,7 @@ use std::process::{Child, Command, Stdio};
 const STAY: &str = "stay";
 
 /// Returns a command that runs the current program as process 1 of new namespaces. `further` are options of unshare(1).
-pub fn ourselves(further: &[&str], arguments: &[String]) -> Result<Command> {
+pub fn reexec(further: &[&str], arguments: &[String]) -> Result<Command> {
     let program = std::env::current_exe().context("cannot find the current executable")?;
     let mut command = Command::new("setsid");
     command.args(["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]).args(further);
@@ -27,7 +27,7 @@ pub fn release(mut child: Child) -> Result<()> {
 }
 
 /// Starts a thread in the child that calls `end` if the parent closes stdin without releasing the child.
-pub fn hold(end: impl FnOnce() + Send + 'static) -> Result<()> {
+pub fn on_parent_exit(end: impl FnOnce() + Send + 'static) -> Result<()> {
     let wait = move || {
         let mut line = String::new();
         match std::io::stdin().lock().read_line(&mut line) {

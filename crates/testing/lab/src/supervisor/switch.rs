@@ -2,7 +2,7 @@
 //! The power switch that fence agents use, with injectable faults. The trace records what it really did.
 
 use super::machine::Machine;
-use crate::request::{Manner, Power};
+use crate::request::{Power, SwitchMode};
 use crate::trace::Trace;
 use anyhow::{Result, bail};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,17 +11,17 @@ use std::time::Duration;
 /// The additional delay of a slow switch.
 const SLOW: Duration = Duration::from_secs(10);
 
-pub struct Switch(Mutex<Manner>);
+pub struct Switch(Mutex<SwitchMode>);
 
 impl Default for Switch {
     fn default() -> Switch {
-        Switch(Mutex::new(Manner::Good))
+        Switch(Mutex::new(SwitchMode::Good))
     }
 }
 
 impl Switch {
-    pub fn behave(&self, manner: Manner) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = manner;
+    pub fn set_mode(&self, mode: SwitchMode) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = mode;
     }
 
     /// Carries out a fence agent's request. `off` and `reboot` wait until all processes of the machine have exited.
@@ -29,14 +29,14 @@ impl Switch {
         if power == Power::Status {
             return Ok(if machine.is_on() { "on" } else { "off" }.to_owned());
         }
-        let manner = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if manner == Manner::Slow {
+        let mode = *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if mode == SwitchMode::Slow {
             std::thread::sleep(SLOW);
         }
-        let (result, outcome) = match manner {
-            Manner::Broken => (Err(anyhow::anyhow!("the switch is broken")), "failed"),
-            Manner::Lying => (Ok(()), "lied"),
-            Manner::Good | Manner::Slow => match obey(power, machine) {
+        let (result, outcome) = match mode {
+            SwitchMode::Broken => (Err(anyhow::anyhow!("the switch is broken")), "failed"),
+            SwitchMode::Lying => (Ok(()), "lied"),
+            SwitchMode::Good | SwitchMode::Slow => match apply(power, machine) {
                 Ok(()) => (Ok(()), "done"),
                 Err(error) => (Err(error), "failed"),
             },
@@ -47,7 +47,7 @@ impl Switch {
     }
 }
 
-fn obey(power: Power, machine: &Arc<Machine>) -> Result<()> {
+fn apply(power: Power, machine: &Arc<Machine>) -> Result<()> {
     match power {
         Power::On => machine.boot(),
         Power::Off => machine.off("fenced"),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A machine: a systemd-nspawn container with a power state. It counts as off only once all its processes have exited.
 
-use super::groups::Group;
+use super::cgroup::Cgroup;
 use super::network;
 use crate::root;
 use crate::trace::Trace;
@@ -13,8 +13,8 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// The timeouts of a power cut: for the whole machine to exit, and for its payload before systemd-nspawn is killed too.
-const GONE_LIMIT: Duration = Duration::from_secs(20);
-const INSIDE_LIMIT: Duration = Duration::from_millis(500);
+const POWER_OFF_TIMEOUT: Duration = Duration::from_secs(20);
+const PAYLOAD_KILL_TIMEOUT: Duration = Duration::from_millis(500);
 /// systemd-nspawn's exit code when the machine requests a reboot.
 const REBOOT: i32 = 133;
 
@@ -25,7 +25,7 @@ pub struct Hardware {
     pub layers: Vec<PathBuf>,
     /// Bind mounts from the host, as arguments of systemd-nspawn's `--bind`.
     pub binds: Vec<String>,
-    pub group: Group,
+    pub group: Cgroup,
 }
 
 pub struct Machine {
@@ -150,7 +150,7 @@ impl Machine {
     pub fn boot(self: &Arc<Self>) -> Result<()> {
         // Wait for a power cut in progress to finish.
         let ending = |state: &mut State| state.on && state.why.is_some();
-        let waited = self.changed.wait_timeout_while(self.state(), GONE_LIMIT, ending);
+        let waited = self.changed.wait_timeout_while(self.state(), POWER_OFF_TIMEOUT, ending);
         let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
         if state.on || state.retired {
             return Ok(());
@@ -193,7 +193,7 @@ impl Machine {
         let boots = state.boots;
         state.why = Some(why);
         let inside = self.hardware.group.below("payload");
-        for (group, limit) in [(&inside, INSIDE_LIMIT), (&self.hardware.group, GONE_LIMIT)] {
+        for (group, limit) in [(&inside, PAYLOAD_KILL_TIMEOUT), (&self.hardware.group, POWER_OFF_TIMEOUT)] {
             if !state.on || state.boots != boots {
                 break;
             }

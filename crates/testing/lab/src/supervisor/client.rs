@@ -10,21 +10,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The pause between a response and the next request.
-const PAUSE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A slower response counts as an outage.
-const PATIENCE: Duration = Duration::from_millis(150);
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// Starts polling in a thread, for the lifetime of the lab. Responses must have a `Served-By` header.
 pub fn watch(address: SocketAddr, trace: Arc<Trace>) -> Result<()> {
     let watch = move || {
         let mut known = None;
         loop {
-            let served_by = ask(address);
+            let served_by = fetch(address);
             if served_by != known {
                 trace.line(&["client", "served", served_by.as_deref().unwrap_or_default()]);
                 known = served_by;
             }
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     };
     std::thread::Builder::new().name("client".into()).spawn(watch)?;
@@ -32,9 +32,9 @@ pub fn watch(address: SocketAddr, trace: Arc<Trace>) -> Result<()> {
 }
 
 /// Returns the machine that serves the page; `None` if the request fails.
-fn ask(address: SocketAddr) -> Option<String> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE).ok()?;
-    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+fn fetch(address: SocketAddr) -> Option<String> {
+    let mut stream = TcpStream::connect_timeout(&address, RESPONSE_TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
     stream.write_all(b"GET / HTTP/1.0\r\n\r\n").ok()?;
     let mut answer = String::new();
     stream.take(4096).read_to_string(&mut answer).ok()?;

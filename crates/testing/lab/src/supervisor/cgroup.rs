@@ -9,19 +9,19 @@ use std::process::Command;
 const MOUNTED: &str = "/sys/fs/cgroup";
 
 #[derive(Clone)]
-pub struct Group(PathBuf);
+pub struct Cgroup(PathBuf);
 
-impl Group {
+impl Cgroup {
     /// Creates the lab's top-level cgroup. Call it once, in the lab's mount namespace.
-    pub fn make(name: &str) -> Result<Group> {
+    pub fn make(name: &str) -> Result<Cgroup> {
         dev_support::check(Command::new("mount").args(["-t", "cgroup2", "cgroup2", MOUNTED]))?;
-        let group = Group(Path::new(MOUNTED).join(name));
+        let group = Cgroup(Path::new(MOUNTED).join(name));
         group.renew()?;
         Ok(group)
     }
 
-    pub fn below(&self, name: &str) -> Group {
-        Group(self.0.join(name))
+    pub fn below(&self, name: &str) -> Cgroup {
+        Cgroup(self.0.join(name))
     }
 
     pub fn path(&self) -> &Path {
@@ -40,7 +40,7 @@ impl Group {
         for entry in entries {
             let entry = entry?;
             if entry.file_type()?.is_dir() {
-                Group(entry.path()).remove()?;
+                Cgroup(entry.path()).remove()?;
             }
         }
         std::fs::remove_dir(&self.0).with_context(|| format!("cannot remove {}", self.0.display()))

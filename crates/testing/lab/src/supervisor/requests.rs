@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The supervisor's request handler.
 
-use super::{Keeper, client};
+use super::{Supervisor, client};
 use crate::request::{self, Request};
 use anyhow::Result;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -9,14 +9,14 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Keeper {
+impl Supervisor {
     /// Reads one request, carries it out, and replies.
     pub fn answer(&self, mut stream: UnixStream) {
         let mut line = String::new();
         let read = stream
-            .set_read_timeout(Some(PATIENCE))
+            .set_read_timeout(Some(READ_TIMEOUT))
             .and_then(|()| BufReader::new((&stream).take(1024)).read_line(&mut line));
         if read.is_err() {
             return;
@@ -47,7 +47,7 @@ impl Keeper {
                 self.network.cut(self.machine(node)?.name(), Some(self.machine(other)?.name()))?;
             }
             Request::Heal => self.network.heal()?,
-            Request::Switch(manner) => self.switch.behave(*manner),
+            Request::Switch(mode) => self.switch.set_mode(*mode),
             Request::Watch(address) => client::watch(*address, Arc::clone(&self.trace))?,
             // The client detects completion by the connection closing.
             Request::Down => self.end(),

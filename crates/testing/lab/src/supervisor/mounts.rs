@@ -12,18 +12,18 @@ use std::os::fd::AsFd as _;
 use std::sync::Arc;
 
 /// The longest delay in detecting a power change. Mounts are detected at once.
-const ROUND_MS: u16 = 100;
+const POLL_INTERVAL_MS: u16 = 100;
 
 /// Starts a thread that writes each change to the trace, for the lifetime of the lab.
 pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> Result<()> {
     let watch = move || {
         let mut known = Vec::new();
         loop {
-            let (tables, mut holders) = look(&machines, &device);
+            let (tables, mut holders) = scan(&machines, &device);
             if holders.len() > 1 {
                 // The tables are read in turn. Only machines found in both passes had the disk mounted at the same
                 // time.
-                let (_, still) = look(&machines, &device);
+                let (_, still) = scan(&machines, &device);
                 holders.retain(|name| still.contains(name));
             }
             if holders != known {
@@ -32,7 +32,7 @@ pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> 
             }
             let mut changes: Vec<PollFd<'_>> =
                 tables.iter().map(|table| PollFd::new(table.as_fd(), PollFlags::POLLPRI)).collect();
-            let _ = poll(&mut changes, PollTimeout::from(ROUND_MS));
+            let _ = poll(&mut changes, PollTimeout::from(POLL_INTERVAL_MS));
         }
     };
     std::thread::Builder::new().name("holders".into()).spawn(watch)?;
@@ -40,11 +40,11 @@ pub fn watch(device: String, machines: Vec<Arc<Machine>>, trace: Arc<Trace>) -> 
 }
 
 /// Returns the open mount tables, to poll for changes, and the machines that have the device mounted.
-fn look<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a str>) {
+fn scan<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a str>) {
     let (mut tables, mut holders) = (Vec::new(), Vec::new());
     for machine in machines {
         let Some(table) = machine.mounts().and_then(|path| File::open(path).ok()) else { continue };
-        if has(&table, device) {
+        if is_mounted(&table, device) {
             holders.push(machine.name());
         }
         tables.push(table);
@@ -53,7 +53,7 @@ fn look<'a>(machines: &'a [Arc<Machine>], device: &str) -> (Vec<File>, Vec<&'a s
 }
 
 /// Whether a table in the format of /proc/PID/mountinfo lists the device.
-fn has(mut table: impl Read, device: &str) -> bool {
+fn is_mounted(mut table: impl Read, device: &str) -> bool {
     let mut text = String::new();
     table.read_to_string(&mut text).is_ok() && text.lines().any(|line| line.split(' ').nth(2) == Some(device))
 }
@@ -63,8 +63,8 @@ mod tests {
     #[test]
     fn a_mount_is_known_by_its_device() {
         let table = "21 1 7:0 / /srv rw - ext4 /dev/shared rw\n22 1 0:5 /loop0 /dev/shared rw - devtmpfs devtmpfs rw\n";
-        assert!(super::has(table.as_bytes(), "7:0"));
-        assert!(!super::has(table.as_bytes(), "7:1"));
-        assert!(!super::has("".as_bytes(), "7:0"));
+        assert!(super::is_mounted(table.as_bytes(), "7:0"));
+        assert!(!super::is_mounted(table.as_bytes(), "7:1"));
+        assert!(!super::is_mounted("".as_bytes(), "7:0"));
     }
 }
