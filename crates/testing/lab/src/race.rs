@@ -44,7 +44,7 @@ struct Round {
     fenced: Duration,
     /// The longest outage of the site.
     outage: Duration,
-    wrongs: Vec<String>,
+    violations: Vec<String>,
 }
 
 pub fn run(place: &Place, options: &Options) -> Result<()> {
@@ -60,14 +60,14 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
         stage.arrange(number % 2 == 0)?;
         let expected = options.delay.survivor(&mut stage)?;
         let round = take(&mut stage)?;
-        let wrongs = round.wrongs(expected.as_deref());
+        let violations = round.violations(expected.as_deref());
         print!("{number:>4}  {} fenced after {:.1} s", round.lost.join(" and "), round.fenced.as_secs_f64());
         println!(", not served for {:.1} s", round.outage.as_secs_f64());
-        if !wrongs.is_empty() {
+        if !violations.is_empty() {
             failed += 1;
             let folder = place.evidence(&format!("race-{number}"));
             stage.keep_evidence(&folder)?;
-            println!("      WRONG: {} (see {})", wrongs.join("; "), folder.display());
+            println!("      WRONG: {} (see {})", violations.join("; "), folder.display());
         }
         std::io::stdout().flush()?;
         rounds.push(round);
@@ -85,8 +85,8 @@ fn take(stage: &mut Stage) -> Result<Round> {
     let begin = Instant::now();
     stage.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
     let total: usize = before.iter().sum();
-    stage.until("a node is fenced", FENCED, |judge| {
-        members.iter().map(|node| judge.losses(node)).sum::<usize>() > total
+    stage.until("a node is fenced", FENCED, |checker| {
+        members.iter().map(|node| checker.losses(node)).sum::<usize>() > total
     })?;
     let fenced = begin.elapsed();
     stage.ask(&Request::Heal)?;
@@ -94,14 +94,14 @@ fn take(stage: &mut Stage) -> Result<Round> {
     let after = losses(stage, &members)?;
     let lost = members.iter().zip(before.iter().zip(&after));
     let lost = lost.flat_map(|(node, (before, after))| vec![node.clone(); after - before]).collect();
-    let judge = stage.look()?;
-    let wrongs = judge.take_wrongs().into_iter().map(|wrong| wrong.what).collect();
-    Ok(Round { lost, fenced, outage: judge.take_outage(), wrongs })
+    let checker = stage.look()?;
+    let violations = checker.take_violations().into_iter().map(|violation| violation.what).collect();
+    Ok(Round { lost, fenced, outage: checker.take_outage(), violations })
 }
 
 fn losses(stage: &mut Stage, members: &[String]) -> Result<Vec<usize>> {
-    let judge = stage.look()?;
-    Ok(members.iter().map(|node| judge.losses(node)).collect())
+    let checker = stage.look()?;
+    Ok(members.iter().map(|node| checker.losses(node)).collect())
 }
 
 impl Delay {
@@ -131,8 +131,8 @@ impl Delay {
 }
 
 impl Round {
-    fn wrongs(&self, survivor: Option<&str>) -> Vec<String> {
-        let mut all = self.wrongs.clone();
+    fn violations(&self, survivor: Option<&str>) -> Vec<String> {
+        let mut all = self.violations.clone();
         if self.lost.len() != 1 {
             all.push("expected exactly one node to be fenced".to_owned());
         } else if self.lost.first().map(String::as_str) == survivor {
@@ -168,12 +168,12 @@ mod tests {
             lost: lost.iter().map(|node| (*node).to_owned()).collect(),
             fenced: Duration::from_secs(7),
             outage: Duration::ZERO,
-            wrongs: Vec::new(),
+            violations: Vec::new(),
         };
-        assert!(round(&["node2"]).wrongs(Some("node1")).is_empty());
-        assert!(round(&["node2"]).wrongs(None).is_empty());
+        assert!(round(&["node2"]).violations(Some("node1")).is_empty());
+        assert!(round(&["node2"]).violations(None).is_empty());
         for (lost, survivor) in [(&["node1"][..], Some("node1")), (&["node1", "node2"], None), (&[], None)] {
-            assert_eq!(round(lost).wrongs(survivor).len(), 1, "{lost:?}");
+            assert_eq!(round(lost).violations(survivor).len(), 1, "{lost:?}");
         }
         let all = [round(&["node1"]), round(&["node1", "node2"])];
         assert!(

@@ -6,8 +6,8 @@
 
 mod acts;
 mod cases;
+pub mod checker;
 pub mod event;
-pub mod judge;
 pub mod rest;
 pub mod scene;
 pub mod stage;
@@ -18,7 +18,7 @@ use anyhow::{Context, Result, bail, ensure};
 use cases::Case;
 pub use cases::FENCED;
 pub use cases::sbd::Disk;
-use judge::Wrong;
+use checker::Violation;
 use scene::Scene;
 use stage::Stage;
 use std::io::Write as _;
@@ -158,15 +158,15 @@ impl Tour<'_> {
         let begin = Instant::now();
         let ran = (case.run)(&mut stage).and_then(|()| stage.come_to_rest());
         let took = begin.elapsed();
-        let judge = stage.look()?;
-        let (wrongs, outage) = (judge.take_wrongs(), judge.take_outage());
-        if ran.is_ok() && wrongs.is_empty() {
+        let checker = stage.look()?;
+        let (violations, outage) = (checker.take_violations(), checker.take_outage());
+        if ran.is_ok() && violations.is_empty() {
             println!("{:>6.1} s   {}", took.as_secs_f64(), shown(outage));
             self.stage = Some(stage);
             return Ok(true);
         }
         println!("{:>6.1} s   FAILED", took.as_secs_f64());
-        for Wrong { at, what } in wrongs {
+        for Violation { at, what } in violations {
             println!("    at {:.3}: {what}", at.as_secs_f64());
         }
         if let Err(error) = ran {

@@ -41,7 +41,7 @@ pub struct Cluster {
     /// The CIB's `crm_feature_set` and `validate-with` attributes, with every value that has been seen.
     versions: BTreeSet<String>,
     /// The length of the trace that has been checked, in bytes.
-    judged: usize,
+    checked: usize,
     /// The number of power cuts so far. Any further loss of power is a reset.
     power_cuts: usize,
 }
@@ -60,7 +60,7 @@ impl Cluster {
         let stage = Stage::boot(place, &setup, &SITE)?;
         let sbd_disk = (topology == Topology::SbdDisk).then(|| Disk::make(&stage, 0)).transpose()?;
         let (faults, versions) = Default::default();
-        Ok(Cluster { sbd_disk, stage, topology, faults, versions, judged: 0, power_cuts: 0 })
+        Ok(Cluster { sbd_disk, stage, topology, faults, versions, checked: 0, power_cuts: 0 })
     }
 
     /// Starts the cluster with Debian's Pacemaker, and offers `package` to the machines as /lab/systole.deb.
@@ -152,7 +152,7 @@ impl Cluster {
         }
         let trace = self.stage.history()?;
         let complete = trace.rfind('\n').map_or(0, |end| end + 1);
-        let (before, during) = trace[..complete].split_at(std::mem::replace(&mut self.judged, complete));
+        let (before, during) = trace[..complete].split_at(std::mem::replace(&mut self.checked, complete));
         let watchdog = self.topology.has_sbd().then_some(Duration::from_secs(WATCHDOG_S.into()));
         let mut faults = verdict::faults(before, during, allowed, watchdog);
         faults.extend(ran.iter().flatten().cloned());
@@ -164,8 +164,8 @@ impl Cluster {
     pub fn wait(&mut self, mut check: impl FnMut(&mut Stage) -> Result<()>) -> Result<()> {
         let (end, nodes) = (Instant::now() + REST_LIMIT, self.nodes());
         loop {
-            let judge = self.stage.look()?;
-            let losses: usize = nodes.iter().map(|node| judge.losses(node)).sum();
+            let checker = self.stage.look()?;
+            let losses: usize = nodes.iter().map(|node| checker.losses(node)).sum();
             ensure!(losses <= self.power_cuts, "given up after a reset");
             match check(&mut self.stage) {
                 Ok(()) => return Ok(()),

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The verdict on one step of a change-over, from the lab's trace alone.
 
+use crate::tour::checker::{Checker, Instance};
 use crate::tour::event::{self, Entry, Event};
-use crate::tour::judge::{Instance, Judge};
 use crate::tour::scene::SITE;
 use std::time::Duration;
 
@@ -54,18 +54,18 @@ fn entries(trace: &str, watchdog: Option<Duration>) -> Vec<Entry> {
 
 /// Returns the faults of the step whose trace is `during`. `before` is the trace up to its start.
 pub fn faults(before: &str, during: &str, allowed: Allowed<'_>, watchdog: Option<Duration>) -> Vec<String> {
-    let mut judge = Judge::new(&SITE);
-    entries(before, watchdog).iter().for_each(|entry| judge.hear(entry));
-    judge.take_wrongs();
-    let mut active = judge.active();
+    let mut checker = Checker::new(&SITE);
+    entries(before, watchdog).iter().for_each(|entry| checker.observe(entry));
+    checker.take_violations();
+    let mut active = checker.active();
     let mut may_end: Vec<Instance> =
         active.iter().filter(|instance| allowed.ends(instance)).cloned().collect();
     let (mut faults, mut is_cut) = (Vec::new(), false);
     for entry in entries(during, watchdog) {
         let mut fault = |what: String| faults.push(format!("at {:.2}: {what}", entry.at.as_secs_f64()));
-        judge.hear(&entry);
-        judge.take_wrongs().into_iter().for_each(|wrong| fault(wrong.what));
-        let previous = std::mem::replace(&mut active, judge.active());
+        checker.observe(&entry);
+        checker.take_violations().into_iter().for_each(|violation| fault(violation.what));
+        let previous = std::mem::replace(&mut active, checker.active());
         let ended = previous.iter().filter(|instance| !active.contains(instance));
         match &entry.event {
             Event::Off { node, fenced: false } if allowed.cuts(node) && !is_cut => is_cut = true,
@@ -95,7 +95,7 @@ mod tests {
     const BEFORE: &str = "1 node1 power on\n1 node2 power on\n1 node1 agent web start 0\n\
                           1 node1 agent store start 0\n1 node2 agent store start 0\n1 node2 agent store promote 0\n";
 
-    fn judged(allowed: Allowed<'_>, watchdog_s: Option<u64>, lines: &[&str]) -> Vec<String> {
+    fn checked(allowed: Allowed<'_>, watchdog_s: Option<u64>, lines: &[&str]) -> Vec<String> {
         faults(BEFORE, &lines.join("\n"), allowed, watchdog_s.map(Duration::from_secs))
     }
 
@@ -108,10 +108,10 @@ mod tests {
             "3 node2 agent web start 0",
             "4 node1 agent store start 0",
         ];
-        assert_eq!(judged(standby, None, &lines), [""; 0]);
+        assert_eq!(checked(standby, None, &lines), [""; 0]);
         lines.extend(["5 node1 agent store stop 0", "6 node2 agent store demote 0"]);
         assert_eq!(
-            judged(standby, None, &lines),
+            checked(standby, None, &lines),
             ["at 5.00: store was stopped on node1", "at 6.00: store was demoted on node2"]
         );
     }
@@ -119,34 +119,34 @@ mod tests {
     #[test]
     fn a_move_may_stop_only_the_site() {
         let lines = ["2 node1 agent web stop 0", "3 node1 agent store stop 0"];
-        assert_eq!(judged(Allowed::Move, None, &lines), ["at 3.00: store was stopped on node1"]);
-        assert_eq!(judged(Allowed::Nothing, None, &lines).len(), 2);
+        assert_eq!(checked(Allowed::Move, None, &lines), ["at 3.00: store was stopped on node1"]);
+        assert_eq!(checked(Allowed::Nothing, None, &lines).len(), 2);
     }
 
     #[test]
     fn only_the_victim_of_a_power_cut_may_be_fenced_and_only_once() {
         let mut lines =
             vec!["2 node1 power off crash", "3 node2 fenced node1 reboot done", "4 node2 agent web start 0"];
-        assert_eq!(judged(Allowed::PowerCut("node1"), None, &lines), [""; 0]);
+        assert_eq!(checked(Allowed::PowerCut("node1"), None, &lines), [""; 0]);
         assert_eq!(
-            judged(Allowed::Standby("node1"), None, &lines),
+            checked(Allowed::Standby("node1"), None, &lines),
             ["at 2.00: node1 was reset", "at 3.00: node2 fenced node1"]
         );
         lines.extend(["5 node1 power on", "6 node1 power off watchdog"]);
-        assert_eq!(judged(Allowed::PowerCut("node1"), None, &lines), ["at 6.00: node1 was reset"]);
+        assert_eq!(checked(Allowed::PowerCut("node1"), None, &lines), ["at 6.00: node1 was reset"]);
     }
 
     #[test]
     fn recovery_has_to_wait_for_the_switch_or_the_watchdog() {
         let lines = ["2 node1 power off crash", "20 node2 agent web start"];
         let early = ["at 20.00: web is started on node2 before node1 is confirmed to be off"];
-        assert_eq!(judged(Allowed::PowerCut("node1"), None, &lines), early);
-        assert_eq!(judged(Allowed::PowerCut("node1"), Some(19), &lines), early);
-        assert_eq!(judged(Allowed::PowerCut("node1"), Some(15), &lines), [""; 0]);
+        assert_eq!(checked(Allowed::PowerCut("node1"), None, &lines), early);
+        assert_eq!(checked(Allowed::PowerCut("node1"), Some(19), &lines), early);
+        assert_eq!(checked(Allowed::PowerCut("node1"), Some(15), &lines), [""; 0]);
     }
 
     #[test]
     fn two_writers_are_a_fault_in_any_step() {
-        assert_eq!(judged(Allowed::AnyStop, None, &["2 disk mounted node1 node2"]).len(), 1);
+        assert_eq!(checked(Allowed::AnyStop, None, &["2 disk mounted node1 node2"]).len(), 1);
     }
 }

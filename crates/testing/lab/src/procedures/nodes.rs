@@ -134,7 +134,7 @@ pub fn cut_active(cluster: &mut Cluster) -> Result<()> {
     cluster.stage.ask(&Request::Cut(node.clone()))?;
     let moved = cluster
         .stage
-        .until("the service moves", REST_LIMIT, |judge| judge.runs("data").iter().any(|at| *at != node));
+        .until("the service moves", REST_LIMIT, |checker| checker.runs("data").iter().any(|at| *at != node));
     cluster.stage.ask(&Request::Heal)?;
     moved
 }

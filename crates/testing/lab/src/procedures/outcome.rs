@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The effects of a procedure, derived from the lab's trace alone.
 
+use crate::tour::checker::{Checker, Instance};
 use crate::tour::event::{self, Event};
-use crate::tour::judge::{Instance, Judge};
 use crate::tour::scene::PROCEDURES;
 
 /// All lists are sorted, and have an entry for each occurrence.
@@ -29,17 +29,17 @@ impl Outcome {
     /// each instance that was active at that point counts.
     pub fn of_trace(trace: &str, begin: usize, initial_only: bool) -> Outcome {
         let (before, during) = trace.split_at_checked(begin).unwrap_or((trace, ""));
-        let mut judge = Judge::new(&PROCEDURES);
-        before.lines().filter_map(event::parse).for_each(|entry| judge.hear(&entry));
+        let mut checker = Checker::new(&PROCEDURES);
+        before.lines().filter_map(event::parse).for_each(|entry| checker.observe(&entry));
         let mut outcome = Outcome::default();
-        let mut active = judge.active();
+        let mut active = checker.active();
         let mut initial = active.clone();
         for entry in during.lines().filter_map(event::parse) {
-            judge.hear(&entry);
+            checker.observe(&entry);
             if let Event::Off { node, .. } = entry.event {
                 outcome.fenced.push(node);
             }
-            let previous = std::mem::replace(&mut active, judge.active());
+            let previous = std::mem::replace(&mut active, checker.active());
             for ended in previous.iter().filter(|instance| !active.contains(instance)) {
                 if !initial_only || initial.contains(ended) {
                     outcome.stopped.push(format!("{}@{}", role(ended), ended.node));
@@ -49,7 +49,7 @@ impl Outcome {
         }
         outcome.running = active.iter().map(role).collect();
         // Those before the procedure too: a double run while the cluster was set up or reset must not go unreported.
-        outcome.twice = judge.take_wrongs().into_iter().map(|wrong| wrong.what).collect();
+        outcome.twice = checker.take_violations().into_iter().map(|violation| violation.what).collect();
         for list in [&mut outcome.stopped, &mut outcome.fenced, &mut outcome.running, &mut outcome.twice] {
             list.sort();
         }

@@ -93,7 +93,7 @@ pub fn standby(cluster: &mut Cluster) -> Result<()> {
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --update on"))?;
     cluster
         .stage
-        .until("the service moves", FENCED, |judge| judge.runs("data").iter().any(|at| *at != node))?;
+        .until("the service moves", FENCED, |checker| checker.runs("data").iter().any(|at| *at != node))?;
     cluster.settle()?;
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --delete")).map(drop)
 }
@@ -131,7 +131,7 @@ pub fn refresh(cluster: &mut Cluster) -> Result<()> {
 pub fn cleanup(cluster: &mut Cluster) -> Result<()> {
     let starts = cluster.stage.look()?.starts("data");
     cluster.stage.before("data", "monitor", "rm -f \"$before\" /run/data.state")?;
-    cluster.stage.until("the service is recovered", FENCED, |judge| judge.starts("data") > starts)?;
+    cluster.stage.until("the service is recovered", FENCED, |checker| checker.starts("data") > starts)?;
     cluster.recover()?;
     ensure!(cluster.has_failures()?, "the failed monitor is not recorded");
     cluster.administer("crm_resource --cleanup")?;

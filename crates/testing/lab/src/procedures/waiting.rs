@@ -5,8 +5,8 @@ use super::cluster::Cluster;
 use super::configuration::{MONITOR_INTERVAL_S, STICKINESS};
 use super::topology::{HOST, Topology};
 use crate::names;
+use crate::tour::checker::Checker;
 use crate::tour::event::{self, Event};
-use crate::tour::judge::Judge;
 use crate::tour::stage::REST_LIMIT;
 use anyhow::{Context, Result, bail, ensure};
 use std::time::{Duration, Instant};
@@ -83,12 +83,12 @@ impl Cluster {
     }
 
     /// Returns a test for whether the service, and an instance of the clone on every node, are running.
-    fn is_complete(&self) -> impl Fn(&Judge) -> bool + use<> {
+    fn is_complete(&self) -> impl Fn(&Checker) -> bool + use<> {
         let nodes = self.machines().len();
-        move |judge| {
-            judge.runs("data").len() == 1
-                && judge.runs("store").len() == nodes
-                && judge.promoted("store").len() == 1
+        move |checker| {
+            checker.runs("data").len() == 1
+                && checker.runs("store").len() == nodes
+                && checker.promoted("store").len() == 1
         }
     }
 
@@ -140,10 +140,10 @@ impl Cluster {
 
     fn check_initial_state(&mut self) -> Result<()> {
         let (is_complete, active) = (self.is_complete(), names::node(self.topology.active()));
-        let judge = self.stage.look()?;
-        ensure!(is_complete(judge), "not all resources are running");
+        let checker = self.stage.look()?;
+        ensure!(is_complete(checker), "not all resources are running");
         ensure!(
-            judge.runs("data") == [active.as_str()] && judge.promoted("store") == [active.as_str()],
+            checker.runs("data") == [active.as_str()] && checker.promoted("store") == [active.as_str()],
             "the service is not on {active}"
         );
         self.check_idle()?;

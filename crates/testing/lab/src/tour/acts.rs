@@ -16,7 +16,7 @@ impl Stage {
         let other = self.members().iter().find(|node| **node != dc).cloned();
         let target = if on_the_dc { dc } else { other.context("the cluster has only one node")? };
         self.run(&owner, &format!("crm resource move site {target}"))?;
-        self.until("the site moves", SOON, |judge| judge.runs("web") == [target.as_str()])?;
+        self.until("the site moves", SOON, |checker| checker.runs("web") == [target.as_str()])?;
         self.run(&owner, "crm resource clear site")?;
         self.come_to_rest()?;
         self.look()?.take_outage();
@@ -42,13 +42,13 @@ impl Stage {
 
     /// Waits until a node has lost power more than `before` times.
     pub fn until_fenced(&mut self, node: &str, before: usize) -> Result<()> {
-        self.until(&format!("{node} is fenced"), FENCED, |judge| judge.losses(node) > before)
+        self.until(&format!("{node} is fenced"), FENCED, |checker| checker.losses(node) > before)
     }
 
     /// Waits until a crashed node is powered on again, which only fencing does.
     pub fn until_fenced_again(&mut self, node: &str) -> Result<()> {
-        self.until(&format!("{node} is off"), SOON, |judge| !judge.has_power(node))?;
-        self.until(&format!("{node} is rebooted by fencing"), FENCED, |judge| judge.has_power(node))
+        self.until(&format!("{node} is off"), SOON, |checker| !checker.has_power(node))?;
+        self.until(&format!("{node} is rebooted by fencing"), FENCED, |checker| checker.has_power(node))
     }
 
     pub fn dc(&self) -> Result<String> {

@@ -1,34 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The steady state of a cluster: all resources run where they should, and the client is served.
 
-use super::judge::Judge;
+use super::checker::Checker;
 use super::scene::{Copies, Scene};
 
 /// Describes the first deviation from the steady state; `None` if there is none.
-pub fn missing(scene: &Scene, judge: &Judge, members: &[String]) -> Option<String> {
+pub fn missing(scene: &Scene, checker: &Checker, members: &[String]) -> Option<String> {
     let list = |nodes: &[&str]| if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" and ") };
-    if let Some(off) = members.iter().find(|node| !judge.has_power(node)) {
+    if let Some(off) = members.iter().find(|node| !checker.has_power(node)) {
         return Some(format!("{off} has no power"));
     }
     let first = scene.together.first().copied().unwrap_or_default();
-    let owner = judge.runs(first);
+    let owner = checker.runs(first);
     for resource in scene.together {
-        let nodes = judge.runs(resource);
+        let nodes = checker.runs(resource);
         if nodes.len() != 1 || nodes != owner {
             return Some(format!("{resource} runs on {}, {first} on {}", list(&nodes), list(&owner)));
         }
     }
-    if scene.together.contains(&"disk") && judge.mounted() != owner {
+    if scene.together.contains(&"disk") && checker.mounted() != owner {
         return Some("the shared disk is not mounted where it should be".to_owned());
     }
-    if judge.served() != owner.first().copied() {
+    if checker.served() != owner.first().copied() {
         return Some("the site is not served".to_owned());
     }
-    if let Some(resource) = scene.alone.iter().find(|resource| judge.runs(resource).len() != 1) {
-        return Some(format!("{resource} runs on {}", list(&judge.runs(resource))));
+    if let Some(resource) = scene.alone.iter().find(|resource| checker.runs(resource).len() != 1) {
+        return Some(format!("{resource} runs on {}", list(&checker.runs(resource))));
     }
     scene.copies.iter().find_map(|Copies { name, number, has_promoted }| {
-        let (copies, promoted) = (judge.runs(name), judge.promoted(name));
+        let (copies, promoted) = (checker.runs(name), checker.promoted(name));
         let is_good =
             copies.len() == number.unwrap_or(members.len()) && promoted.len() == usize::from(*has_promoted);
         (!is_good).then(|| format!("{name} runs on {}, promoted on {}", list(&copies), list(&promoted)))
@@ -45,11 +45,11 @@ mod tests {
     fn all_is_needed(scene: &Scene, lines: &[&str]) {
         let members = ["node1".to_owned(), "node2".to_owned()];
         let missing = |without: usize| {
-            let mut judge = Judge::new(scene);
+            let mut checker = Checker::new(scene);
             for (_, line) in lines.iter().enumerate().filter(|(number, _)| *number != without) {
-                judge.hear(&parse(&format!("1 {line}")).unwrap());
+                checker.observe(&parse(&format!("1 {line}")).unwrap());
             }
-            super::missing(scene, &judge, &members)
+            super::missing(scene, &checker, &members)
         };
         assert_eq!(missing(lines.len()), None);
         for (number, line) in lines.iter().enumerate() {

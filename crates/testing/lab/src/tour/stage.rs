@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A test cluster in a lab: boots and configures it, runs commands on it, follows its trace and waits for its state.
 
+use super::checker::Checker;
 use super::event;
-use super::judge::Judge;
 use super::rest;
 use super::scene::{SITE, Scene};
 use crate::BOOT_TIMEOUT;
@@ -38,7 +38,7 @@ pub struct Stage {
     trace: File,
     /// The incomplete last line of the trace.
     rest: String,
-    judge: Judge,
+    checker: Checker,
     configured: bool,
     /// The machines without Corosync.
     remotes: Vec<String>,
@@ -85,7 +85,7 @@ impl Stage {
             members,
             trace,
             rest: String::new(),
-            judge: Judge::new(scene),
+            checker: Checker::new(scene),
             shared,
             configured: false,
             remotes,
@@ -111,7 +111,7 @@ impl Stage {
         self.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
         self.come_to_rest()?;
         self.configured = true;
-        self.judge.take_outage();
+        self.checker.take_outage();
         Ok(())
     }
 
@@ -178,16 +178,16 @@ impl Stage {
     }
 
     /// Feeds new trace lines to the checker, and returns it.
-    pub fn look(&mut self) -> Result<&mut Judge> {
+    pub fn look(&mut self) -> Result<&mut Checker> {
         self.trace.read_to_string(&mut self.rest)?;
         let complete = self.rest.rfind('\n').map_or(0, |end| end + 1);
         let rest = self.rest.split_off(complete);
         for line in std::mem::replace(&mut self.rest, rest).lines() {
             if let Some(entry) = event::parse(line) {
-                self.judge.hear(&entry);
+                self.checker.observe(&entry);
             }
         }
-        Ok(&mut self.judge)
+        Ok(&mut self.checker)
     }
 
     /// Waits until `happened` returns true. `what` describes the condition in the timeout error.
@@ -195,7 +195,7 @@ impl Stage {
         &mut self,
         what: &str,
         limit: Duration,
-        mut happened: impl FnMut(&Judge) -> bool,
+        mut happened: impl FnMut(&Checker) -> bool,
     ) -> Result<()> {
         let end = Instant::now() + limit;
         while !happened(self.look()?) {
@@ -264,7 +264,7 @@ impl Stage {
     /// Returns the reason why the cluster has not settled, if any.
     fn restless(&mut self) -> Result<Option<String>> {
         self.look()?;
-        let missing = rest::missing(self.scene, &self.judge, &self.members);
+        let missing = rest::missing(self.scene, &self.checker, &self.members);
         Ok(missing.or_else(|| match self.controller() {
             Some(node) => (!self.is_idle(&node)).then(|| format!("the DC {node} is not idle")),
             None => Some("no node is the DC".to_owned()),
@@ -274,7 +274,7 @@ impl Stage {
     /// The DC, if there is one.
     pub fn controller(&self) -> Option<String> {
         let asked = |node: &String| self.run(node, "crmadmin -D 2>&1").ok();
-        let answer = self.members.iter().filter(|node| self.judge.has_power(node)).find_map(asked)?;
+        let answer = self.members.iter().filter(|node| self.checker.has_power(node)).find_map(asked)?;
         self.members.iter().find(|node| answer.split_whitespace().any(|word| word == node.as_str())).cloned()
     }
 

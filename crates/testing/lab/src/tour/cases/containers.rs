@@ -52,8 +52,8 @@ pub fn cases() -> Vec<Case> {
         case("container-remote-power", "a remote node loses its power", remote::lose),
         case("container-remotes-power", "both remote nodes lose their power at once", |stage| {
             let remotes = stage.remotes().to_vec();
-            let judge = stage.look()?;
-            let before: Vec<usize> = remotes.iter().map(|node| judge.losses(node)).collect();
+            let checker = stage.look()?;
+            let before: Vec<usize> = remotes.iter().map(|node| checker.losses(node)).collect();
             for node in &remotes {
                 stage.ask(&Request::Crash(node.clone()))?;
             }
@@ -82,7 +82,7 @@ fn after_silence(stage: &mut Stage, node: &str, service: &str, script: &str) -> 
 fn within(stage: &mut Stage, limit: Duration, node: &str, service: &str, script: &str) -> Result<()> {
     let before = stage.look()?.starts(service);
     stage.run(node, script)?;
-    stage.until("the service is restarted", limit, |judge| judge.starts(service) > before)
+    stage.until("the service is restarted", limit, |checker| checker.starts(service) > before)
 }
 
 /// Returns the node that runs a resource.

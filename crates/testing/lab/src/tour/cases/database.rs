@@ -40,19 +40,19 @@ pub fn cases() -> Vec<Case> {
             let node = stage.owner()?;
             let before = stage.look()?.starts("web");
             stage.run(&node, "systemctl kill --signal=KILL nginx")?;
-            stage.until("the resource is restarted", FENCED, |judge| judge.starts("web") > before)
+            stage.until("the resource is restarted", FENCED, |checker| checker.starts("web") > before)
         }),
         case("database-script", "the daemon of an init script is killed", |stage| {
             let node = stage.look()?.runs("counter").first().map(|node| (*node).to_owned());
             let before = stage.look()?.starts("counter");
             stage.run(&node.context("counter is not running")?, "kill -KILL $(cat /run/counter.pid)")?;
-            stage.until("the resource is restarted", FENCED, |judge| judge.starts("counter") > before)
+            stage.until("the resource is restarted", FENCED, |checker| checker.starts("counter") > before)
         }),
         case("database-move", "the site is moved to another machine", |stage| {
             let node = stage.owner()?;
             let target = stage.other(&[&node])?;
             stage.run(&node, &format!("crm resource move site {target}"))?;
-            stage.until("the site moves", FENCED, |judge| judge.runs("address") == [target.as_str()])?;
+            stage.until("the site moves", FENCED, |checker| checker.runs("address") == [target.as_str()])?;
             stage.run(&node, "crm resource clear site").map(|_| ())
         }),
         case("database-first-power", "the machine with the primary database loses its power", |stage| {
@@ -78,7 +78,7 @@ pub fn cases() -> Vec<Case> {
 fn kill(stage: &mut Stage, node: &str, resource: &str, folder: &str) -> Result<()> {
     let before = stage.look()?.starts(resource);
     stage.run(node, &format!("kill -KILL $(head -n 1 {folder}/postmaster.pid)"))?;
-    stage.until("the resource is restarted", FENCED, |judge| judge.starts(resource) > before)
+    stage.until("the resource is restarted", FENCED, |checker| checker.starts(resource) > before)
 }
 
 /// Returns the node with the primary database.
@@ -101,8 +101,8 @@ fn write(stage: &Stage, note: &str) -> Result<String> {
 /// Rebuilds the former primary as a standby. The agent leaves that to the administrator, because the node may have
 /// unreplicated data.
 fn rebuild(stage: &mut Stage, node: &str) -> Result<()> {
-    stage.until("the standby database is promoted", REST_LIMIT, |judge| {
-        judge.promoted("pair").iter().any(|first| *first != node)
+    stage.until("the standby database is promoted", REST_LIMIT, |checker| {
+        checker.promoted("pair").iter().any(|first| *first != node)
     })?;
     stage.until_run(node, &format!("{ASK} 'select 1'"), |answer| answer.trim() == "1")?;
     stage.until_run(node, "crm_mon -1", |answer| answer.contains(node))?;

@@ -18,8 +18,8 @@ pub fn cases() -> Vec<Case> {
                 stage.ask(&Request::Crash(node.clone()))?;
                 let others: Vec<String> =
                     stage.members().iter().filter(|other| **other != node).cloned().collect();
-                stage.until("the switch is used", super::FENCED, |judge| {
-                    others.iter().any(|other| judge.switched(other, &node) > 0)
+                stage.until("the switch is used", super::FENCED, |checker| {
+                    others.iter().any(|other| checker.switched(other, &node) > 0)
                 })?;
                 std::thread::sleep(Duration::from_secs(10));
                 ensure!(
@@ -52,14 +52,14 @@ fn lie(stage: &mut Stage) -> Result<()> {
     stage.set(&node, "no-quorum-policy=freeze")?;
     stage.ask(&Request::Switch(SwitchMode::Lying))?;
     stage.ask(&Request::Cut(node.clone()))?;
-    stage.until("the site is started twice", super::FENCED, |judge| judge.may_run("web").len() > 1)?;
+    stage.until("the site is started twice", super::FENCED, |checker| checker.may_run("web").len() > 1)?;
     // Further starts in this time belong to the expected violations.
     std::thread::sleep(Duration::from_secs(3));
-    let wrongs = stage.look()?.take_wrongs();
+    let violations = stage.look()?.take_violations();
     for expected in ["disk is started", "address is started", "web is started", "the shared disk is mounted"]
     {
         ensure!(
-            wrongs.iter().any(|wrong| wrong.what.starts_with(expected)),
+            violations.iter().any(|violation| violation.what.starts_with(expected)),
             "the checker did not report that {expected} twice"
         );
     }

@@ -9,7 +9,7 @@ use crate::request::Request;
 use crate::tour::stage::Stage;
 use crate::trace;
 use anyhow::{Result, ensure};
-use ledger::{Alone, Ledger};
+use ledger::{Isolation, Ledger};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use xml::Element;
@@ -17,15 +17,15 @@ use xml::Element;
 /// The number of changes that must be acknowledged.
 const CHANGES: usize = 10_000;
 /// The timeout of the test, in case the cluster rejects the changes. They normally take a few minutes.
-const LIMIT: Duration = Duration::from_secs(1800);
+const TIMEOUT: Duration = Duration::from_secs(1800);
 /// The pause between faults, in which all nodes write.
 const PAUSE: Duration = Duration::from_secs(5);
 /// The timeout for the CIBs to converge. Nodes compare them five seconds after the last change.
-const COMPARED: Duration = Duration::from_secs(20);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout for nodes to join while clients write.
-const PATIENCE: Duration = Duration::from_secs(30);
+const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// The longest time that a client waits for a reply.
-const ANSWERED: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Prints the digests of a node's CIB.
 const DIGESTS: &str = "
 cibadmin --query > /run/fire.xml
@@ -35,7 +35,7 @@ rm /run/fire.xml
 ";
 
 #[derive(Clone, Copy)]
-enum Blow {
+enum Fault {
     /// A power cut.
     Power,
     /// A network cut, which lasts until the node is fenced.
@@ -47,15 +47,15 @@ enum Blow {
 }
 
 /// The cycle of faults, each with whether it hits the DC.
-const BLOWS: [(Blow, bool); 8] = [
-    (Blow::Program("pacemaker-based"), false),
-    (Blow::Power, true),
-    (Blow::Cut, false),
-    (Blow::Program("pacemaker-based"), true),
-    (Blow::Corosync, false),
-    (Blow::Cut, true),
-    (Blow::Power, false),
-    (Blow::Corosync, true),
+const FAULTS: [(Fault, bool); 8] = [
+    (Fault::Program("pacemaker-based"), false),
+    (Fault::Power, true),
+    (Fault::Cut, false),
+    (Fault::Program("pacemaker-based"), true),
+    (Fault::Corosync, false),
+    (Fault::Cut, true),
+    (Fault::Power, false),
+    (Fault::Corosync, true),
 ];
 
 pub fn cases() -> Vec<Case> {
@@ -64,14 +64,14 @@ pub fn cases() -> Vec<Case> {
 }
 
 /// The state of a running test.
-struct Fire {
+struct StressTest {
     /// The directory with the files that pause or stop the writers.
     folder: PathBuf,
     begin: Duration,
-    alone: Vec<Alone>,
+    isolation: Vec<Isolation>,
     /// The first property set that is still unchecked. Earlier ones are deleted, to keep the CIB small and fast.
-    judged: u64,
-    mistakes: Vec<String>,
+    checked: u64,
+    failures: Vec<String>,
 }
 
 fn fire(stage: &mut Stage) -> Result<()> {
@@ -80,53 +80,53 @@ fn fire(stage: &mut Stage) -> Result<()> {
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("writers"), include_str!("fire/writers.sh"))?;
     let begin = trace::now();
-    let mut fire = Fire { folder, begin, alone: Vec::new(), judged: 0, mistakes: Vec::new() };
+    let mut fire = StressTest { folder, begin, isolation: Vec::new(), checked: 0, failures: Vec::new() };
     for node in &members {
         stage.run(node, include_str!("fire/service.sh"))?;
     }
-    fire.burn(stage)?;
+    fire.inject_faults(stage)?;
     std::fs::write(fire.folder.join("out"), "")?;
     for node in &members {
         let ended = "while systemctl --quiet is-active fire; do sleep 0.1; done";
         stage.run(node, &format!("{ended}; systemctl disable fire; rm /etc/systemd/system/fire.service"))?;
     }
     stage.come_to_rest()?;
-    fire.mistakes.extend(same_everywhere(stage)?);
-    fire.judge(stage, u64::MAX)?;
-    ensure!(fire.mistakes.is_empty(), "{}", fire.mistakes.join("\n    "));
+    fire.failures.extend(cib_divergence(stage)?);
+    fire.check_changes(stage, u64::MAX)?;
+    ensure!(fire.failures.is_empty(), "{}", fire.failures.join("\n    "));
     Ok(std::fs::remove_dir_all(fire.folder)?)
 }
 
-impl Fire {
+impl StressTest {
     /// Injects faults until each has occurred and enough changes are acknowledged.
-    fn burn(&mut self, stage: &mut Stage) -> Result<()> {
-        let end = Instant::now() + LIMIT;
-        for (count, (blow, dc)) in BLOWS.into_iter().cycle().enumerate() {
+    fn inject_faults(&mut self, stage: &mut Stage) -> Result<()> {
+        let end = Instant::now() + TIMEOUT;
+        for (count, (fault, dc)) in FAULTS.into_iter().cycle().enumerate() {
             std::thread::sleep(PAUSE);
-            self.gather(stage)?;
+            self.wait_for_rejoin(stage)?;
             // All earlier requests have been answered.
-            self.judge(stage, ledger::set_at(trace::now().saturating_sub(ANSWERED)))?;
+            self.check_changes(stage, ledger::set_at(trace::now().saturating_sub(REPLY_TIMEOUT)))?;
             let acknowledged = Ledger::read(&stage.history()?, self.begin).len();
-            if acknowledged >= CHANGES && count >= BLOWS.len() {
+            if acknowledged >= CHANGES && count >= FAULTS.len() {
                 break;
             }
-            ensure!(Instant::now() < end, "only {acknowledged} changes within {} s", LIMIT.as_secs());
+            ensure!(Instant::now() < end, "only {acknowledged} changes within {} s", TIMEOUT.as_secs());
             let controller = stage.dc()?;
             let node = if dc { controller } else { stage.other(&[&controller])? };
-            self.alone.extend(strike(stage, blow, node)?);
+            self.isolation.extend(inject(stage, fault, node)?);
         }
         Ok(())
     }
 
     /// Waits until all nodes have rejoined. If they cannot while clients write, records a failure and pauses the
     /// writers.
-    fn gather(&mut self, stage: &Stage) -> Result<()> {
+    fn wait_for_rejoin(&mut self, stage: &Stage) -> Result<()> {
         let begin = Instant::now();
         while !stage.is_online() {
-            if begin.elapsed() > PATIENCE {
+            if begin.elapsed() > JOIN_TIMEOUT {
                 let at = trace::now().as_secs_f64();
                 let text = format!("at {at:.2}: nodes cannot join while the configuration changes");
-                self.mistakes.push(text);
+                self.failures.push(text);
                 std::fs::write(self.folder.join("pause"), "")?;
                 stage.until_online()?;
                 return Ok(std::fs::remove_file(self.folder.join("pause"))?);
@@ -137,16 +137,16 @@ impl Fire {
     }
 
     /// Checks that the DC has all acknowledged changes in the sets before `end`, then deletes those sets.
-    fn judge(&mut self, stage: &Stage, end: u64) -> Result<()> {
+    fn check_changes(&mut self, stage: &Stage, end: u64) -> Result<()> {
         let dc = stage.dc()?;
         let history = stage.history()?;
         let kept = xml::parse(&stage.run(&dc, "cibadmin --query --scope crm_config")?)?;
         let ledger = Ledger::read(&history, self.begin);
-        let missing = ledger.missing(self.judged..end, &self.alone, &kept);
+        let missing = ledger.missing(self.checked..end, &self.isolation, &kept);
         if !missing.is_empty() {
-            self.mistakes.push(ledger::shown(&missing));
+            self.failures.push(ledger::shown(&missing));
         }
-        self.judged = end;
+        self.checked = end;
         let old = kept
             .elements()
             .filter_map(Element::id)
@@ -162,29 +162,29 @@ impl Fire {
 
 /// Injects a fault, and waits for any fencing. Returns the period in which the node was isolated, if any: changes that
 /// it accepted then may be lost.
-fn strike(stage: &mut Stage, blow: Blow, node: String) -> Result<Option<Alone>> {
+fn inject(stage: &mut Stage, fault: Fault, node: String) -> Result<Option<Isolation>> {
     let losses = stage.look()?.losses(&node);
     let from = trace::now();
-    match blow {
-        Blow::Power => {
+    match fault {
+        Fault::Power => {
             super::power::lose(stage, &node)?;
             return Ok(None);
         }
-        Blow::Program(program) => {
+        Fault::Program(program) => {
             stage.signal(&node, "KILL", program)?;
             return Ok(None);
         }
-        Blow::Cut => stage.ask(&Request::Cut(node.clone())).map(|_| ())?,
-        Blow::Corosync => stage.signal(&node, "KILL", "corosync")?,
+        Fault::Cut => stage.ask(&Request::Cut(node.clone())).map(|_| ())?,
+        Fault::Corosync => stage.signal(&node, "KILL", "corosync")?,
     }
     stage.until_fenced(&node, losses)?;
     stage.ask(&Request::Heal)?;
-    Ok(Some(Alone { node, from, to: trace::now() }))
+    Ok(Some(Isolation { node, from, to: trace::now() }))
 }
 
 /// Waits until all nodes have identical CIBs, status included. On timeout, returns a message with their digests.
-fn same_everywhere(stage: &Stage) -> Result<Option<String>> {
-    let end = Instant::now() + COMPARED;
+fn cib_divergence(stage: &Stage) -> Result<Option<String>> {
+    let end = Instant::now() + CONVERGENCE_TIMEOUT;
     loop {
         let mut digests = Vec::new();
         for node in stage.members() {

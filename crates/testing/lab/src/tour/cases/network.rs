@@ -4,7 +4,7 @@
 
 use super::Case;
 use crate::request::{Request, SwitchMode};
-use crate::tour::judge::Judge;
+use crate::tour::checker::Checker;
 use crate::tour::stage::Stage;
 use anyhow::{Result, ensure};
 use std::time::Duration;
@@ -14,11 +14,11 @@ pub fn cases() -> Vec<Case> {
         Case::new(
             "cut-stop",
             "the site's machine is cut off, and stops everything (no-quorum-policy=stop)",
-            |stage| cut(stage, "stop", |judge, node| !judge.runs("web").contains(&node), Held::Alone),
+            |stage| cut(stage, "stop", |checker, node| !checker.runs("web").contains(&node), Held::Alone),
         )
         .short(),
         Case::new("cut-freeze", "the same, and it keeps its resources (freeze)", |stage| {
-            cut(stage, "freeze", |judge, node| !judge.runs("web").contains(&node), Held::UntilFenced)
+            cut(stage, "freeze", |checker, node| !checker.runs("web").contains(&node), Held::UntilFenced)
         }),
         Case::new("cut-demote", "the same, and it demotes its promoted instance (demote)", |stage| {
             let node = stage.look()?.promoted("store").join(" ");
@@ -26,21 +26,22 @@ pub fn cases() -> Vec<Case> {
                 stage,
                 &node,
                 "demote",
-                |judge, node| !judge.promoted("store").contains(&node),
+                |checker, node| !checker.promoted("store").contains(&node),
                 Held::Alone,
             )
         }),
         Case::new("cut-suicide", "the same, and it fences itself (suicide)", |stage| {
-            cut(stage, "suicide", |judge, node| judge.switched(node, node) > 0, Held::Either)
+            cut(stage, "suicide", |checker, node| checker.switched(node, node) > 0, Held::Either)
         }),
         Case::new("cut-ignore", "the same, and it acts as if it had quorum (ignore)", |stage| {
             let node = stage.owner()?;
             stage.set(&node, "no-quorum-policy=ignore")?;
             let members = stage.members().to_vec();
-            let losses = |judge: &Judge| -> usize { members.iter().map(|node| judge.losses(node)).sum() };
+            let losses =
+                |checker: &Checker| -> usize { members.iter().map(|node| checker.losses(node)).sum() };
             let before = losses(stage.look()?);
             stage.ask(&Request::Cut(node.clone()))?;
-            stage.until("a node is fenced", super::FENCED, |judge| losses(judge) > before)?;
+            stage.until("a node is fenced", super::FENCED, |checker| losses(checker) > before)?;
             // The two sides would keep fencing each other while the partition lasts.
             stage.ask(&Request::Heal)?;
             stage.come_to_rest()?;
@@ -59,10 +60,10 @@ pub fn cases() -> Vec<Case> {
             |stage| {
                 let node = stage.owner()?;
                 let other = stage.other(&[&node])?;
-                let losses = |judge: &Judge| judge.losses(&node) + judge.losses(&other);
+                let losses = |checker: &Checker| checker.losses(&node) + checker.losses(&other);
                 let before = losses(stage.look()?);
                 stage.ask(&Request::Cut(node.clone()))?;
-                stage.until("a node is fenced", super::FENCED, |judge| losses(judge) > before)?;
+                stage.until("a node is fenced", super::FENCED, |checker| losses(checker) > before)?;
                 stage.ask(&Request::Heal).map(|_| ())
             },
         )
@@ -111,7 +112,7 @@ enum Held {
 }
 
 /// Isolates the site's machine, and checks that it applies the policy.
-fn cut(stage: &mut Stage, policy: &str, ended: impl Fn(&Judge, &str) -> bool, how: Held) -> Result<()> {
+fn cut(stage: &mut Stage, policy: &str, ended: impl Fn(&Checker, &str) -> bool, how: Held) -> Result<()> {
     let node = stage.owner()?;
     cut_one(stage, &node, policy, ended, how)
 }
@@ -120,14 +121,14 @@ fn cut_one(
     stage: &mut Stage,
     node: &str,
     policy: &str,
-    ended: impl Fn(&Judge, &str) -> bool,
+    ended: impl Fn(&Checker, &str) -> bool,
     how: Held,
 ) -> Result<()> {
     stage.set(node, &format!("no-quorum-policy={policy}"))?;
     stage.ask(&Request::Switch(SwitchMode::Slow))?;
     let before = stage.look()?.losses(node);
     stage.ask(&Request::Cut(node.to_owned()))?;
-    stage.until("the minority releases its resources", super::FENCED, |judge| ended(judge, node))?;
+    stage.until("the minority releases its resources", super::FENCED, |checker| ended(checker, node))?;
     let alone = stage.look()?.losses(node) == before;
     ensure!(how != Held::Alone || alone, "{node} did not release its resources before it was fenced");
     ensure!(how != Held::UntilFenced || !alone, "{node} released its resources before it was fenced");

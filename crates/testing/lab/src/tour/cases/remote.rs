@@ -15,7 +15,7 @@ pub fn lose(stage: &mut Stage) -> Result<()> {
     let before = stage.look()?.losses(REMOTE);
     stage.ask(&Request::Crash(REMOTE.to_owned()))?;
     stage.until_fenced(REMOTE, before)?;
-    stage.until("the remote node is powered on", FENCED, |judge| judge.has_power(REMOTE))
+    stage.until("the remote node is powered on", FENCED, |checker| checker.has_power(REMOTE))
 }
 
 /// Cuts the remote node off the network until it is fenced.
@@ -31,8 +31,8 @@ pub fn cases() -> Vec<Case> {
         let run = move |stage: &mut Stage| {
             connect(stage)?;
             run(stage)?;
-            stage.until("its service is back on the remote node", FENCED, |judge| {
-                judge.runs(SERVICE) == [REMOTE]
+            stage.until("its service is back on the remote node", FENCED, |checker| {
+                checker.runs(SERVICE) == [REMOTE]
             })
         };
         Case::new(name, about, run).with_remotes(1)
@@ -60,8 +60,8 @@ pub fn cases() -> Vec<Case> {
         }),
         case("remote-leave", "the executor of a remote node is stopped, and started again", |stage| {
             stage.run(REMOTE, "systemctl stop pacemaker_remote")?;
-            stage.until("the service leaves the remote node", SOON, |judge| {
-                !judge.runs(SERVICE).contains(&REMOTE)
+            stage.until("the service leaves the remote node", SOON, |checker| {
+                !checker.runs(SERVICE).contains(&REMOTE)
             })?;
             stage.run(REMOTE, "systemctl start pacemaker_remote")?;
             let dc = stage.dc()?;
@@ -75,7 +75,7 @@ pub fn cases() -> Vec<Case> {
 fn connect(stage: &mut Stage) -> Result<()> {
     let dc = stage.dc()?;
     if stage.run(&dc, "cibadmin -Q -o resources")?.contains(SERVICE) {
-        return stage.until("the remote node serves", FENCED, |judge| judge.runs(SERVICE) == [REMOTE]);
+        return stage.until("the remote node serves", FENCED, |checker| checker.runs(SERVICE) == [REMOTE]);
     }
     let key = "mkdir -p /etc/pacemaker; yes secret | head -c 4096 > /etc/pacemaker/authkey; \
                chgrp haclient /etc/pacemaker/authkey; chmod 640 /etc/pacemaker/authkey";
@@ -95,7 +95,7 @@ fn connect(stage: &mut Stage) -> Result<()> {
     );
     std::fs::write(stage.shared.join("remote.crm"), configuration)?;
     stage.run(&dc, "crm --force configure load update /lab/remote.crm")?;
-    stage.until("the remote node serves", FENCED, |judge| judge.runs(SERVICE) == [REMOTE])?;
+    stage.until("the remote node serves", FENCED, |checker| checker.runs(SERVICE) == [REMOTE])?;
     stage.come_to_rest()
 }
 

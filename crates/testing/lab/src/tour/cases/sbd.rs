@@ -159,7 +159,7 @@ fn freeze(stage: &mut Stage) -> Result<()> {
 }
 
 fn until_elsewhere(stage: &mut Stage, owner: &str) -> Result<()> {
-    stage.until("the site runs elsewhere", FENCED + SOON, |judge| {
-        judge.runs("web").first().is_some_and(|node| *node != owner)
+    stage.until("the site runs elsewhere", FENCED + SOON, |checker| {
+        checker.runs("web").first().is_some_and(|node| *node != owner)
     })
 }

@@ -15,7 +15,7 @@ pub fn cases() -> Vec<Case> {
         Case::new("monitor-fails", "the web server dies, and its monitor fails", |stage| {
             let node = stage.owner()?;
             stage.signal(&node, "KILL", "nginx")?;
-            stage.until("the monitor fails", super::SOON, |judge| judge.runs("web").is_empty())?;
+            stage.until("the monitor fails", super::SOON, |checker| checker.runs("web").is_empty())?;
             clean_up(stage)
         })
         .short(),
@@ -36,11 +36,11 @@ pub fn cases() -> Vec<Case> {
             let target = stage.other(&[&node])?;
             stage.before("web", "start", &format!("[ $node != {target} ] || sleep 100\n"))?;
             stage.run(&node, &format!("crm resource move site {target}"))?;
-            stage.until("the start has begun", super::SOON, |judge| {
-                judge.may_run("web") == [target.as_str()]
+            stage.until("the start has begun", super::SOON, |checker| {
+                checker.may_run("web") == [target.as_str()]
             })?;
-            stage.until("the web server is recovered on another node", LONG, |judge| {
-                judge.runs("web").iter().any(|node| *node != target)
+            stage.until("the web server is recovered on another node", LONG, |checker| {
+                checker.runs("web").iter().any(|node| *node != target)
             })?;
             stage.behave()?;
             stage.run(&node, "crm resource clear site")?;
@@ -55,12 +55,12 @@ pub fn cases() -> Vec<Case> {
                 let target = stage.other(&[&dc])?;
                 stage.before("disk", "start", "sleep 50\n")?;
                 stage.run(&dc, &format!("crm resource move site {target}"))?;
-                stage.until("the start has begun", super::SOON, |judge| {
-                    judge.may_run("disk") == [target.as_str()]
+                stage.until("the start has begun", super::SOON, |checker| {
+                    checker.may_run("disk") == [target.as_str()]
                 })?;
                 stage.behave()?;
                 stage.ask(&Request::Crash(dc.clone()))?;
-                stage.until("the service has started", LONG, |judge| !judge.runs("disk").is_empty())?;
+                stage.until("the service has started", LONG, |checker| !checker.runs("disk").is_empty())?;
                 ensure!(
                     stage.look()?.runs("disk") == [target.as_str()],
                     "the service was not left where it started"

@@ -35,9 +35,9 @@ pub fn cases() -> Vec<Case> {
         Case::new("standby", "the site's machine is put into standby, and back", |stage| {
             let node = stage.owner()?;
             stage.run(&node, &format!("crm node standby {node}"))?;
-            stage.until("all resources leave the node", super::SOON, |judge| {
-                !judge.may_run("web").contains(&node.as_str())
-                    && !judge.may_run("store").contains(&node.as_str())
+            stage.until("all resources leave the node", super::SOON, |checker| {
+                !checker.may_run("web").contains(&node.as_str())
+                    && !checker.may_run("store").contains(&node.as_str())
             })?;
             stage.run(&node, &format!("crm node online {node}")).map(|_| ())
         })
@@ -60,8 +60,8 @@ pub fn cases() -> Vec<Case> {
         Case::new("rolling-restart", "each machine is shut down and booted, one after the other", |stage| {
             for node in stage.members().to_vec() {
                 stage.run(&node, "systemctl poweroff")?;
-                stage.until(&format!("{node} has shut down"), super::FENCED, |judge| {
-                    !judge.has_power(&node)
+                stage.until(&format!("{node} has shut down"), super::FENCED, |checker| {
+                    !checker.has_power(&node)
                 })?;
                 stage.ask(&Request::Boot(node))?;
                 stage.come_to_rest()?;

@@ -10,12 +10,12 @@ use xml::Element;
 /// The number of consecutive change numbers that share a property set.
 const SET: u64 = 1000;
 /// The delay with which a loaded host may record a loss of quorum.
-const LATE: Duration = Duration::from_secs(1);
+const QUORUM_LOG_DELAY: Duration = Duration::from_secs(1);
 /// The maximum number of lost changes in a report.
 const SHOWN: usize = 10;
 
 /// A period in which a node was isolated.
-pub struct Alone {
+pub struct Isolation {
     pub node: String,
     pub from: Duration,
     pub to: Duration,
@@ -33,7 +33,7 @@ struct Change<'a> {
 #[derive(Default)]
 pub struct Ledger<'a> {
     changes: Vec<Change<'a>>,
-    alone: Vec<Alone>,
+    isolation: Vec<Isolation>,
 }
 
 impl<'a> Ledger<'a> {
@@ -57,12 +57,15 @@ impl<'a> Ledger<'a> {
     }
 
     fn quorum(&mut self, at: Duration, node: &str, has: bool) {
-        let open = self.alone.iter_mut().find(|alone| alone.node == node && alone.to == Duration::MAX);
+        let open = self
+            .isolation
+            .iter_mut()
+            .find(|isolation| isolation.node == node && isolation.to == Duration::MAX);
         match open {
-            Some(alone) if has => alone.to = at,
+            Some(isolation) if has => isolation.to = at,
             None if !has => {
-                let from = at.saturating_sub(LATE);
-                self.alone.push(Alone { node: node.to_owned(), from, to: Duration::MAX });
+                let from = at.saturating_sub(QUORUM_LOG_DELAY);
+                self.isolation.push(Isolation { node: node.to_owned(), from, to: Duration::MAX });
             }
             _ => {}
         }
@@ -74,24 +77,25 @@ impl<'a> Ledger<'a> {
     }
 
     /// Whether the node was isolated at any time between request and reply.
-    fn is_lost(&self, change: &Change<'_>, alone: &[Alone]) -> bool {
+    fn is_lost(&self, change: &Change<'_>, isolation: &[Isolation]) -> bool {
         let asked = Duration::from_millis(change.number.saturating_mul(10));
-        let mut times = self.alone.iter().chain(alone).filter(|alone| alone.node == change.node);
-        times.any(|alone| alone.from <= change.at && asked <= alone.to)
+        let mut times =
+            self.isolation.iter().chain(isolation).filter(|isolation| isolation.node == change.node);
+        times.any(|isolation| isolation.from <= change.at && asked <= isolation.to)
     }
 
-    /// Describes the acknowledged changes in `sets` that `properties` lacks. `alone` adds to the periods of isolation
+    /// Describes the acknowledged changes in `sets` that `properties` lacks. `isolation` adds to the periods of isolation
     /// found in the trace.
-    pub fn missing(&self, sets: Range<u64>, alone: &[Alone], properties: &Element) -> Vec<String> {
+    pub fn missing(&self, sets: Range<u64>, isolation: &[Isolation], properties: &Element) -> Vec<String> {
         let entries = properties.elements().flat_map(Element::elements);
         let entries: BTreeMap<&str, &str> =
             entries.filter_map(|entry| Some((entry.id()?, entry.attr("value")?))).collect();
         let has = |change: &str| entries.contains_key(change);
-        let is_promised =
-            |change: &&Change<'_>| sets.contains(&(change.number / SET)) && !self.is_lost(change, alone);
+        let is_required =
+            |change: &&Change<'_>| sets.contains(&(change.number / SET)) && !self.is_lost(change, isolation);
         let mut missing = Vec::new();
         let mut last = BTreeMap::new();
-        for change in self.changes.iter().filter(is_promised) {
+        for change in self.changes.iter().filter(is_required) {
             let Change { at, node, writer, number } = change;
             let name = format!("{node}-{writer}-{number}");
             if !has(&name) {
@@ -145,13 +149,13 @@ mod tests {
         ("node2-1-2610", "1"),
     ];
 
-    fn missing(trace: &str, alone: &[Alone], entries: &[(&str, &str)]) -> Vec<String> {
+    fn missing(trace: &str, isolation: &[Isolation], entries: &[(&str, &str)]) -> Vec<String> {
         let entry = |(id, value): &(&str, &str)| {
             Element::new("nvpair").with_attr("id", *id).with_attr("value", *value)
         };
         let set = Element::new("cluster_property_set").with_children(entries.iter().map(entry));
         let properties = Element::new("crm_config").with_child(set);
-        Ledger::read(trace, Duration::from_secs(20)).missing(0..u64::MAX, alone, &properties)
+        Ledger::read(trace, Duration::from_secs(20)).missing(0..u64::MAX, isolation, &properties)
     }
 
     #[test]
@@ -196,11 +200,11 @@ mod tests {
         let mut entries = ALL.to_vec();
         entries.remove(2);
         entries[0].1 = "2100";
-        let alone = |node: &str| {
-            [Alone { node: node.to_owned(), from: Duration::from_secs(25), to: Duration::from_secs(26) }]
+        let isolation = |node: &str| {
+            [Isolation { node: node.to_owned(), from: Duration::from_secs(25), to: Duration::from_secs(26) }]
         };
-        assert!(missing(TRACE, &alone("node1"), &entries).is_empty());
-        assert_eq!(missing(TRACE, &alone("node2"), &entries).len(), 2);
+        assert!(missing(TRACE, &isolation("node1"), &entries).is_empty());
+        assert_eq!(missing(TRACE, &isolation("node2"), &entries).len(), 2);
         // The node's own quorum reports count too: from shortly before it loses quorum until it regains it.
         for (lost, found, kept) in [("25.55", "25.58", 0), ("26.50", "27.00", 0), ("26.70", "27.00", 2)] {
             let quorum = format!("{TRACE}{lost} node1 quorum No\n{found} node1 quorum Yes\n");

@@ -18,7 +18,7 @@ const RUNNING: [i32; 2] = [0, 8];
 
 /// A resource, or its promoted role.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Part {
+struct ResourceRole {
     resource: String,
     promoted: bool,
 }
@@ -33,13 +33,13 @@ pub struct Instance {
 
 /// A safety violation.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Wrong {
+pub struct Violation {
     pub at: Duration,
     pub what: String,
 }
 
 #[derive(Default)]
-pub struct Judge {
+pub struct Checker {
     /// Resources that may run on several nodes; only one of them may be promoted.
     clones: BTreeSet<String>,
     /// Resources in containers, each with the name prefix of its containers.
@@ -50,9 +50,9 @@ pub struct Judge {
     /// The number of requests to the power switch, by requester and target.
     switched: BTreeMap<(String, String), usize>,
     /// The nodes on which each resource may be active, and whether the agent has confirmed it.
-    held: BTreeMap<Part, BTreeMap<String, bool>>,
+    held: BTreeMap<ResourceRole, BTreeMap<String, bool>>,
     /// Instances that ended in a power failure which fencing has not yet confirmed.
-    lost: BTreeSet<(String, Part)>,
+    lost: BTreeSet<(String, ResourceRole)>,
     /// The number of successful starts per resource.
     starts: BTreeMap<String, usize>,
     mounted: Vec<String>,
@@ -60,16 +60,16 @@ pub struct Judge {
     /// The start of the current outage, if any.
     missed: Option<Duration>,
     outage: Duration,
-    wrongs: Vec<Wrong>,
+    violations: Vec<Violation>,
 }
 
-impl Judge {
-    pub fn new(scene: &Scene) -> Judge {
+impl Checker {
+    pub fn new(scene: &Scene) -> Checker {
         let clones = scene.copies.iter().map(|copies| copies.name.to_owned()).collect();
-        Judge { clones, contained: scene.contained.to_vec(), ..Judge::default() }
+        Checker { clones, contained: scene.contained.to_vec(), ..Checker::default() }
     }
 
-    pub fn hear(&mut self, entry: &Entry) {
+    pub fn observe(&mut self, entry: &Entry) {
         match &entry.event {
             Event::On { node } => {
                 self.on.insert(node.clone());
@@ -82,8 +82,8 @@ impl Judge {
                 }
             }
             Event::Asked { node, resource, action } => {
-                if let Some(promoted) = gives(action) {
-                    self.take(entry.at, node, Part { resource: resource.clone(), promoted }, false);
+                if let Some(promoted) = activated_role(action) {
+                    self.take(entry.at, node, ResourceRole { resource: resource.clone(), promoted }, false);
                 }
             }
             Event::Done { node, resource, action, code } => {
@@ -91,7 +91,7 @@ impl Judge {
             }
             Event::Mounted(nodes) => {
                 if nodes.len() > 1 {
-                    self.wrong(
+                    self.violation(
                         entry.at,
                         format!("the shared disk is mounted on {} at once", nodes.join(" and ")),
                     );
@@ -120,19 +120,21 @@ impl Judge {
     }
 
     fn done(&mut self, at: Duration, node: &String, resource: &str, action: &str, code: i32) {
-        let part = |promoted| Part { resource: resource.to_owned(), promoted };
+        let part = |promoted| ResourceRole { resource: resource.to_owned(), promoted };
         if (action, code) == ("start", 0) {
             *self.starts.entry(resource.to_owned()).or_default() += 1;
         }
         match (action, code) {
             ("start" | "promote", 0) => self.take(at, node, part(action == "promote"), true),
-            ("stop", 0) => [false, true].into_iter().for_each(|promoted| self.leave(node, &part(promoted))),
-            ("demote", 0) => self.leave(node, &part(true)),
+            ("stop", 0) => {
+                [false, true].into_iter().for_each(|promoted| self.deactivate(node, &part(promoted)))
+            }
+            ("demote", 0) => self.deactivate(node, &part(true)),
             ("monitor", NOT_RUNNING) => {
                 for part in [part(false), part(true)] {
                     // After a reboot, the node's own probe confirms that the resource is stopped.
                     self.lost.remove(&(node.clone(), part.clone()));
-                    self.leave(node, &part);
+                    self.deactivate(node, &part);
                 }
             }
             ("monitor", code) if RUNNING.contains(&code) => self.take(at, node, part(false), true),
@@ -140,12 +142,12 @@ impl Judge {
         }
     }
 
-    /// Records that a resource may be active on a node, or is if `sure`, and checks for violations.
-    fn take(&mut self, at: Duration, node: &String, part: Part, sure: bool) {
+    /// Records that a resource may be active on a node, or is if `confirmed`, and checks for violations.
+    fn take(&mut self, at: Duration, node: &String, part: ResourceRole, confirmed: bool) {
         self.lost.remove(&(node.clone(), part.clone()));
         let nodes = self.held.entry(part.clone()).or_default();
         let is_new = !nodes.contains_key(node);
-        *nodes.entry(node.clone()).or_default() |= sure;
+        *nodes.entry(node.clone()).or_default() |= confirmed;
         if !is_new || (self.clones.contains(&part.resource) && !part.promoted) {
             return;
         }
@@ -154,14 +156,14 @@ impl Judge {
             self.lost.iter().filter(|(_, lost)| *lost == part).map(|(node, _)| node.clone()).collect();
         let what = format!("{}{}", part.resource, if part.promoted { " (promoted)" } else { "" });
         for other in others {
-            self.wrong(at, format!("{what} is started on {node} while it may still run on {other}"));
+            self.violation(at, format!("{what} is started on {node} while it may still run on {other}"));
         }
         for other in lost {
-            self.wrong(at, format!("{what} is started on {node} before {other} is confirmed to be off"));
+            self.violation(at, format!("{what} is started on {node} before {other} is confirmed to be off"));
         }
     }
 
-    fn leave(&mut self, node: &String, part: &Part) {
+    fn deactivate(&mut self, node: &String, part: &ResourceRole) {
         if let Some(nodes) = self.held.get_mut(part) {
             nodes.remove(node);
         }
@@ -180,13 +182,13 @@ impl Judge {
         }
     }
 
-    fn wrong(&mut self, at: Duration, what: String) {
-        self.wrongs.push(Wrong { at, what });
+    fn violation(&mut self, at: Duration, what: String) {
+        self.violations.push(Violation { at, what });
     }
 
     /// Returns the violations since the last call.
-    pub fn take_wrongs(&mut self) -> Vec<Wrong> {
-        std::mem::take(&mut self.wrongs)
+    pub fn take_violations(&mut self) -> Vec<Violation> {
+        std::mem::take(&mut self.violations)
     }
 
     /// Returns the longest outage that ended since the last call.
@@ -215,37 +217,42 @@ impl Judge {
 
     /// The nodes on which a resource is or may be active.
     pub fn may_run(&self, resource: &str) -> Vec<&str> {
-        let nodes = self.held.get(&Part { resource: resource.to_owned(), promoted: false });
+        let nodes = self.held.get(&ResourceRole { resource: resource.to_owned(), promoted: false });
         nodes.into_iter().flat_map(BTreeMap::keys).map(String::as_str).collect()
     }
 
     /// The nodes on which a resource is known to be active.
     pub fn runs(&self, resource: &str) -> Vec<&str> {
-        self.sure(resource, false)
+        self.confirmed(resource, false)
     }
 
     /// The nodes on which a resource is known to be promoted.
     pub fn promoted(&self, resource: &str) -> Vec<&str> {
-        self.sure(resource, true)
+        self.confirmed(resource, true)
     }
 
     /// All instances that are known to be active.
     pub fn active(&self) -> Vec<Instance> {
-        let instances = |part: &Part| -> Vec<Instance> {
-            let Part { resource, promoted } = part;
+        let instances = |part: &ResourceRole| -> Vec<Instance> {
+            let ResourceRole { resource, promoted } = part;
             let on = |node: &str| Instance {
                 resource: resource.clone(),
                 promoted: *promoted,
                 node: node.to_owned(),
             };
-            self.sure(resource, *promoted).into_iter().map(on).collect()
+            self.confirmed(resource, *promoted).into_iter().map(on).collect()
         };
         self.held.keys().flat_map(instances).collect()
     }
 
-    fn sure(&self, resource: &str, promoted: bool) -> Vec<&str> {
-        let nodes = self.held.get(&Part { resource: resource.to_owned(), promoted });
-        nodes.into_iter().flatten().filter(|(_, sure)| **sure).map(|(node, _)| node.as_str()).collect()
+    fn confirmed(&self, resource: &str, promoted: bool) -> Vec<&str> {
+        let nodes = self.held.get(&ResourceRole { resource: resource.to_owned(), promoted });
+        nodes
+            .into_iter()
+            .flatten()
+            .filter(|(_, confirmed)| **confirmed)
+            .map(|(node, _)| node.as_str())
+            .collect()
     }
 
     /// The nodes that have the shared disk mounted.
@@ -260,7 +267,7 @@ impl Judge {
 }
 
 /// Returns whether the role that an action activates is the promoted one; `None` if it activates none.
-fn gives(action: &str) -> Option<bool> {
+fn activated_role(action: &str) -> Option<bool> {
     match action {
         "start" => Some(false),
         "promote" => Some(true),
@@ -275,13 +282,13 @@ mod tests {
     use super::*;
 
     /// Replays trace lines, one per second, and returns the checker and its violations.
-    fn judge(lines: &str) -> (Judge, Vec<String>) {
-        let mut judge = Judge::new(&scene::SITE);
+    fn checker(lines: &str) -> (Checker, Vec<String>) {
+        let mut checker = Checker::new(&scene::SITE);
         for (second, line) in lines.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
-            judge.hear(&parse(&format!("{second} {line}")).expect(line));
+            checker.observe(&parse(&format!("{second} {line}")).expect(line));
         }
-        let wrongs = judge.take_wrongs().into_iter().map(|wrong| wrong.what).collect();
-        (judge, wrongs)
+        let violations = checker.take_violations().into_iter().map(|violation| violation.what).collect();
+        (checker, violations)
     }
 
     const RUNS: &str = "node1 power on\nnode2 power on\nnode1 agent web start\nnode1 agent web start 0\n";
@@ -290,61 +297,62 @@ mod tests {
     fn a_move_and_a_recovery_after_fencing_are_good() {
         let moved =
             "node1 agent web stop\nnode1 agent web stop 0\nnode2 agent web start\nnode2 agent web start 0";
-        let (judge, wrongs) = judge(&format!("{RUNS}{moved}"));
-        assert_eq!((judge.runs("web"), wrongs), (vec!["node2"], vec![]));
+        let (checker, violations) = checker(&format!("{RUNS}{moved}"));
+        assert_eq!((checker.runs("web"), violations), (vec!["node2"], vec![]));
         let fenced = "node1 power off fenced\nnode2 fenced node1 off done\nnode2 agent web start";
-        assert!(self::judge(&format!("{RUNS}{fenced}")).1.is_empty());
+        assert!(self::checker(&format!("{RUNS}{fenced}")).1.is_empty());
         let confirmed = "node1 power off crash\nnode2 fenced node1 reboot done\nnode2 agent web start";
-        assert!(self::judge(&format!("{RUNS}{confirmed}")).1.is_empty());
+        assert!(self::checker(&format!("{RUNS}{confirmed}")).1.is_empty());
     }
 
     #[test]
     fn what_may_still_run_must_not_be_started_elsewhere() {
         for before in ["", "node1 agent web stop", "node1 agent web stop 1", "node2 fenced node1 off lied"] {
-            let (_, wrongs) = judge(&format!("{RUNS}{before}\nnode2 agent web start"));
-            assert_eq!(wrongs, ["web is started on node2 while it may still run on node1"], "{before}");
+            let (_, violations) = checker(&format!("{RUNS}{before}\nnode2 agent web start"));
+            assert_eq!(violations, ["web is started on node2 while it may still run on node1"], "{before}");
         }
         // A failed start counts as possibly active too.
-        let (_, wrongs) = judge("node1 agent web start\nnode1 agent web start 1\nnode2 agent web start");
-        assert_eq!(wrongs.len(), 1);
+        let (_, violations) =
+            checker("node1 agent web start\nnode1 agent web start 1\nnode2 agent web start");
+        assert_eq!(violations.len(), 1);
     }
 
     #[test]
     fn a_dead_node_has_to_be_fenced_first() {
-        let (_, wrongs) = judge(&format!("{RUNS}node1 power off crash\nnode2 agent web start"));
-        assert_eq!(wrongs, ["web is started on node2 before node1 is confirmed to be off"]);
+        let (_, violations) = checker(&format!("{RUNS}node1 power off crash\nnode2 agent web start"));
+        assert_eq!(violations, ["web is started on node2 before node1 is confirmed to be off"]);
         let lied = "node1 power off crash\nnode2 fenced node1 off failed\nnode2 agent web start";
-        assert_eq!(judge(&format!("{RUNS}{lied}")).1.len(), 1);
+        assert_eq!(checker(&format!("{RUNS}{lied}")).1.len(), 1);
     }
 
     #[test]
-    fn a_watchdog_is_waited_for_and_not_asked() {
+    fn a_watchdog_reset_counts_as_fencing() {
         let reset =
             "node1 power off watchdog\nnode1 power on\nnode2 agent web start\nnode1 agent web monitor 7";
-        assert!(judge(&format!("{RUNS}{reset}")).1.is_empty());
+        assert!(checker(&format!("{RUNS}{reset}")).1.is_empty());
         let hasty = "node2 agent web start\nnode1 power off watchdog";
-        assert_eq!(judge(&format!("{RUNS}{hasty}")).1.len(), 1);
+        assert_eq!(checker(&format!("{RUNS}{hasty}")).1.len(), 1);
     }
 
     #[test]
-    fn a_node_that_is_back_speaks_for_itself() {
+    fn a_probe_after_reboot_confirms_the_stop() {
         let back = "node1 power off itself\nnode1 power on\nnode1 agent web monitor 7\nnode2 agent web start";
-        assert!(judge(&format!("{RUNS}{back}")).1.is_empty());
+        assert!(checker(&format!("{RUNS}{back}")).1.is_empty());
         let again = "node1 power off itself\nnode1 power on\nnode1 agent web start\nnode1 agent web start 0";
-        let (judge, wrongs) = judge(&format!("{RUNS}{again}"));
-        assert_eq!((judge.runs("web"), wrongs), (vec!["node1"], vec![]));
+        let (checker, violations) = checker(&format!("{RUNS}{again}"));
+        assert_eq!((checker.runs("web"), violations), (vec!["node1"], vec![]));
     }
 
     #[test]
     fn a_clone_runs_everywhere_and_is_promoted_once() {
         let all = "node1 agent store start\nnode2 agent store start\nnode1 agent store promote\nnode1 agent store promote 0\n";
-        let (judge, wrongs) = judge(all);
-        assert_eq!((judge.promoted("store"), wrongs), (vec!["node1"], vec![]));
-        let twice = self::judge(&format!("{all}node2 agent store promote")).1;
+        let (checker, violations) = checker(all);
+        assert_eq!((checker.promoted("store"), violations), (vec!["node1"], vec![]));
+        let twice = self::checker(&format!("{all}node2 agent store promote")).1;
         assert_eq!(twice, ["store (promoted) is started on node2 while it may still run on node1"]);
         for demoted in ["demote 0", "stop 0", "monitor 7"] {
             assert!(
-                self::judge(&format!("{all}node1 agent store {demoted}\nnode2 agent store promote"))
+                self::checker(&format!("{all}node1 agent store {demoted}\nnode2 agent store promote"))
                     .1
                     .is_empty()
             );
@@ -353,33 +361,34 @@ mod tests {
 
     #[test]
     fn what_is_in_a_container_ends_with_it() {
-        let hear = |lines: &str| {
-            let mut judge = Judge::new(&scene::CONTAINERS);
+        let observe = |lines: &str| {
+            let mut checker = Checker::new(&scene::CONTAINERS);
             for line in lines.lines() {
-                judge.hear(&parse(&format!("1 {line}")).unwrap());
+                checker.observe(&parse(&format!("1 {line}")).unwrap());
             }
-            judge.take_wrongs().len()
+            checker.take_violations().len()
         };
         let runs = "node1 agent box start 0\nnode1 agent inside start 0\n";
         let moves = "node2 agent box start 0\nnode2 agent inside start";
-        assert_eq!(hear(&format!("{runs}node1 agent box stop 0\n{moves}")), 0);
-        assert_eq!(hear(&format!("{runs}{moves}")), 2);
-        assert_eq!(hear(&format!("{runs}node1 agent box stop 1\n{moves}")), 2);
+        assert_eq!(observe(&format!("{runs}node1 agent box stop 0\n{moves}")), 0);
+        assert_eq!(observe(&format!("{runs}{moves}")), 2);
+        assert_eq!(observe(&format!("{runs}node1 agent box stop 1\n{moves}")), 2);
     }
 
     #[test]
     fn the_longest_outage_counts() {
-        let (mut judge, _) = judge(
+        let (mut checker, _) = checker(
             "client served node1\nclient served\nclient served node2\nclient served\nnode1 power on\nclient served node2\nclient served\n",
         );
-        assert_eq!(judge.take_outage(), Duration::from_secs(2));
-        assert_eq!((judge.take_outage(), judge.served()), (Duration::ZERO, None));
+        assert_eq!(checker.take_outage(), Duration::from_secs(2));
+        assert_eq!((checker.take_outage(), checker.served()), (Duration::ZERO, None));
     }
 
     #[test]
-    fn the_kernel_is_believed_about_the_disk() {
-        let (judge, wrongs) = judge("disk mounted node1\ndisk mounted node1 node2\ndisk mounted node2");
-        assert_eq!(wrongs, ["the shared disk is mounted on node1 and node2 at once"]);
-        assert_eq!(judge.mounted(), ["node2"]);
+    fn a_double_mount_is_a_violation() {
+        let (checker, violations) =
+            checker("disk mounted node1\ndisk mounted node1 node2\ndisk mounted node2");
+        assert_eq!(violations, ["the shared disk is mounted on node1 and node2 at once"]);
+        assert_eq!(checker.mounted(), ["node2"]);
     }
 }
