@@ -10,9 +10,9 @@ mod mixed;
 use super::table::{Table, seconds};
 use anyhow::{Context, Result};
 use lab::FOLDER;
-use lab::place::Place;
+use lab::paths::LabPaths;
 use lab::request::Request;
-use lab::tour::stage::Stage;
+use lab::tour::testbed::Testbed;
 use lab::tour::{DEBIAN, image};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -74,14 +74,14 @@ struct Site {
 
 pub fn run(options: &Options) -> Result<()> {
     lab::tools::verify()?;
-    let place = Place::new(&options.folder, "bench")?;
-    let ours = measure(options, &place, options.package.as_deref()).context("cannot measure Systole")?;
-    let theirs = measure(options, &place, Some(DEBIAN)).context("cannot measure Debian's Pacemaker")?;
+    let paths = LabPaths::new(&options.folder, "bench")?;
+    let ours = measure(options, &paths, options.package.as_deref()).context("cannot measure Systole")?;
+    let theirs = measure(options, &paths, Some(DEBIAN)).context("cannot measure Debian's Pacemaker")?;
     report(options, &ours, &theirs).finish()
 }
 
-fn measure(options: &Options, place: &Place, stack: Option<&str>) -> Result<Measured> {
-    let image = image(place, stack)?;
+fn measure(options: &Options, paths: &LabPaths, stack: Option<&str>) -> Result<Measured> {
+    let image = image(paths, stack)?;
     let asked = |part: Part, what: &str| {
         let asked = options.only.is_empty() || options.only.contains(&part);
         if asked {
@@ -89,43 +89,43 @@ fn measure(options: &Options, place: &Place, stack: Option<&str>) -> Result<Meas
         }
         asked
     };
-    let site = asked(Part::Site, "a web site").then(|| site(options, place, &image)).transpose()?;
+    let site = asked(Part::Site, "a web site").then(|| site(options, paths, &image)).transpose()?;
     let crowd = asked(Part::Crowd, "many resources")
-        .then(|| crowd::start(place, &image, options.resources))
+        .then(|| crowd::start(paths, &image, options.resources))
         .transpose()?;
     let mixed = asked(Part::Mixed, "resources of all classes")
-        .then(|| mixed::measure(place, &image, options.mixed))
+        .then(|| mixed::measure(paths, &image, options.mixed))
         .transpose()?;
     Ok(Measured { site, crowd, mixed })
 }
 
-fn site(options: &Options, place: &Place, image: &str) -> Result<Site> {
+fn site(options: &Options, paths: &LabPaths, image: &str) -> Result<Site> {
     let says = |what: &str| println!("{image}: {what}");
-    let mut stage = Stage::up(place, image, 3)?;
-    stage.configure()?;
+    let mut testbed = Testbed::up(paths, image, 3)?;
+    testbed.configure()?;
     says("starting");
-    let starts = (0..STARTS).map(|_| start(&mut stage)).collect::<Result<_>>()?;
+    let starts = (0..STARTS).map(|_| start(&mut testbed)).collect::<Result<_>>()?;
     says("failover");
-    let cuts = (0..options.cuts).map(|_| cut::measure(&mut stage)).collect::<Result<_>>()?;
+    let cuts = (0..options.cuts).map(|_| cut::measure(&mut testbed)).collect::<Result<_>>()?;
     says("idle");
-    let idle = cost::idle(&stage, Duration::from_secs(u64::from(options.idle) * 60))?;
-    let memory = cost::memory(&stage)?;
+    let idle = cost::idle(&testbed, Duration::from_secs(u64::from(options.idle) * 60))?;
+    let memory = cost::memory(&testbed)?;
     Ok(Site { starts, cuts, memory, idle })
 }
 
 /// Power-cycles all machines, and returns the seconds from power-on until all nodes are online.
-fn start(stage: &mut Stage) -> Result<f64> {
-    let members = stage.members().to_vec();
+fn start(testbed: &mut Testbed) -> Result<f64> {
+    let members = testbed.members().to_vec();
     for node in &members {
-        stage.ask(&Request::Crash(node.clone()))?;
+        testbed.ask(&Request::Crash(node.clone()))?;
     }
     let begin = Instant::now();
     for node in &members {
-        stage.ask(&Request::Boot(node.clone()))?;
+        testbed.ask(&Request::Boot(node.clone()))?;
     }
-    stage.until_online()?;
+    testbed.until_online()?;
     let took = begin.elapsed().as_secs_f64();
-    stage.come_to_rest()?;
+    testbed.settle()?;
     Ok(took)
 }
 

@@ -3,7 +3,7 @@
 //! files. It has no cluster manager.
 
 use super::image::{layer, lock};
-use super::place::Place;
+use super::paths::LabPaths;
 use super::release::Release;
 use super::root::{self, Root};
 use anyhow::{Context, Result};
@@ -73,19 +73,19 @@ fn recipe(release: Release) -> String {
 }
 
 /// Builds the base image unless it is up to date. Concurrent callers wait for the first.
-pub fn ensure_made(place: &Place) -> Result<()> {
-    let folder = layer(place, NAME);
-    let turn = File::create(place.images().join("base.turn"))?;
+pub fn ensure_made(paths: &LabPaths) -> Result<()> {
+    let folder = layer(paths, NAME);
+    let turn = File::create(paths.images().join("base.turn"))?;
     turn.lock().context("cannot take the build lock of the base image")?;
-    let recipe = place.images().join(RECIPE);
-    if std::fs::read_to_string(&recipe).is_ok_and(|made| made == self::recipe(place.release())) {
+    let recipe = paths.images().join(RECIPE);
+    if std::fs::read_to_string(&recipe).is_ok_and(|made| made == self::recipe(paths.release())) {
         return Ok(());
     }
-    let _mine = lock(place, NAME, true)?;
+    let _mine = lock(paths, NAME, true)?;
     println!("building the base image (once; takes two to three minutes)");
-    let (fresh, log) = (place.images().join("base.new"), place.images().join("base.log"));
+    let (fresh, log) = (paths.images().join("base.new"), paths.images().join("base.log"));
     root::remove(&fresh)?;
-    debootstrap(place.release(), &fresh, &log)?;
+    debootstrap(paths.release(), &fresh, &log)?;
     for (path, text, mode) in FILES {
         let path = fresh.join(path);
         std::fs::create_dir_all(path.parent().context("the file has no parent directory")?)?;
@@ -99,7 +99,7 @@ pub fn ensure_made(place: &Place) -> Result<()> {
     root::remove(&recipe)?;
     root::remove(&folder)?;
     std::fs::rename(&fresh, folder)?;
-    Ok(std::fs::write(recipe, self::recipe(place.release()))?)
+    Ok(std::fs::write(recipe, self::recipe(paths.release()))?)
 }
 
 fn debootstrap(release: Release, folder: &Path, log: &Path) -> Result<()> {

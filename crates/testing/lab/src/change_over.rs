@@ -10,7 +10,7 @@ mod configuration;
 mod steps;
 mod verdict;
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::release::Release;
 use super::{image, root, tour};
 use anyhow::{Context, Result, anyhow, ensure};
@@ -44,7 +44,7 @@ pub struct Options {
 }
 
 /// Runs the selected cells of a release, or of all releases if `release` is `None`.
-pub fn run(place: &Place, release: Option<Release>, options: &Options) -> Result<()> {
+pub fn run(paths: &LabPaths, release: Option<Release>, options: &Options) -> Result<()> {
     let cells = cell::select(release, &options.patterns)?;
     if options.list {
         cells.iter().for_each(|cell| println!("{:<32} {}", cell.name(), cell.topology.about()));
@@ -53,7 +53,7 @@ pub fn run(place: &Place, release: Option<Release>, options: &Options) -> Result
     let package = if options.prepare { None } else { package(options.stack.as_deref())? };
     for release in Release::ALL {
         if cells.iter().any(|cell| cell.release == release) {
-            make_image(&place.with_release(release))?;
+            make_image(&paths.with_release(release))?;
         }
     }
     if options.prepare {
@@ -62,7 +62,7 @@ pub fn run(place: &Place, release: Option<Release>, options: &Options) -> Result
     let (begin, next) = (Instant::now(), AtomicUsize::new(0));
     let work = |lab: u8| -> Result<Vec<(Cell, bool)>> {
         std::iter::from_fn(|| cells.get(next.fetch_add(1, Ordering::Relaxed)))
-            .map(|cell| Ok((*cell, run_cell(place, lab.into(), *cell, package.as_deref())?)))
+            .map(|cell| Ok((*cell, run_cell(paths, lab.into(), *cell, package.as_deref())?)))
             .collect()
     };
     let results = std::thread::scope(|scope| -> Result<Vec<_>> {
@@ -94,22 +94,22 @@ fn package(stack: Option<&Path>) -> Result<Option<PathBuf>> {
     Ok(Some(file.to_owned()))
 }
 
-fn make_image(place: &Place) -> Result<()> {
-    let fence_sbd = match place.release() {
+fn make_image(paths: &LabPaths) -> Result<()> {
+    let fence_sbd = match paths.release() {
         Release::Bookworm => "fence-agents",
         Release::Trixie => "fence-agents-sbd",
     };
     let packages = ["pacemaker", "pacemaker-cli-utils", "crmsh", "sbd", fence_sbd];
     let script = [include_str!("tour/agents.sh"), include_str!("change_over/image.sh")].concat();
-    image::ensure_made(place, &image::Options::new(IMAGE, &packages, &script))
+    image::ensure_made(paths, &image::Options::new(IMAGE, &packages, &script))
 }
 
 /// Runs a cell in the lab with this number, prints its result, and returns whether it passed.
-fn run_cell(place: &Place, lab: usize, cell: Cell, package: Option<&Path>) -> Result<bool> {
+fn run_cell(paths: &LabPaths, lab: usize, cell: Cell, package: Option<&Path>) -> Result<bool> {
     let begin = Instant::now();
-    let folder = place.evidence(&format!("change-over/{}", cell.name()));
+    let folder = paths.evidence(&format!("change-over/{}", cell.name()));
     root::remove(&folder)?;
-    let lab = place.sibling(lab)?.with_release(cell.release);
+    let lab = paths.sibling(lab)?.with_release(cell.release);
     let (summary, faults) = match Cluster::boot(&lab, IMAGE, cell.topology) {
         Err(error) => (String::new(), vec![format!("the machines did not boot: {error:#}")]),
         Ok(mut cluster) => {
@@ -120,7 +120,7 @@ fn run_cell(place: &Place, lab: usize, cell: Cell, package: Option<&Path>) -> Re
             let mut faults = std::mem::take(&mut cluster.faults);
             faults.extend(ran.as_ref().err().map(|error| format!("{error:#}")));
             if !faults.is_empty() {
-                faults.push(match cluster.stage.keep_evidence(&folder) {
+                faults.push(match cluster.testbed.keep_evidence(&folder) {
                     Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
                     Err(error) => format!("cannot keep the evidence: {error:#}"),
                 });

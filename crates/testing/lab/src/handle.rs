@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The client side of a lab: starts and stops it, sends requests, and runs programs in its machines.
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::request::Request;
 use super::setup::Setup;
 use super::supervisor::READY;
@@ -22,7 +22,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const HIERARCHIES: [&str; 2] = ["/sys/fs/cgroup/unified", "/sys/fs/cgroup"];
 
 #[derive(Clone)]
-pub struct Lab(Place);
+pub struct Lab(LabPaths);
 
 /// A guard that stops the lab when it is dropped or the process exits, unless it is detached.
 pub struct LabGuard {
@@ -31,8 +31,8 @@ pub struct LabGuard {
 }
 
 impl Lab {
-    pub fn new(place: Place) -> Lab {
-        Lab(place)
+    pub fn new(paths: LabPaths) -> Lab {
+        Lab(paths)
     }
 
     /// Boots the machines of a setup.

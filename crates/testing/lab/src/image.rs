@@ -5,7 +5,7 @@
 //! A build runs in its own namespaces and under a temporary name, so an interruption leaves neither mounts nor a
 //! partial image.
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::root::{self, Root};
 use super::{base, subprocess};
 use anyhow::{Context, Result, ensure};
@@ -19,7 +19,7 @@ pub struct Options {
     name: String,
     /// Debian package names, package files (*.deb), or files and directories to copy into the image (FROM:/TO)
     #[arg(value_name = "PACKAGE|FILE.deb|FROM:/TO")]
-    things: Vec<String>,
+    items: Vec<String>,
     /// Also install recommended packages, as apt does by default
     #[arg(long)]
     recommended: bool,
@@ -32,9 +32,9 @@ pub struct Options {
 pub struct InUse(#[expect(dead_code, reason = "the locks end with the files")] Vec<File>);
 
 impl Options {
-    pub fn new(name: &str, things: &[&str], script: &str) -> Options {
-        let things = things.iter().map(|thing| (*thing).to_owned()).collect();
-        Options { name: name.to_owned(), things, recommended: false, run: Some(script.to_owned()) }
+    pub fn new(name: &str, items: &[&str], script: &str) -> Options {
+        let items = items.iter().map(|item| (*item).to_owned()).collect();
+        Options { name: name.to_owned(), items, recommended: false, run: Some(script.to_owned()) }
     }
 
     fn arguments(&self) -> Vec<String> {
@@ -42,16 +42,16 @@ impl Options {
         all.extend(self.recommended.then(|| "--recommended".to_owned()));
         all.extend(self.run.iter().flat_map(|script| ["--run".to_owned(), script.clone()]));
         all.push("--".to_owned());
-        all.extend(self.things.iter().cloned());
+        all.extend(self.items.iter().cloned());
         all
     }
 
     /// Describes the inputs of the image. Files are identified by size and modification time, the base image by its
     /// build time.
-    fn recipe(&self, place: &Place) -> Result<String> {
-        let mut text = format!("{}\n{:?}\n", base_made(place)?, self.arguments());
-        for thing in &self.things {
-            if let Some(from) = local(thing) {
+    fn recipe(&self, paths: &LabPaths) -> Result<String> {
+        let mut text = format!("{}\n{:?}\n", base_made(paths)?, self.arguments());
+        for item in &self.items {
+            if let Some(from) = local(item) {
                 let about = from.metadata().with_context(|| format!("cannot read {}", from.display()))?;
                 let _ = writeln!(text, "{}: {} {:?}", from.display(), about.len(), about.modified()?);
             }
@@ -61,39 +61,39 @@ impl Options {
 }
 
 /// Returns the build time of the base image.
-fn base_made(place: &Place) -> Result<String> {
-    let recipe = place.images().join(base::RECIPE);
+fn base_made(paths: &LabPaths) -> Result<String> {
+    let recipe = paths.images().join(base::RECIPE);
     Ok(format!("{:?}", recipe.metadata().context("the base image is not complete")?.modified()?))
 }
 
 /// Returns the host path that an item refers to; `None` for a package name.
-fn local(thing: &str) -> Option<&Path> {
-    match thing.split_once(":/") {
+fn local(item: &str) -> Option<&Path> {
+    match item.split_once(":/") {
         Some((from, _)) => Some(Path::new(from)),
-        None => thing.ends_with(".deb").then(|| Path::new(thing)),
+        None => item.ends_with(".deb").then(|| Path::new(item)),
     }
 }
 
 /// The image's layer, to be mounted over the base.
-pub fn layer(place: &Place, name: &str) -> PathBuf {
-    place.images().join(name)
+pub fn layer(paths: &LabPaths, name: &str) -> PathBuf {
+    paths.images().join(name)
 }
 
-fn beside(place: &Place, name: &str, what: &str) -> PathBuf {
-    place.images().join(format!("{name}.{what}"))
+fn beside(paths: &LabPaths, name: &str, what: &str) -> PathBuf {
+    paths.images().join(format!("{name}.{what}"))
 }
 
 /// Builds an image unless it is up to date.
-pub fn ensure_made(place: &Place, options: &Options) -> Result<()> {
-    let made = std::fs::read_to_string(beside(place, &options.name, "recipe"));
+pub fn ensure_made(paths: &LabPaths, options: &Options) -> Result<()> {
+    let made = std::fs::read_to_string(beside(paths, &options.name, "recipe"));
     match made {
-        Ok(made) if options.recipe(place).is_ok_and(|recipe| recipe == made) => Ok(()),
-        _ => make(place, options),
+        Ok(made) if options.recipe(paths).is_ok_and(|recipe| recipe == made) => Ok(()),
+        _ => make(paths, options),
     }
 }
 
 /// Builds an image, replacing any of the same name.
-pub fn make(place: &Place, options: &Options) -> Result<()> {
+pub fn make(paths: &LabPaths, options: &Options) -> Result<()> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     let name = &options.name;
     ensure!(
@@ -101,7 +101,7 @@ pub fn make(place: &Place, options: &Options) -> Result<()> {
         "invalid image name '{name}': use letters, digits, '-' and '_'"
     );
     ensure!(name != base::NAME, "'{name}' is reserved for the base image");
-    let mut arguments = place.arguments("make");
+    let mut arguments = paths.arguments("make");
     arguments.extend(options.arguments());
     let mut child = subprocess::reexec(&[], &arguments)?.spawn().context("cannot run unshare")?;
     // `wait()` would close the child's stdin, which makes it exit.
@@ -113,21 +113,21 @@ pub fn make(place: &Place, options: &Options) -> Result<()> {
 }
 
 /// Builds the image in the current process, which must have its own namespaces.
-pub fn make_here(place: &Place, options: &Options) -> Result<()> {
+pub fn make_here(paths: &LabPaths, options: &Options) -> Result<()> {
     // The kernel kills all other processes of the PID namespace when this one exits.
     subprocess::on_parent_exit(|| std::process::exit(1))?;
     let name = options.name.as_str();
-    std::fs::create_dir_all(place.images())?;
-    base::ensure_made(place)?;
-    let _base = lock(place, base::NAME, false)?;
-    let _mine = lock(place, name, true)?;
-    let [fresh, work, root] = ["new", "work", "root"].map(|what| beside(place, name, what));
+    std::fs::create_dir_all(paths.images())?;
+    base::ensure_made(paths)?;
+    let _base = lock(paths, base::NAME, false)?;
+    let _mine = lock(paths, name, true)?;
+    let [fresh, work, root] = ["new", "work", "root"].map(|what| beside(paths, name, what));
     for folder in [&fresh, &work, &root] {
         root::remove(folder)?;
         std::fs::create_dir(folder)?;
     }
-    root::overlay(&[&layer(place, base::NAME)], &fresh, &work, &root)?;
-    let log = beside(place, name, "log");
+    root::overlay(&[&layer(paths, base::NAME)], &fresh, &work, &root)?;
+    let log = beside(paths, name, "log");
     root::remove(&log)?;
     let inside = Root::open(&root, &log)?;
     fill(&inside, options)?;
@@ -135,22 +135,22 @@ pub fn make_here(place: &Place, options: &Options) -> Result<()> {
     root::unmount(&root)?;
     std::fs::remove_dir(&root)?;
     root::remove(&work)?;
-    let recipe = beside(place, name, "recipe");
+    let recipe = beside(paths, name, "recipe");
     root::remove(&recipe)?;
-    root::remove(&layer(place, name))?;
-    std::fs::rename(&fresh, layer(place, name))?;
-    std::fs::write(recipe, options.recipe(place)?)?;
+    root::remove(&layer(paths, name))?;
+    std::fs::rename(&fresh, layer(paths, name))?;
+    std::fs::write(recipe, options.recipe(paths)?)?;
     println!("image {name}: made");
     Ok(())
 }
 
 fn fill(root: &Root, options: &Options) -> Result<()> {
     let mut packages = Vec::new();
-    for thing in &options.things {
-        match (thing.split_once(":/"), local(thing)) {
-            (Some((from, to)), _) => root.lay(Path::new(from), &format!("/{to}"))?,
-            (None, Some(file)) => packages.push(root.lend(file)?),
-            (None, None) => packages.push(thing.clone()),
+    for item in &options.items {
+        match (item.split_once(":/"), local(item)) {
+            (Some((from, to)), _) => root.copy_in(Path::new(from), &format!("/{to}"))?,
+            (None, Some(file)) => packages.push(root.copy_to_tmp(file)?),
+            (None, None) => packages.push(item.clone()),
         }
     }
     if !packages.is_empty() {
@@ -161,28 +161,28 @@ fn fill(root: &Root, options: &Options) -> Result<()> {
 }
 
 /// Locks images against changes until the result is dropped. Fails if one is missing or has an outdated base.
-pub fn use_all(place: &Place, names: &[String]) -> Result<InUse> {
-    let mut locks = vec![lock(place, base::NAME, false)?];
+pub fn use_all(paths: &LabPaths, names: &[String]) -> Result<InUse> {
+    let mut locks = vec![lock(paths, base::NAME, false)?];
     for name in names {
-        let recipe = std::fs::read_to_string(beside(place, name, "recipe")).ok();
+        let recipe = std::fs::read_to_string(beside(paths, name, "recipe")).ok();
         let recipe = recipe.filter(|_| name != base::NAME);
         let recipe =
             recipe.with_context(|| format!("no image '{name}': cargo xtask lab image {name} PACKAGE..."))?;
         ensure!(
-            recipe.lines().next() == Some(&base_made(place)?),
+            recipe.lines().next() == Some(&base_made(paths)?),
             "the image {name} has an outdated base image: rebuild it"
         );
-        locks.push(lock(place, name, false)?);
+        locks.push(lock(paths, name, false)?);
     }
     Ok(InUse(locks))
 }
 
 /// Locks an image. An exclusive lock, for changes, fails if the image is in use; a shared lock waits for a running
 /// build.
-pub fn lock(place: &Place, name: &str, alone: bool) -> Result<File> {
-    let path = beside(place, name, "lock");
+pub fn lock(paths: &LabPaths, name: &str, exclusive: bool) -> Result<File> {
+    let path = beside(paths, name, "lock");
     let file = File::create(&path).with_context(|| format!("cannot create {}", path.display()))?;
-    let locked = if alone { file.try_lock() } else { file.lock_shared().map_err(TryLockError::Error) };
+    let locked = if exclusive { file.try_lock() } else { file.lock_shared().map_err(TryLockError::Error) };
     match locked {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => {
@@ -195,8 +195,8 @@ pub fn lock(place: &Place, name: &str, alone: bool) -> Result<File> {
 }
 
 /// Removes all images, unless one is in use.
-pub fn forget(place: &Place) -> Result<()> {
-    let images = place.images();
+pub fn forget(paths: &LabPaths) -> Result<()> {
+    let images = paths.images();
     if !images.exists() {
         return Ok(());
     }
@@ -204,7 +204,7 @@ pub fn forget(place: &Place) -> Result<()> {
     for entry in std::fs::read_dir(&images)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if let Some(name) = name.strip_suffix(".lock") {
-            locks.push(lock(place, name, true)?);
+            locks.push(lock(paths, name, true)?);
         }
     }
     root::remove(&images)

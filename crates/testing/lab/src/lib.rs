@@ -10,7 +10,7 @@ mod change_over;
 mod handle;
 mod image;
 mod names;
-pub mod place;
+pub mod paths;
 mod procedures;
 mod race;
 mod release;
@@ -26,7 +26,7 @@ mod trace;
 
 use anyhow::Result;
 use handle::Lab;
-use place::Place;
+use paths::LabPaths;
 use release::Release;
 use request::Request;
 use std::os::unix::process::CommandExt as _;
@@ -51,11 +51,11 @@ pub struct Options {
     #[arg(long)]
     release: Option<Release>,
     #[command(subcommand)]
-    what: What,
+    what: Action,
 }
 
 #[derive(clap::Subcommand)]
-enum What {
+enum Action {
     /// Build an image: the given packages and files on a Debian base with Corosync, agents and ssh (built once, in two
     /// to three minutes)
     Image(image::Options),
@@ -109,33 +109,33 @@ enum What {
 pub fn run(options: &Options) -> Result<()> {
     tools::verify()?;
     let release = options.release;
-    let place = Place::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
-    let lab = Lab::new(place.clone());
+    let paths = LabPaths::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
+    let lab = Lab::new(paths.clone());
     let node = |text: &str| names::read(text);
     match &options.what {
-        What::Image(options) => image::make(&place, options),
-        What::Make(options) => image::make_here(&place, options),
-        What::Up(setup) => lab.up(setup)?.detach(),
-        What::Keep(setup) => supervisor::run(&place, setup),
-        What::Wait => lab.wait_until_booted(BOOT_TIMEOUT),
-        What::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
-        What::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
-        What::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
-        What::Cut { node: name, other: None } => lab.ask(&Request::Cut(node(name)?)).map(|_| ()),
-        What::Cut { node: name, other: Some(other) } => {
+        Action::Image(options) => image::make(&paths, options),
+        Action::Make(options) => image::make_here(&paths, options),
+        Action::Up(setup) => lab.up(setup)?.detach(),
+        Action::Keep(setup) => supervisor::run(&paths, setup),
+        Action::Wait => lab.wait_until_booted(BOOT_TIMEOUT),
+        Action::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
+        Action::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
+        Action::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: None } => lab.ask(&Request::Cut(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: Some(other) } => {
             lab.ask(&Request::CutLink(node(name)?, node(other)?)).map(|_| ())
         }
-        What::Heal => lab.ask(&Request::Heal).map(|_| ()),
-        What::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
-        What::Tour(options) => tour::run(&place, options),
-        What::Race(options) => race::run(&place, options),
-        What::Procedures(options) => procedures::run(&place, options),
-        What::ChangeOver(options) => change_over::run(&place, release, options),
-        What::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
-        What::Down => lab.down(),
-        What::Forget => {
+        Action::Heal => lab.ask(&Request::Heal).map(|_| ()),
+        Action::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
+        Action::Tour(options) => tour::run(&paths, options),
+        Action::Race(options) => race::run(&paths, options),
+        Action::Procedures(options) => procedures::run(&paths, options),
+        Action::ChangeOver(options) => change_over::run(&paths, release, options),
+        Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
+        Action::Down => lab.down(),
+        Action::Forget => {
             lab.down()?;
-            Release::ALL.into_iter().try_for_each(|release| image::forget(&place.with_release(release)))
+            Release::ALL.into_iter().try_for_each(|release| image::forget(&paths.with_release(release)))
         }
     }
 }

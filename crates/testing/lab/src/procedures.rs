@@ -5,6 +5,7 @@
 //! This file has the command line, the image and the report. A cell (`catalog`) is a procedure (`admin`, `nodes`) in a
 //! topology. Its `outcome` under Systole is compared with the `baseline` by the rule in `comparison`.
 
+mod admin;
 mod baseline;
 mod catalog;
 mod cluster;
@@ -15,10 +16,9 @@ mod outcome;
 mod runner;
 mod table;
 mod topology;
-mod upkeep;
 mod waiting;
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::release::Release;
 use super::{image, root, tour};
 use anyhow::{Context, Result, anyhow, ensure};
@@ -55,7 +55,7 @@ pub struct Options {
     list: bool,
 }
 
-pub fn run(place: &Place, options: &Options) -> Result<()> {
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let cells = catalog::select(&options.patterns)?;
     if options.list {
         cells.iter().for_each(|cell| println!("{:<38} {}", cell.name(), cell.procedure.about));
@@ -65,19 +65,19 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
         std::fs::read_to_string(dev_support::root().join(path)).with_context(|| format!("cannot read {path}"))
     };
     // A release without recorded outcomes is compared with the default release.
-    let own = baseline_file(place.release());
+    let own = baseline_file(paths.release());
     let file = if dev_support::root().join(&own).exists() { own } else { baseline_file(Release::default()) };
     let baseline = Baseline::parse(&read(&file)?).context(file.clone())?;
     for name in cells.iter().map(Cell::name) {
         ensure!(
             options.record || baseline.get(&name).is_some(),
             "{file} has no outcome for {name}: cargo xtask lab --release {} procedures --record {name}",
-            place.release().name()
+            paths.release().name()
         );
     }
     let run = Run {
-        place,
-        image: make_image(place, options)?,
+        paths,
+        image: make_image(paths, options)?,
         is_recording: options.record,
         manual: read(MANUAL)?,
         baseline: Mutex::new(baseline),
@@ -106,28 +106,28 @@ fn baseline_file(release: Release) -> String {
 }
 
 /// Makes the image unless it is up to date, and returns its name.
-fn make_image(place: &Place, options: &Options) -> Result<String> {
-    let mut things =
+fn make_image(paths: &LabPaths, options: &Options) -> Result<String> {
+    let mut items =
         ["corosync-qdevice", "corosync-qnetd", "fence-agents", "podman"].map(str::to_owned).to_vec();
     let mut script = [include_str!("tour/agents.sh"), include_str!("procedures/image.sh")].concat();
     let name = if options.record {
-        things.extend(["pacemaker", "pacemaker-cli-utils", "sbd"].map(str::to_owned));
+        items.extend(["pacemaker", "pacemaker-cli-utils", "sbd"].map(str::to_owned));
         script += include_str!("tour/scenes/debian.sh");
         "procedures-debian".to_owned()
     } else {
         let package = options.stack.clone().map_or_else(tour::newest_package, Ok)?.display().to_string();
         ensure!(package.ends_with(".deb"), "'{package}' is not a package: expected FILE.deb");
-        things.extend([format!("{package}:/srv/packages/systole.deb"), package]);
-        format!("procedures-of-{}", place.name())
+        items.extend([format!("{package}:/srv/packages/systole.deb"), package]);
+        format!("procedures-of-{}", paths.name())
     };
-    let things: Vec<&str> = things.iter().map(String::as_str).collect();
-    image::ensure_made(place, &image::Options::new(&name, &things, &script))?;
+    let items: Vec<&str> = items.iter().map(String::as_str).collect();
+    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
     Ok(name)
 }
 
 /// The state that the labs of one invocation share.
 struct Run<'a> {
-    place: &'a Place,
+    paths: &'a LabPaths,
     image: String,
     is_recording: bool,
     manual: String,
@@ -153,7 +153,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Run<'_> {
     /// Runs batches in one lab until none is left, and returns the entries for the table.
     fn work(&self, lab: usize) -> Result<Vec<(Cell, &'static str)>> {
-        let mut runner = Runner::new(self.place.sibling(lab)?, &self.image);
+        let mut runner = Runner::new(self.paths.sibling(lab)?, &self.image);
         let mut results = Vec::new();
         for cell in std::iter::from_fn(|| lock(&self.batches).next()).flatten() {
             results.push((cell, self.run_cell(&mut runner, &cell)?));
@@ -175,7 +175,7 @@ impl Run<'_> {
             details: vec![format!("{error:#}")],
             keeps_evidence: true,
         });
-        let folder = self.place.evidence(&name);
+        let folder = self.paths.evidence(&name);
         if keeps_evidence {
             details.push(match runner.keep_evidence(&folder) {
                 Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
@@ -208,7 +208,7 @@ impl Run<'_> {
         let counts = counts(&outcome);
         let mut baseline = lock(&self.baseline);
         baseline.record(packages, name, outcome);
-        let file = baseline_file(self.place.release());
+        let file = baseline_file(self.paths.release());
         std::fs::write(dev_support::root().join(&file), baseline.to_string())
             .with_context(|| format!("cannot write {file}"))?;
         Ok(Report { entry, counts, keeps_evidence: !details.is_empty() || entry == "fences", details })

@@ -4,10 +4,10 @@
 //! After the link is cut, both nodes have quorum and try to fence each other. A fencing delay must let exactly one
 //! survive, and no resource may be active twice.
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::request::Request;
-use super::tour::stage::Stage;
-use super::tour::{FENCED, image};
+use super::tour::testbed::Testbed;
+use super::tour::{FENCING_TIMEOUT, image};
 use anyhow::{Result, ensure};
 use std::io::Write as _;
 use std::time::{Duration, Instant};
@@ -47,26 +47,26 @@ struct Round {
     violations: Vec<String>,
 }
 
-pub fn run(place: &Place, options: &Options) -> Result<()> {
-    let image = image(place, options.stack.as_deref())?;
-    let mut stage = Stage::up(place, &image, 2)?;
-    stage.configure()?;
-    stage.run("node1", options.delay.script())?;
-    stage.come_to_rest()?;
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
+    let image = image(paths, options.stack.as_deref())?;
+    let mut testbed = Testbed::up(paths, &image, 2)?;
+    testbed.configure()?;
+    testbed.run("node1", options.delay.script())?;
+    testbed.settle()?;
     let mut rounds = Vec::new();
     let mut failed = 0;
     for number in 1..=options.rounds {
         // The site is on the DC in every second round, because the other node takes longer to start fencing.
-        stage.arrange(number % 2 == 0)?;
-        let expected = options.delay.survivor(&mut stage)?;
-        let round = take(&mut stage)?;
+        testbed.arrange(number % 2 == 0)?;
+        let expected = options.delay.survivor(&mut testbed)?;
+        let round = take(&mut testbed)?;
         let violations = round.violations(expected.as_deref());
         print!("{number:>4}  {} fenced after {:.1} s", round.lost.join(" and "), round.fenced.as_secs_f64());
         println!(", not served for {:.1} s", round.outage.as_secs_f64());
         if !violations.is_empty() {
             failed += 1;
-            let folder = place.evidence(&format!("race-{number}"));
-            stage.keep_evidence(&folder)?;
+            let folder = paths.evidence(&format!("race-{number}"));
+            testbed.keep_evidence(&folder)?;
             println!("      WRONG: {} (see {})", violations.join("; "), folder.display());
         }
         std::io::stdout().flush()?;
@@ -78,29 +78,29 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
 }
 
 /// Runs one race: cuts the link, and restores it once a node is off.
-fn take(stage: &mut Stage) -> Result<Round> {
-    let members = stage.members().to_vec();
-    let before: Vec<usize> = losses(stage, &members)?;
-    stage.look()?.take_outage();
+fn take(testbed: &mut Testbed) -> Result<Round> {
+    let members = testbed.members().to_vec();
+    let before: Vec<usize> = losses(testbed, &members)?;
+    testbed.read_trace()?.take_outage();
     let begin = Instant::now();
-    stage.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
+    testbed.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
     let total: usize = before.iter().sum();
-    stage.until("a node is fenced", FENCED, |checker| {
+    testbed.until("a node is fenced", FENCING_TIMEOUT, |checker| {
         members.iter().map(|node| checker.losses(node)).sum::<usize>() > total
     })?;
     let fenced = begin.elapsed();
-    stage.ask(&Request::Heal)?;
-    stage.come_to_rest()?;
-    let after = losses(stage, &members)?;
+    testbed.ask(&Request::Heal)?;
+    testbed.settle()?;
+    let after = losses(testbed, &members)?;
     let lost = members.iter().zip(before.iter().zip(&after));
     let lost = lost.flat_map(|(node, (before, after))| vec![node.clone(); after - before]).collect();
-    let checker = stage.look()?;
+    let checker = testbed.read_trace()?;
     let violations = checker.take_violations().into_iter().map(|violation| violation.what).collect();
     Ok(Round { lost, fenced, outage: checker.take_outage(), violations })
 }
 
-fn losses(stage: &mut Stage, members: &[String]) -> Result<Vec<usize>> {
-    let checker = stage.look()?;
+fn losses(testbed: &mut Testbed, members: &[String]) -> Result<Vec<usize>> {
+    let checker = testbed.read_trace()?;
     Ok(members.iter().map(|node| checker.losses(node)).collect())
 }
 
@@ -121,9 +121,9 @@ impl Delay {
     }
 
     /// Returns the node that must survive; `None` if that is random.
-    fn survivor(self, stage: &mut Stage) -> Result<Option<String>> {
+    fn survivor(self, testbed: &mut Testbed) -> Result<Option<String>> {
         Ok(match self {
-            Delay::Priority => Some(stage.owner()?),
+            Delay::Priority => Some(testbed.owner()?),
             Delay::Base => Some("node1".to_owned()),
             Delay::Max => None,
         })
@@ -147,7 +147,7 @@ fn summary(rounds: &[Round]) -> String {
     let spread = |of: fn(&Round) -> Duration| {
         let mut all: Vec<f64> = rounds.iter().map(|round| of(round).as_secs_f64()).collect();
         all.sort_by(f64::total_cmp);
-        let at = |place: usize| all.get(place).copied().unwrap_or_default();
+        let at = |index: usize| all.get(index).copied().unwrap_or_default();
         format!("{:.1} s, at most {:.1} s", at(all.len() / 2), at(all.len().saturating_sub(1)))
     };
     format!(

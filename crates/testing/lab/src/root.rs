@@ -96,7 +96,7 @@ impl Root {
     }
 
     /// Copies a file to the root's temporary /tmp, and returns its path there.
-    pub fn lend(&self, file: &Path) -> Result<String> {
+    pub fn copy_to_tmp(&self, file: &Path) -> Result<String> {
         let name = file
             .file_name()
             .and_then(|name| name.to_str())
@@ -108,9 +108,9 @@ impl Root {
 
     /// Copies a file, or the contents of a directory, into the root. Symbolic links in `to` are resolved inside the
     /// root.
-    pub fn lay(&self, from: &Path, to: &str) -> Result<()> {
+    pub fn copy_in(&self, from: &Path, to: &str) -> Result<()> {
         if from.is_file() {
-            let lent = self.lend(from)?;
+            let lent = self.copy_to_tmp(from)?;
             return self.run(&[
                 "sh",
                 "-ec",

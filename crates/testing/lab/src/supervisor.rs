@@ -15,7 +15,7 @@ mod requests;
 mod switch;
 mod watchdog;
 
-use super::place::{INSIDE, Place};
+use super::paths::{INSIDE, LabPaths};
 use super::setup::Setup;
 use super::trace::Trace;
 use super::{base, image, names, root, subprocess};
@@ -34,7 +34,7 @@ use switch::Switch;
 pub const READY: &str = "ready";
 
 struct Supervisor {
-    place: Place,
+    paths: LabPaths,
     machines: Vec<Arc<Machine>>,
     network: Network,
     switch: Switch,
@@ -45,9 +45,9 @@ struct Supervisor {
 }
 
 /// Starts the lab, prints [`READY`], and serves requests until shutdown.
-pub fn run(place: &Place, setup: &Setup) -> Result<()> {
-    let supervisor = Arc::new(Supervisor::start(place, setup)?);
-    let listener = UnixListener::bind(place.socket())?;
+pub fn run(paths: &LabPaths, setup: &Setup) -> Result<()> {
+    let supervisor = Arc::new(Supervisor::start(paths, setup)?);
+    let listener = UnixListener::bind(paths.socket())?;
     let last = Arc::clone(&supervisor);
     subprocess::on_parent_exit(move || last.end())?;
     println!("{READY}");
@@ -60,18 +60,18 @@ pub fn run(place: &Place, setup: &Setup) -> Result<()> {
 }
 
 impl Supervisor {
-    fn start(place: &Place, setup: &Setup) -> Result<Supervisor> {
+    fn start(paths: &LabPaths, setup: &Setup) -> Result<Supervisor> {
         setup.verify()?;
-        let images = image::use_all(place, &setup.images)?;
-        std::fs::create_dir_all(place.shared())?;
-        let trace = Arc::new(Trace::open(&place.trace())?);
+        let images = image::use_all(paths, &setup.images)?;
+        std::fs::create_dir_all(paths.shared())?;
+        let trace = Arc::new(Trace::open(&paths.trace())?);
         // Keep run-time files apart from the host's.
         dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
-        let group = Cgroup::make(&place.control_group()?)?;
+        let group = Cgroup::make(&paths.control_group()?)?;
         let network = Network::make()?;
         let disk =
-            setup.disk.map(|megabytes| Disk::make(&place.lab().join("disk"), megabytes)).transpose()?;
-        let machines = install(place, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
+            setup.disk.map(|megabytes| Disk::make(&paths.lab().join("disk"), megabytes)).transpose()?;
+        let machines = install(paths, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
         if let Some(disk) = &disk {
             mounts::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
         }
@@ -79,8 +79,8 @@ impl Supervisor {
             machine.boot()?;
             watchdog::watch(machine, Duration::from_secs(setup.watchdog.into()))?;
         }
-        let (place, switch) = (place.clone(), Switch::default());
-        Ok(Supervisor { place, machines, network, switch, group, trace, _disk: disk, _images: images })
+        let (paths, switch) = (paths.clone(), Switch::default());
+        Ok(Supervisor { paths, machines, network, switch, group, trace, _disk: disk, _images: images })
     }
 
     fn machine(&self, node: &str) -> Result<&Arc<Machine>> {
@@ -97,7 +97,7 @@ impl Supervisor {
                 scope.spawn(|| machine.retire());
             }
         });
-        let removed = self.group.remove().and_then(|()| root::remove(&self.place.lab()));
+        let removed = self.group.remove().and_then(|()| root::remove(&self.paths.lab()));
         if let Err(error) = removed {
             eprintln!("{error:#}");
         }
@@ -107,7 +107,7 @@ impl Supervisor {
 
 /// Creates the machines of a setup, powered off.
 fn install(
-    place: &Place,
+    paths: &LabPaths,
     setup: &Setup,
     group: &Cgroup,
     disk: Option<&str>,
@@ -121,13 +121,13 @@ fn install(
     };
     let install = |(number, image): (usize, &String)| {
         let name = names::node(number);
-        let files = place.machine(&name);
+        let files = paths.machine(&name);
         std::fs::create_dir_all(&files)?;
         let dog = watchdog::make(&files.join("watchdog"))?;
-        let shared = place.shared();
+        let shared = paths.shared();
         let binds = [(&shared, INSIDE), (&dog, "/dev/watchdog")];
         let binds = binds.iter().map(|(from, to)| format!("{}:{to}", from.display())).collect();
-        let layers = vec![image::layer(place, image), image::layer(place, base::NAME)];
+        let layers = vec![image::layer(paths, image), image::layer(paths, base::NAME)];
         let hardware = Hardware { layers, binds, group: group.below(&name), files, name };
         hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
         Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))

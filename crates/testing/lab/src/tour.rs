@@ -4,26 +4,26 @@
 //! After each case, the cluster must settle with all resources running. The `checker` reports any resource that was
 //! active twice, or was recovered before its node was fenced.
 
-mod acts;
+mod actions;
 mod cases;
 pub mod checker;
 pub mod event;
-pub mod rest;
-pub mod scene;
-pub mod stage;
+pub mod steady_state;
+pub mod testbed;
+pub mod workload;
 
 use super::image;
-use super::place::Place;
+use super::paths::LabPaths;
 use anyhow::{Context, Result, bail, ensure};
 use cases::Case;
-pub use cases::FENCED;
+pub use cases::FENCING_TIMEOUT;
 pub use cases::sbd::Disk;
 use checker::Violation;
-use scene::Scene;
-use stage::Stage;
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
+use testbed::Testbed;
+use workload::Workload;
 
 /// The value of `--stack` that selects Debian's Pacemaker.
 pub const DEBIAN: &str = "debian";
@@ -47,7 +47,7 @@ pub struct Options {
     list: bool,
 }
 
-pub fn run(place: &Place, options: &Options) -> Result<()> {
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
     let cases = chosen(options)?;
     if options.list {
         for case in cases {
@@ -55,7 +55,7 @@ pub fn run(place: &Place, options: &Options) -> Result<()> {
         }
         return Ok(());
     }
-    let mut tour = Tour { place, stack: options.stack.as_deref(), stage: None };
+    let mut tour = Tour { paths, stack: options.stack.as_deref(), testbed: None };
     let begin = Instant::now();
     let mut failed = Vec::new();
     for case in &cases {
@@ -76,7 +76,7 @@ fn chosen(options: &Options) -> Result<Vec<Case>> {
         let named = options.only.iter().any(|name| case.name.starts_with(name.as_str()));
         match options.only.is_empty() {
             true => {
-                options.list || (case.scene.is_large == options.services && (!options.short || case.short))
+                options.list || (case.workload.is_large == options.services && (!options.short || case.short))
             }
             false => named,
         }
@@ -87,30 +87,30 @@ fn chosen(options: &Options) -> Result<Vec<Case>> {
 }
 
 /// Builds the image of a stack unless it is up to date, and returns its name. `None` selects the newest package.
-pub fn image(place: &Place, stack: Option<&str>) -> Result<String> {
-    image_for(place, stack, &scene::SITE)
+pub fn image(paths: &LabPaths, stack: Option<&str>) -> Result<String> {
+    image_for(paths, stack, &workload::SITE)
 }
 
-fn image_for(place: &Place, stack: Option<&str>, scene: &Scene) -> Result<String> {
+fn image_for(paths: &LabPaths, stack: Option<&str>, workload: &Workload) -> Result<String> {
     // Labs that run side by side may have different packages.
-    let ours = format!("tour-of-{}", place.name());
+    let ours = format!("tour-of-{}", paths.name());
     let (name, package) = match stack {
         Some(DEBIAN) => ("tour-debian".to_owned(), "pacemaker".to_owned()),
         Some(file) if file.ends_with(".deb") => (ours, file.to_owned()),
         Some(other) => bail!("'{other}' is neither a .deb file nor '{DEBIAN}'"),
         None => (ours, newest_package()?.display().to_string()),
     };
-    let mut things = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
+    let mut items = vec![package.as_str(), "crmsh", "faketime", "fence-agents", "sbd"];
     let (mut name, mut script) = (name, include_str!("tour/agents.sh").to_owned());
-    if scene.is_large {
+    if workload.is_large {
         name = name.replacen("tour", "services", 1);
-        things.extend(["postgresql", "podman"]);
+        items.extend(["postgresql", "podman"]);
         script.push_str(include_str!("tour/scenes/services.sh"));
         if stack == Some(DEBIAN) {
             script.push_str(include_str!("tour/scenes/debian.sh"));
         }
     }
-    image::ensure_made(place, &image::Options::new(&name, &things, &script))?;
+    image::ensure_made(paths, &image::Options::new(&name, &items, &script))?;
     Ok(name)
 }
 
@@ -124,45 +124,45 @@ pub fn newest_package() -> Result<PathBuf> {
 }
 
 struct Tour<'a> {
-    place: &'a Place,
+    paths: &'a LabPaths,
     stack: Option<&'a str>,
     /// The cluster of the previous case, if that passed.
-    stage: Option<Stage>,
+    testbed: Option<Testbed>,
 }
 
 impl Tour<'_> {
     /// Runs a case, prints its result, and returns whether it passed.
     fn take(&mut self, case: &Case) -> Result<bool> {
-        let mut stage = match self.stage.take() {
-            Some(stage)
-                if stage.scene().name == case.scene.name
-                    && stage.members().len() == case.members
-                    && stage.remotes().len() == case.remotes =>
+        let mut testbed = match self.testbed.take() {
+            Some(testbed)
+                if testbed.workload().name == case.workload.name
+                    && testbed.members().len() == case.members
+                    && testbed.remotes().len() == case.remotes =>
             {
-                stage
+                testbed
             }
             other => {
                 // The old lab must stop before the next one boots.
                 drop(other);
-                let image = image_for(self.place, self.stack, case.scene)?;
-                Stage::up_with(self.place, &image, case.scene, case.members, case.remotes)?
+                let image = image_for(self.paths, self.stack, case.workload)?;
+                Testbed::up_with(self.paths, &image, case.workload, case.members, case.remotes)?
             }
         };
-        if !stage.is_configured()
-            && let Err(error) = stage.configure()
+        if !testbed.is_configured()
+            && let Err(error) = testbed.configure()
         {
             // Abort the tour: the remaining cases would fail in the same way.
-            let kept = self.keep_evidence(&stage, case);
+            let kept = self.keep_evidence(&testbed, case);
             return Err(error.context(format!("the cluster failed to start ({kept})")));
         }
         let begin = Instant::now();
-        let ran = (case.run)(&mut stage).and_then(|()| stage.come_to_rest());
+        let ran = (case.run)(&mut testbed).and_then(|()| testbed.settle());
         let took = begin.elapsed();
-        let checker = stage.look()?;
+        let checker = testbed.read_trace()?;
         let (violations, outage) = (checker.take_violations(), checker.take_outage());
         if ran.is_ok() && violations.is_empty() {
             println!("{:>6.1} s   {}", took.as_secs_f64(), shown(outage));
-            self.stage = Some(stage);
+            self.testbed = Some(testbed);
             return Ok(true);
         }
         println!("{:>6.1} s   FAILED", took.as_secs_f64());
@@ -172,14 +172,14 @@ impl Tour<'_> {
         if let Err(error) = ran {
             println!("    {error:#}");
         }
-        println!("    {}", self.keep_evidence(&stage, case));
+        println!("    {}", self.keep_evidence(&testbed, case));
         Ok(false)
     }
 
     /// Saves the journals, CIB and trace, and returns a message with their location.
-    fn keep_evidence(&self, stage: &Stage, case: &Case) -> String {
-        let folder = self.place.evidence(&case.name);
-        match stage.keep_evidence(&folder) {
+    fn keep_evidence(&self, testbed: &Testbed, case: &Case) -> String {
+        let folder = self.paths.evidence(&case.name);
+        match testbed.keep_evidence(&folder) {
             Ok(()) => format!("journals, CIB and trace: {}", folder.display()),
             Err(error) => format!("cannot keep the evidence: {error:#}"),
         }

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result};
 use lab::request::Request;
-use lab::tour::stage::Stage;
+use lab::tour::testbed::Testbed;
 use std::time::Duration;
 
 /// Prints the PIDs of the daemons. Corosync is excluded, as both stacks use the same.
@@ -13,11 +13,11 @@ const DAEMONS: &str = "pidof pacemakerd pacemaker-based pacemaker-fenced pacemak
 const TICKS_S: f64 = 100.0;
 
 /// Returns the CPU seconds that the daemons of all nodes use in an idle period.
-pub fn idle(stage: &Stage, period: Duration) -> Result<f64> {
+pub fn idle(testbed: &Testbed, period: Duration) -> Result<f64> {
     let used = || -> Result<f64> {
         let script = format!("for process in $({DAEMONS}); do cat /proc/$process/stat; done");
-        let of = |node: &String| Ok(stage.run(node, &script)?.lines().filter_map(ticks).sum::<u64>());
-        Ok(stage.members().iter().map(of).sum::<Result<u64>>()? as f64 / TICKS_S)
+        let of = |node: &String| Ok(testbed.run(node, &script)?.lines().filter_map(ticks).sum::<u64>());
+        Ok(testbed.members().iter().map(of).sum::<Result<u64>>()? as f64 / TICKS_S)
     };
     let before = used()?;
     std::thread::sleep(period);
@@ -34,13 +34,13 @@ fn ticks(stat: &str) -> Option<u64> {
 
 /// Returns the total PSS of one node's daemons, in megabytes. Powers the other nodes off first and leaves them off:
 /// unlike real machines, they share mapped files with this one.
-pub fn memory(stage: &Stage) -> Result<f64> {
-    let (node, others) = stage.members().split_first().context("the cluster has no nodes")?;
+pub fn memory(testbed: &Testbed) -> Result<f64> {
+    let (node, others) = testbed.members().split_first().context("the cluster has no nodes")?;
     for other in others {
-        stage.ask(&Request::Crash(other.clone()))?;
+        testbed.ask(&Request::Crash(other.clone()))?;
     }
     let script = format!("for process in $({DAEMONS}); do grep '^Pss:' /proc/$process/smaps_rollup; done");
-    let kilobytes: f64 = stage
+    let kilobytes: f64 = testbed
         .run(node, &script)?
         .lines()
         .filter_map(|line| line.split_whitespace().nth(1)?.parse::<f64>().ok())

@@ -2,8 +2,8 @@
 //! Measures the start of many new resources at once. Running resources are counted by their agents' state files.
 
 use anyhow::{Context, Result, ensure};
-use lab::place::Place;
-use lab::tour::stage::Stage;
+use lab::paths::LabPaths;
+use lab::tour::testbed::Testbed;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
@@ -11,19 +11,19 @@ use std::time::{Duration, Instant};
 const LIMIT: Duration = Duration::from_secs(1200);
 
 /// Returns the seconds that three nodes take to start `count` resources.
-pub fn start(place: &Place, image: &str, count: usize) -> Result<f64> {
-    let stage = Stage::up(place, image, 3)?;
-    let members = stage.members();
+pub fn start(paths: &LabPaths, image: &str, count: usize) -> Result<f64> {
+    let testbed = Testbed::up(paths, image, 3)?;
+    let members = testbed.members();
     let first = members.first().context("the cluster has no nodes")?;
-    stage.until_online()?;
+    testbed.until_online()?;
     // No node fails in this benchmark, so it needs no fencing.
-    stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
-    std::fs::write(stage.shared.join("resources.xml"), resources(count))?;
+    testbed.run(first, "crm_attribute --name stonith-enabled --update false")?;
+    std::fs::write(testbed.shared.join("resources.xml"), resources(count))?;
     let begin = Instant::now();
-    stage.run(first, "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
+    testbed.run(first, "cibadmin --replace --scope resources --xml-file /lab/resources.xml")?;
     loop {
         let started = |node: &String| -> Result<usize> {
-            let files = stage.run(node, "find /run -name 'Dummy-*.state' | wc -l")?;
+            let files = testbed.run(node, "find /run -name 'Dummy-*.state' | wc -l")?;
             Ok(files.trim().parse()?)
         };
         let running: usize = members.iter().map(started).sum::<Result<_>>()?;

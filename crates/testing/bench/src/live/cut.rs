@@ -4,7 +4,7 @@
 use anyhow::{Context, Result};
 use lab::request::Request;
 use lab::tour::event::{Entry, Event, parse};
-use lab::tour::stage::Stage;
+use lab::tour::testbed::Testbed;
 use std::time::Duration;
 
 /// The duration of each phase, in seconds.
@@ -25,15 +25,15 @@ pub const PARTS: [(&str, Part); 4] = [
 ];
 
 /// Cuts the power of the active node, and measures the failover.
-pub fn measure(stage: &mut Stage) -> Result<Parts> {
-    let node = stage.owner()?;
-    let witness = stage.other(&[&node])?;
-    stage.ask(&Request::Crash(node.clone()))?;
-    stage.until_fenced_again(&node)?;
-    stage.come_to_rest()?;
+pub fn measure(testbed: &mut Testbed) -> Result<Parts> {
+    let node = testbed.owner()?;
+    let witness = testbed.other(&[&node])?;
+    testbed.ask(&Request::Crash(node.clone()))?;
+    testbed.until_fenced_again(&node)?;
+    testbed.settle()?;
     let memberships =
-        stage.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
-    split(&stage.history()?, &node, &memberships)
+        testbed.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
+    split(&testbed.history()?, &node, &memberships)
         .context("cannot find all failover phases in the trace and Corosync's log")
 }
 

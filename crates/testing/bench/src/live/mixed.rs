@@ -3,8 +3,8 @@
 //! agents and services create, not by the cluster's status.
 
 use anyhow::{Context, Result, ensure};
-use lab::place::Place;
-use lab::tour::stage::Stage;
+use lab::paths::LabPaths;
+use lab::tour::testbed::Testbed;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
@@ -41,40 +41,40 @@ pub const TIMES: [(&str, Time); 3] = [
 type Running = Vec<usize>;
 
 /// Runs the benchmark with `count` resources on three nodes.
-pub fn measure(place: &Place, image: &str, count: usize) -> Result<Times> {
-    let stage = Stage::up(place, image, 3)?;
-    let first = stage.members().first().context("the cluster has no nodes")?;
-    for node in stage.members() {
-        stage.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
+pub fn measure(paths: &LabPaths, image: &str, count: usize) -> Result<Times> {
+    let testbed = Testbed::up(paths, image, 3)?;
+    let first = testbed.members().first().context("the cluster has no nodes")?;
+    for node in testbed.members() {
+        testbed.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
     }
-    stage.until_online()?;
+    testbed.until_online()?;
     // No node fails in this benchmark, so it needs no fencing.
-    stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
-    std::fs::write(stage.shared.join("mixed.xml"), resources(count))?;
+    testbed.run(first, "crm_attribute --name stonith-enabled --update false")?;
+    std::fs::write(testbed.shared.join("mixed.xml"), resources(count))?;
     let all = |running: &Running| running.iter().sum::<usize>() == count;
-    let start = time(&stage, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
+    let start = time(&testbed, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
     let moved = |running: &Running| all(running) && running.first() == Some(&0);
-    let standby = time(&stage, &format!("crm_standby --node {first} --update on"), moved)?;
+    let standby = time(&testbed, &format!("crm_standby --node {first} --update on"), moved)?;
     // Rebalance, so that all three nodes have resources to stop.
-    time(&stage, &format!("crm_standby --node {first} --delete"), |running| {
+    time(&testbed, &format!("crm_standby --node {first} --delete"), |running| {
         all(running) && running.iter().all(|running| *running >= count / 4)
     })?;
     let none = |running: &Running| running.iter().all(|running| *running == 0);
-    let stop = time(&stage, "crm_attribute --name stop-all-resources --update true", none)?;
+    let stop = time(&testbed, "crm_attribute --name stop-all-resources --update true", none)?;
     Ok(Times { start, standby, stop })
 }
 
 /// Runs a command, and returns the seconds until `reached` is true.
-fn time(stage: &Stage, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
-    let first = stage.members().first().context("the cluster has no nodes")?;
+fn time(testbed: &Testbed, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
+    let first = testbed.members().first().context("the cluster has no nodes")?;
     let begin = Instant::now();
-    stage.run(first, command)?;
+    testbed.run(first, command)?;
     loop {
         let running = |node: &String| -> Result<usize> {
-            let files = stage.run(node, "ls /run/mixed | wc -l")?;
+            let files = testbed.run(node, "ls /run/mixed | wc -l")?;
             Ok(files.trim().parse()?)
         };
-        let running: Running = stage.members().iter().map(running).collect::<Result<_>>()?;
+        let running: Running = testbed.members().iter().map(running).collect::<Result<_>>()?;
         if reached(&running) {
             let took = begin.elapsed().as_secs_f64();
             println!("  {took:.1} s: {running:?} after {command}");

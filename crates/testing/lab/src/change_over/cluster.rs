@@ -5,13 +5,13 @@ use super::cell::Topology;
 use super::configuration::{self, MEMBERS, REMOTE, SBD_DEVICE};
 use super::verdict::{self, Allowed};
 use crate::names;
-use crate::place::Place;
+use crate::paths::LabPaths;
 use crate::procedures::configuration::{TOKEN_MS, WATCHDOG_S};
 use crate::request::Request;
 use crate::setup::Setup;
-use crate::tour::scene::SITE;
-use crate::tour::stage::{ADDRESS, REST_LIMIT, Stage};
-use crate::tour::{Disk, rest};
+use crate::tour::testbed::{ADDRESS, SETTLE_TIMEOUT, Testbed};
+use crate::tour::workload::SITE;
+use crate::tour::{Disk, steady_state};
 use crate::trace::Trace;
 use anyhow::{Context, Result, bail, ensure};
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ const VERSIONS: &str = r#"cibadmin --query > /run/cib.xml
 pub struct Cluster {
     /// Declared before the testbed, whose directory holds its file, so that it is dropped first.
     sbd_disk: Option<Disk>,
-    pub stage: Stage,
+    pub testbed: Testbed,
     pub topology: Topology,
     /// The faults of all steps so far.
     pub faults: Vec<String>,
@@ -48,7 +48,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Boots the machines. The cluster software does not run until [`Cluster::set_up`].
-    pub fn boot(place: &Place, image: &str, topology: Topology) -> Result<Cluster> {
+    pub fn boot(paths: &LabPaths, image: &str, topology: Topology) -> Result<Cluster> {
         let setup = Setup {
             images: vec![image.to_owned(); MEMBERS.len() + usize::from(topology == Topology::Remote)],
             members: Some(MEMBERS.len()),
@@ -57,24 +57,24 @@ impl Cluster {
             disk: Some(SITE.disk_mb),
             watchdog: WATCHDOG_S,
         };
-        let stage = Stage::boot(place, &setup, &SITE)?;
-        let sbd_disk = (topology == Topology::SbdDisk).then(|| Disk::make(&stage, 0)).transpose()?;
+        let testbed = Testbed::boot(paths, &setup, &SITE)?;
+        let sbd_disk = (topology == Topology::SbdDisk).then(|| Disk::make(&testbed, 0)).transpose()?;
         let (faults, versions) = Default::default();
-        Ok(Cluster { sbd_disk, stage, topology, faults, versions, checked: 0, power_cuts: 0 })
+        Ok(Cluster { sbd_disk, testbed, topology, faults, versions, checked: 0, power_cuts: 0 })
     }
 
     /// Starts the cluster with Debian's Pacemaker, and offers `package` to the machines as /lab/systole.deb.
     pub fn set_up(&mut self, package: Option<&Path>) -> Result<()> {
         if let Some(package) = package {
-            std::fs::copy(package, self.stage.shared.join("systole.deb"))
+            std::fs::copy(package, self.testbed.shared.join("systole.deb"))
                 .with_context(|| format!("cannot copy {}", package.display()))?;
         }
         let machines: Vec<usize> = (1..=self.nodes().len()).collect();
         let configuration = configuration::configuration(self.topology, &machines);
-        std::fs::write(self.stage.shared.join("configuration.xml"), configuration.to_string())?;
-        self.stage.run("node1", SITE.on_first)?;
+        std::fs::write(self.testbed.shared.join("configuration.xml"), configuration.to_string())?;
+        self.testbed.run("node1", SITE.on_first)?;
         // With the configuration on disk before the first start, its short dc-deadtime applies at once.
-        self.stage.run(
+        self.testbed.run(
             "node1",
             "install -m 666 /dev/null /lab/alerts
              export CIB_file=/lab/cib.xml
@@ -85,7 +85,7 @@ impl Cluster {
         if self.topology == Topology::Remote {
             let remote = names::node(REMOTE);
             self.install(&remote, "pacemaker-remote")?;
-            self.stage.run(&remote, "systemctl --quiet enable --now pacemaker_remote")?;
+            self.testbed.run(&remote, "systemctl --quiet enable --now pacemaker_remote")?;
         }
         // Pacemaker starts after Corosync's membership is complete: otherwise a slow node would be fenced.
         let start = format!(
@@ -96,8 +96,8 @@ impl Cluster {
              systemctl start pacemaker",
             MEMBERS.len()
         );
-        self.stage.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
-        self.step("start", Allowed::AnyStop, |cluster| cluster.stage.run_all(&MEMBERS, |_| start.clone()))
+        self.testbed.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
+        self.step("start", Allowed::AnyStop, |cluster| cluster.testbed.run_all(&MEMBERS, |_| start.clone()))
     }
 
     fn arm_sbd(&self) -> Result<()> {
@@ -110,9 +110,9 @@ impl Cluster {
         };
         // No delay at start-up: a node gets its power back only after its fencing is complete.
         let settings = format!("nodes='{nodes}' disks={disks} own=0 watchdog={WATCHDOG_S} debian_delay=no\n");
-        self.stage.run_all(&MEMBERS, |_| [&settings, include_str!("../tour/cases/sbd/arm.sh")].concat())?;
+        self.testbed.run_all(&MEMBERS, |_| [&settings, include_str!("../tour/cases/sbd/arm.sh")].concat())?;
         if self.sbd_disk.is_some() {
-            self.stage
+            self.testbed
                 .run("node1", &format!("sbd -d {disks} -1 {WATCHDOG_S} -4 {} create", 2 * WATCHDOG_S))?;
         }
         Ok(())
@@ -120,18 +120,18 @@ impl Cluster {
 
     /// The members, then the remote node.
     pub fn nodes(&self) -> Vec<String> {
-        [self.stage.members(), self.stage.remotes()].concat()
+        [self.testbed.members(), self.testbed.remotes()].concat()
     }
 
     /// Runs `apt install` on a node. The output goes to the journal, so that it is part of the evidence.
     pub fn install(&self, node: &str, arguments: &str) -> Result<()> {
         let apt = format!("DEBIAN_FRONTEND=noninteractive systemd-cat -t apt apt install --yes {arguments}");
-        self.stage.run_within(INSTALL_TIMEOUT, node, &apt).map(drop)
+        self.testbed.run_within(INSTALL_TIMEOUT, node, &apt).map(drop)
     }
 
     pub fn cut_power(&mut self, node: &str) -> Result<()> {
         self.power_cuts += 1;
-        self.stage.ask(&Request::Crash(node.to_owned())).map(drop)
+        self.testbed.ask(&Request::Crash(node.to_owned())).map(drop)
     }
 
     /// Runs a step, waits until the cluster has settled, and records the step's faults. An error means that the
@@ -143,14 +143,14 @@ impl Cluster {
         act: impl FnOnce(&mut Cluster) -> Result<()>,
     ) -> Result<()> {
         // The time of day relates the trace to the journals.
-        let clock = self.stage.run("node1", "date +%T")?;
-        Trace::open(&self.stage.shared.join("trace"))?.line(&["step", clock.trim(), name]);
+        let clock = self.testbed.run("node1", "date +%T")?;
+        Trace::open(&self.testbed.shared.join("trace"))?.line(&["step", clock.trim(), name]);
         let ran = act(self).and_then(|()| self.settle()).and_then(|()| self.new_versions());
         if ran.is_err() {
             // A reset ends the commands in a machine before the trace records it.
             std::thread::sleep(RESET_DELAY);
         }
-        let trace = self.stage.history()?;
+        let trace = self.testbed.history()?;
         let complete = trace.rfind('\n').map_or(0, |end| end + 1);
         let (before, during) = trace[..complete].split_at(std::mem::replace(&mut self.checked, complete));
         let watchdog = self.topology.has_sbd().then_some(Duration::from_secs(WATCHDOG_S.into()));
@@ -161,15 +161,17 @@ impl Cluster {
     }
 
     /// Waits until `check` succeeds. Fails at once if a machine is reset.
-    pub fn wait(&mut self, mut check: impl FnMut(&mut Stage) -> Result<()>) -> Result<()> {
-        let (end, nodes) = (Instant::now() + REST_LIMIT, self.nodes());
+    pub fn wait(&mut self, mut check: impl FnMut(&mut Testbed) -> Result<()>) -> Result<()> {
+        let (end, nodes) = (Instant::now() + SETTLE_TIMEOUT, self.nodes());
         loop {
-            let checker = self.stage.look()?;
+            let checker = self.testbed.read_trace()?;
             let losses: usize = nodes.iter().map(|node| checker.losses(node)).sum();
             ensure!(losses <= self.power_cuts, "given up after a reset");
-            match check(&mut self.stage) {
+            match check(&mut self.testbed) {
                 Ok(()) => return Ok(()),
-                Err(error) if Instant::now() > end => bail!("after {} s: {error:#}", REST_LIMIT.as_secs()),
+                Err(error) if Instant::now() > end => {
+                    bail!("after {} s: {error:#}", SETTLE_TIMEOUT.as_secs())
+                }
                 Err(_) => std::thread::sleep(POLL_INTERVAL),
             }
         }
@@ -178,12 +180,12 @@ impl Cluster {
     /// Waits until the client is served, the clone runs on every node, and the DC is idle.
     fn settle(&mut self) -> Result<()> {
         let nodes = self.nodes();
-        self.wait(|stage| {
-            if let Some(missing) = rest::missing(&SITE, stage.look()?, &nodes) {
+        self.wait(|testbed| {
+            if let Some(missing) = steady_state::missing(&SITE, testbed.read_trace()?, &nodes) {
                 bail!(missing);
             }
-            let dc = stage.dc()?;
-            ensure!(stage.is_idle(&dc), "the DC {dc} is not idle");
+            let dc = testbed.dc()?;
+            ensure!(testbed.is_idle(&dc), "the DC {dc} is not idle");
             Ok(())
         })
     }
@@ -191,8 +193,8 @@ impl Cluster {
     /// Returns a fault for each feature set or schema that a member has, and that no member had before.
     fn new_versions(&mut self) -> Result<Vec<String>> {
         let mut faults = Vec::new();
-        for node in self.stage.members() {
-            for version in self.stage.run(node, VERSIONS)?.lines() {
+        for node in self.testbed.members() {
+            for version in self.testbed.run(node, VERSIONS)?.lines() {
                 let name = version.split('=').next().unwrap_or_default();
                 let old = self.versions.iter().find(|old| old.starts_with(name)).cloned();
                 if self.versions.insert(version.to_owned()) {

@@ -7,7 +7,7 @@ use crate::names;
 use crate::procedures::configuration::{
     Pairs, STICKINESS, WATCHDOG_S, connection, element, monitored, set, stonith, store,
 };
-use crate::tour::stage::ADDRESS;
+use crate::tour::testbed::ADDRESS;
 use std::net::Ipv4Addr;
 use xml::Element;
 

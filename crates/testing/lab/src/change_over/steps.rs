@@ -6,7 +6,7 @@ use super::cluster::Cluster;
 use super::verdict::Allowed;
 use crate::procedures::configuration::{MONITOR_INTERVAL_S, WATCHDOG_S};
 use crate::request::Request;
-use crate::tour::stage::REST_LIMIT;
+use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Context, Result, ensure};
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ enum Stack {
 
 /// Changes all nodes over and back, and returns a summary. Without a package, both passes reinstall Debian's Pacemaker.
 pub fn there_and_back(cluster: &mut Cluster, order: Order, has_package: bool) -> Result<String> {
-    let first = match cluster.stage.remotes().first() {
+    let first = match cluster.testbed.remotes().first() {
         Some(remote) => remote.clone(),
         None => next(cluster, order, &cluster.nodes())?,
     };
@@ -45,15 +45,18 @@ fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<us
     let (mut pending, mut changed, mut turns) = (cluster.nodes(), Vec::new(), Vec::new());
     while !pending.is_empty() {
         let node = next(cluster, order, &pending)?;
-        turns.push(if cluster.stage.dc()? == node { format!("{node} (DC)") } else { node.clone() });
+        turns.push(if cluster.testbed.dc()? == node { format!("{node} (DC)") } else { node.clone() });
         pending.retain(|other| *other != node);
         change(cluster, &node, stack)?;
-        if !cluster.stage.remotes().contains(&node) {
+        if !cluster.testbed.remotes().contains(&node) {
             changed.push(node);
             if cuts_after == Some(changed.len()) {
                 for group in [&pending, &changed] {
-                    let members: Vec<String> =
-                        group.iter().filter(|node| cluster.stage.members().contains(node)).cloned().collect();
+                    let members: Vec<String> = group
+                        .iter()
+                        .filter(|node| cluster.testbed.members().contains(node))
+                        .cloned()
+                        .collect();
                     let victim = next(cluster, order, &members)?;
                     power_cut(cluster, &victim)?;
                 }
@@ -64,7 +67,7 @@ fn pass(cluster: &mut Cluster, order: Order, stack: Stack, cuts_after: Option<us
 }
 
 fn next(cluster: &Cluster, order: Order, candidates: &[String]) -> Result<String> {
-    let node = choose(order, candidates, &cluster.stage.dc()?, cluster.stage.remotes());
+    let node = choose(order, candidates, &cluster.testbed.dc()?, cluster.testbed.remotes());
     node.cloned().context("no node is left")
 }
 
@@ -79,7 +82,7 @@ fn choose<'a>(order: Order, candidates: &'a [String], dc: &str, remotes: &[Strin
 }
 
 fn change(cluster: &mut Cluster, node: &str, stack: Stack) -> Result<()> {
-    let is_remote = cluster.stage.remotes().iter().any(|remote| remote == node);
+    let is_remote = cluster.testbed.remotes().iter().any(|remote| remote == node);
     let (name, package, arguments) = match (stack, is_remote) {
         (Stack::Systole, _) => ("Systole", "systole", "/lab/systole.deb"),
         (Stack::Debian, false) => ("Pacemaker", "pacemaker", "--reinstall pacemaker pacemaker-cli-utils"),
@@ -98,25 +101,25 @@ fn change(cluster: &mut Cluster, node: &str, stack: Stack) -> Result<()> {
         // A daemon that was not restarted runs a deleted file, which belongs to no package.
         let owner =
             format!("dpkg-query --search \"$(readlink /proc/$(systemctl show -P MainPID {unit})/exe)\"");
-        let owner = cluster.stage.run(node, &owner)?;
+        let owner = cluster.testbed.run(node, &owner)?;
         ensure!(
             owner.starts_with(&format!("{package}:")),
             "{daemon} is not from {package}: {}",
             owner.trim()
         );
-        let enabled = cluster.stage.run(node, &format!("systemctl is-enabled {unit}"));
+        let enabled = cluster.testbed.run(node, &format!("systemctl is-enabled {unit}"));
         enabled.map(drop).with_context(|| format!("{unit} would not start at boot"))
     })
 }
 
 fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
-    cluster.stage.run_within(REST_LIMIT, node, "crm -w node standby")?;
-    cluster.stage.run_within(REST_LIMIT, node, "systemctl stop pacemaker corosync")?;
+    cluster.testbed.run_within(SETTLE_TIMEOUT, node, "crm -w node standby")?;
+    cluster.testbed.run_within(SETTLE_TIMEOUT, node, "systemctl stop pacemaker corosync")?;
     cluster.install(node, arguments)?;
-    cluster.stage.run(node, "systemctl start pacemaker")?;
+    cluster.testbed.run(node, "systemctl start pacemaker")?;
     // A change to the CIB of a node that has not joined yet may be overwritten by the DC's.
-    cluster.wait(|stage| {
-        let state = stage.run(node, &format!("crmadmin --timeout 5000 --status {node} 2>&1"))?;
+    cluster.wait(|testbed| {
+        let state = testbed.run(node, &format!("crmadmin --timeout 5000 --status {node} 2>&1"))?;
         ensure!(
             state.contains("S_NOT_DC") || state.contains("S_IDLE"),
             "{node} has not joined: {}",
@@ -124,11 +127,11 @@ fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<(
         );
         Ok(())
     })?;
-    let alerts = cluster.stage.shared.join("alerts");
+    let alerts = cluster.testbed.shared.join("alerts");
     std::fs::write(&alerts, "")?;
-    cluster.stage.run(node, "crm node online")?;
-    cluster.wait(|stage| {
-        ensure!(stage.look()?.runs("store").contains(&node), "the clone does not start on {node}");
+    cluster.testbed.run(node, "crm node online")?;
+    cluster.wait(|testbed| {
+        ensure!(testbed.read_trace()?.runs("store").contains(&node), "the clone does not start on {node}");
         let is_sent = std::fs::read_to_string(&alerts)?.contains(&format!("{node} resource"));
         ensure!(is_sent, "{node} has sent no alert for the start of the clone");
         Ok(())
@@ -137,33 +140,36 @@ fn change_member(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<(
 
 fn change_remote(cluster: &mut Cluster, node: &str, arguments: &str) -> Result<()> {
     let administer = |cluster: &Cluster, command: String| {
-        cluster.stage.run_within(REST_LIMIT, "node1", &format!("{command}; crm_resource --wait")).map(drop)
+        cluster
+            .testbed
+            .run_within(SETTLE_TIMEOUT, "node1", &format!("{command}; crm_resource --wait"))
+            .map(drop)
     };
     // Debian 12's `crm node standby` refuses remote nodes.
     administer(cluster, format!("crm_standby --node {node} --update on"))?;
     // Debian 12's pacemaker-remoted exits without waiting for the cluster, which fences a node that it is still
     // connected to.
     administer(cluster, format!("crm resource stop {node}"))?;
-    cluster.stage.run(node, "systemctl stop pacemaker_remote")?;
+    cluster.testbed.run(node, "systemctl stop pacemaker_remote")?;
     cluster.install(node, arguments)?;
-    cluster.stage.run(node, "systemctl start pacemaker_remote")?;
-    let as_member = cluster.stage.run(node, "systemctl is-enabled pacemaker || true")?;
+    cluster.testbed.run(node, "systemctl start pacemaker_remote")?;
+    let as_member = cluster.testbed.run(node, "systemctl is-enabled pacemaker || true")?;
     ensure!(as_member.trim() != "enabled", "the remote node would start as a cluster node at boot");
     administer(cluster, format!("crm resource start {node}"))?;
     administer(cluster, format!("crm_standby --node {node} --update off"))
 }
 
 fn move_site(cluster: &mut Cluster, node: &str) -> Result<()> {
-    if cluster.stage.owner()? == node {
+    if cluster.testbed.owner()? == node {
         return Ok(());
     }
     cluster.step(&format!("site to {node}"), Allowed::Move, |cluster| {
-        cluster.stage.run("node1", &format!("crm_resource --resource site --move --node {node}"))?;
-        cluster.wait(|stage| {
-            ensure!(stage.owner()? == node, "the site does not move");
+        cluster.testbed.run("node1", &format!("crm_resource --resource site --move --node {node}"))?;
+        cluster.wait(|testbed| {
+            ensure!(testbed.owner()? == node, "the site does not move");
             Ok(())
         })?;
-        cluster.stage.run("node1", "crm_resource --resource site --clear").map(drop)
+        cluster.testbed.run("node1", "crm_resource --resource site --clear").map(drop)
     })
 }
 
@@ -172,12 +178,12 @@ fn power_cut(cluster: &mut Cluster, node: &str) -> Result<()> {
     move_site(cluster, node)?;
     cluster.step(&format!("power cut of {node}"), Allowed::PowerCut(node), |cluster| {
         cluster.cut_power(node)?;
-        cluster.wait(|stage| {
-            ensure!(stage.look()?.served().is_some_and(|by| by != node), "the site is not recovered");
+        cluster.wait(|testbed| {
+            ensure!(testbed.read_trace()?.served().is_some_and(|by| by != node), "the site is not recovered");
             Ok(())
         })?;
         // A reboot by the switch has restored the power already; SBD cannot.
-        cluster.stage.ask(&Request::Boot(node.to_owned())).map(drop)
+        cluster.testbed.ask(&Request::Boot(node.to_owned())).map(drop)
     })
 }
 

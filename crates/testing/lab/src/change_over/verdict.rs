@@ -3,7 +3,7 @@
 
 use crate::tour::checker::{Checker, Instance};
 use crate::tour::event::{self, Entry, Event};
-use crate::tour::scene::SITE;
+use crate::tour::workload::SITE;
 use std::time::Duration;
 
 /// The effects that a step may have. Each instance that is active at its start may end once at most.

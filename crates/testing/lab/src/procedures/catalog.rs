@@ -3,9 +3,9 @@
 
 use super::cluster::{Cluster, Extra};
 use super::topology::{HOST, Topology};
-use super::{nodes, upkeep};
+use super::{admin, nodes};
+use admin::Scope;
 use anyhow::{Result, ensure};
-use upkeep::Scope;
 
 /// The cluster that a procedure needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -68,64 +68,64 @@ pub fn procedures() -> Vec<Procedure> {
         new(
             "reload-parameter",
             "change a reloadable parameter of ocf:heartbeat:Dummy",
-            upkeep::reload_parameter,
+            admin::reload_parameter,
         ),
         new(
             "refresh",
             "crm_resource --refresh, while the service needs a transient attribute",
-            upkeep::refresh,
+            admin::refresh,
         ),
-        new("cleanup", "the service fails once; crm_resource --cleanup", upkeep::cleanup),
+        new("cleanup", "the service fails once; crm_resource --cleanup", admin::cleanup),
         new(
             "replace-configuration",
             "replace the configuration, then restore a backup",
-            upkeep::replace_configuration,
+            admin::replace_configuration,
         ),
         new(
             "change-fence-device",
             "change a parameter of the fence device, then replace it",
-            upkeep::change_fence_device,
+            admin::change_fence_device,
         ),
-        new("standby", "put the active node into standby, and back", upkeep::standby),
+        new("standby", "put the active node into standby, and back", admin::standby),
         new(
             "rolling-restart",
             "restart the cluster stack on one node after the other",
-            upkeep::rolling_restart,
+            admin::rolling_restart,
         ),
-        new("full-restart", "stop the cluster stack on all nodes, then start it", upkeep::full_restart)
+        new("full-restart", "stop the cluster stack on all nodes, then start it", admin::full_restart)
             .simultaneous(),
-        new("reinstall", "reinstall the package on the active node", upkeep::reinstall),
+        new("reinstall", "reinstall the package on the active node", admin::reinstall),
         new("maintenance-cluster-one", "maintenance-mode; restart Pacemaker on the active node", |cluster| {
-            upkeep::maintenance(cluster, Scope::Cluster, &[cluster.topology.active()])
+            admin::maintenance(cluster, Scope::Cluster, &[cluster.topology.active()])
         }),
         new(
             "maintenance-cluster-host",
             "maintenance-mode; restart Pacemaker on the connection's host",
-            |cluster| upkeep::maintenance(cluster, Scope::Cluster, &[HOST]),
+            |cluster| admin::maintenance(cluster, Scope::Cluster, &[HOST]),
         )
         .remote_only(),
         new("maintenance-cluster-all", "maintenance-mode; restart Pacemaker on all nodes", |cluster| {
-            upkeep::maintenance(cluster, Scope::Cluster, &cluster.machines())
+            admin::maintenance(cluster, Scope::Cluster, &cluster.machines())
         })
         .simultaneous(),
         new("maintenance-node-one", "active node in maintenance; restart Pacemaker there", |cluster| {
-            upkeep::maintenance(cluster, Scope::Node, &[cluster.topology.active()])
+            admin::maintenance(cluster, Scope::Node, &[cluster.topology.active()])
         }),
         new(
             "maintenance-node-all",
             "active node in maintenance; restart Pacemaker on all nodes",
-            |cluster| upkeep::maintenance(cluster, Scope::Node, &cluster.machines()),
+            |cluster| admin::maintenance(cluster, Scope::Node, &cluster.machines()),
         )
         .simultaneous(),
         new(
             "maintenance-resource-one",
             "service in maintenance; restart Pacemaker on the active node",
-            |cluster| upkeep::maintenance(cluster, Scope::Resource, &[cluster.topology.active()]),
+            |cluster| admin::maintenance(cluster, Scope::Resource, &[cluster.topology.active()]),
         ),
         new(
             "maintenance-resource-all",
             "service in maintenance; restart Pacemaker on all nodes",
-            |cluster| upkeep::maintenance(cluster, Scope::Resource, &cluster.machines()),
+            |cluster| admin::maintenance(cluster, Scope::Resource, &cluster.machines()),
         )
         .simultaneous(),
         new("add-node", "add a node, then restart Pacemaker on another", nodes::add).own(Extra::Spare),

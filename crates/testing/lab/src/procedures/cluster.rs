@@ -4,10 +4,10 @@
 use super::configuration::{self, TOKEN_MS, WATCHDOG_S};
 use super::topology::{AUXILIARY, HOST, Topology};
 use crate::names;
-use crate::place::Place;
+use crate::paths::LabPaths;
 use crate::setup::{self, Setup};
-use crate::tour::scene::{CONTAINERS, PROCEDURES};
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
+use crate::tour::workload::{CONTAINERS, PROCEDURES};
 use anyhow::Result;
 use xml::Element;
 
@@ -30,7 +30,7 @@ pub enum Layer {
 }
 
 pub struct Cluster {
-    pub stage: Stage,
+    pub testbed: Testbed,
     pub topology: Topology,
     /// Corosync's node list: machine numbers and node names.
     pub members: Vec<(usize, String)>,
@@ -42,7 +42,7 @@ pub struct Cluster {
 
 impl Cluster {
     /// Boots the machines. The cluster software does not run until [`Cluster::set_up`].
-    pub fn boot(place: &Place, image: &str, topology: Topology, extra: Extra) -> Result<Cluster> {
+    pub fn boot(paths: &LabPaths, image: &str, topology: Topology, extra: Extra) -> Result<Cluster> {
         let machines = topology.machines() + usize::from(extra != Extra::Absent);
         let setup = Setup {
             images: vec![image.to_owned(); machines],
@@ -52,7 +52,7 @@ impl Cluster {
             disk: (topology == Topology::SbdDisk).then_some(PROCEDURES.disk_mb),
             watchdog: WATCHDOG_S,
         };
-        let stage = Stage::boot(place, &setup, &PROCEDURES)?;
+        let testbed = Testbed::boot(paths, &setup, &PROCEDURES)?;
         let node = |machine| (machine, names::node(machine));
         let mut members: Vec<_> = (1..=topology.members()).map(node).collect();
         let mut remotes = Vec::new();
@@ -61,12 +61,12 @@ impl Cluster {
             Topology::Remote => remotes.extend([node(AUXILIARY)].into_iter().chain(joined)),
             _ => members.extend(joined),
         }
-        Ok(Cluster { stage, topology, members, remotes, stopped: Vec::new() })
+        Ok(Cluster { testbed, topology, members, remotes, stopped: Vec::new() })
     }
 
     /// Configures and starts the cluster.
     pub fn set_up(&mut self) -> Result<()> {
-        self.stage.run_all(&self.machines(), |machine| self.provisioning(machine))?;
+        self.testbed.run_all(&self.machines(), |machine| self.provisioning(machine))?;
         if self.topology == Topology::Qdevice {
             self.run(AUXILIARY, "systemctl start corosync-qnetd")?;
         }
@@ -85,7 +85,7 @@ impl Cluster {
         );
         self.run(HOST, &format!("export CIB_file=/lab/cib.xml; {build}"))?;
         let install = "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib";
-        self.stage.run_all(&self.member_machines(), |_| install.to_owned())?;
+        self.testbed.run_all(&self.member_machines(), |_| install.to_owned())?;
         self.start(&self.machines(), Layer::All)
     }
 
@@ -116,13 +116,13 @@ impl Cluster {
     pub fn write_node_list(&self) -> Result<()> {
         let qnetd = (self.topology == Topology::Qdevice).then_some(AUXILIARY);
         let text = setup::corosync_conf(TOKEN_MS, &self.members, qnetd);
-        std::fs::write(self.stage.shared.join("corosync.conf"), text)?;
-        self.stage.run_all(&self.member_machines(), |_| "cp /lab/corosync.conf /etc/corosync".to_owned())
+        std::fs::write(self.testbed.shared.join("corosync.conf"), text)?;
+        self.testbed.run_all(&self.member_machines(), |_| "cp /lab/corosync.conf /etc/corosync".to_owned())
     }
 
     /// Writes XML to a file that all machines see, and returns its path there.
     pub fn share(&self, name: &str, xml: &Element) -> Result<String> {
-        std::fs::write(self.stage.shared.join(name), xml.to_string())?;
+        std::fs::write(self.testbed.shared.join(name), xml.to_string())?;
         Ok(format!("/lab/{name}"))
     }
 
@@ -146,7 +146,7 @@ impl Cluster {
 
     /// Runs a shell script on a machine, and returns its output.
     pub fn run(&self, machine: usize, script: &str) -> Result<String> {
-        self.stage.run(&names::node(machine), script)
+        self.testbed.run(&names::node(machine), script)
     }
 
     /// Stops nodes at once, as `pcs cluster stop` does: Corosync only after Pacemaker has stopped on all, so that none
@@ -155,10 +155,10 @@ impl Cluster {
         let (remotes, members): (Vec<_>, Vec<_>) =
             machines.iter().partition(|machine| self.is_remote(**machine));
         self.stopped.extend(machines);
-        self.stage.run_all(&members, |_| "systemctl stop pacemaker".to_owned())?;
-        self.stage.run_all(&remotes, |_| "systemctl stop pacemaker_remote".to_owned())?;
+        self.testbed.run_all(&members, |_| "systemctl stop pacemaker".to_owned())?;
+        self.testbed.run_all(&remotes, |_| "systemctl stop pacemaker_remote".to_owned())?;
         if layer == Layer::All {
-            self.stage.run_all(&members, |_| format!("systemctl stop {}", self.corosync_units()))?;
+            self.testbed.run_all(&members, |_| format!("systemctl stop {}", self.corosync_units()))?;
         }
         Ok(())
     }
@@ -171,13 +171,14 @@ impl Cluster {
         self.stopped.retain(|machine| !machines.contains(machine));
         for remote in remotes {
             // Retried, because the cluster may be fencing the machine over the stop.
-            self.stage.until_run(&names::node(remote), "systemctl start pacemaker_remote", |_| true)?;
+            self.testbed.until_run(&names::node(remote), "systemctl start pacemaker_remote", |_| true)?;
         }
         if layer == Layer::All {
             let joined = "$(corosync-cmapctl runtime.members | grep -c 'status.*joined')";
             let wait = format!("until [ {joined} = {} ]; do sleep 0.5; done", self.members.len());
-            self.stage.run_all(&members, |_| format!("systemctl start {}; {wait}", self.corosync_units()))?;
+            self.testbed
+                .run_all(&members, |_| format!("systemctl start {}; {wait}", self.corosync_units()))?;
         }
-        self.stage.run_all(&members, |_| "systemctl start pacemaker".to_owned())
+        self.testbed.run_all(&members, |_| "systemctl start pacemaker".to_owned())
     }
 }

@@ -2,13 +2,13 @@
 //! Procedures that change the set of nodes, or lose one. In the remote topology they concern remote nodes, elsewhere
 //! members.
 
+use super::admin::{self, Scope};
 use super::cluster::{Cluster, Layer};
 use super::configuration::{self, NEW_NAME};
 use super::topology::{AUXILIARY, HOST, Topology};
-use super::upkeep::{self, Scope};
 use crate::names;
 use crate::request::Request;
-use crate::tour::stage::REST_LIMIT;
+use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Result, ensure};
 
 impl Cluster {
@@ -124,29 +124,29 @@ pub fn rename(cluster: &mut Cluster) -> Result<()> {
     cluster.join(machine, NEW_NAME)?;
     // In maintenance, so that the restart stops nothing: Pacemaker 2.1.5 does not get this far with a renamed member,
     // and its recorded outcome could not allow for those stops.
-    upkeep::maintenance(cluster, Scope::Cluster, &[2])?;
+    admin::maintenance(cluster, Scope::Cluster, &[2])?;
     cluster.recover()?;
     cluster.check_not_unclean(&old_name)
 }
 
 pub fn cut_active(cluster: &mut Cluster) -> Result<()> {
     let node = names::node(cluster.topology.active());
-    cluster.stage.ask(&Request::Cut(node.clone()))?;
-    let moved = cluster
-        .stage
-        .until("the service moves", REST_LIMIT, |checker| checker.runs("data").iter().any(|at| *at != node));
-    cluster.stage.ask(&Request::Heal)?;
+    cluster.testbed.ask(&Request::Cut(node.clone()))?;
+    let moved = cluster.testbed.until("the service moves", SETTLE_TIMEOUT, |checker| {
+        checker.runs("data").iter().any(|at| *at != node)
+    });
+    cluster.testbed.ask(&Request::Heal)?;
     moved
 }
 
 pub fn cut_host(cluster: &mut Cluster) -> Result<()> {
     let node = names::node(HOST);
-    cluster.stage.ask(&Request::Cut(node.clone()))?;
+    cluster.testbed.ask(&Request::Cut(node.clone()))?;
     let locate = format!("crm_resource --locate --quiet --resource {}", names::node(AUXILIARY));
     let moved = cluster
-        .stage
+        .testbed
         .until_fenced(&node, 0)
-        .and_then(|()| cluster.stage.until_run("node2", &locate, |host| host.trim() == "node2"));
-    cluster.stage.ask(&Request::Heal)?;
+        .and_then(|()| cluster.testbed.until_run("node2", &locate, |host| host.trim() == "node2"));
+    cluster.testbed.ask(&Request::Heal)?;
     moved
 }

@@ -3,7 +3,7 @@
 
 use crate::tour::checker::{Checker, Instance};
 use crate::tour::event::{self, Event};
-use crate::tour::scene::PROCEDURES;
+use crate::tour::workload::PROCEDURES;
 
 /// All lists are sorted, and have an entry for each occurrence.
 #[derive(Clone, Debug, Default, PartialEq)]

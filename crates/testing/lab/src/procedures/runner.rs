@@ -5,7 +5,7 @@ use super::catalog::{Cell, Needs};
 use super::cluster::{Cluster, Extra};
 use super::outcome::Outcome;
 use super::topology::HOST;
-use crate::place::Place;
+use crate::paths::LabPaths;
 use crate::root;
 use anyhow::{Context, Result};
 use std::path::Path;
@@ -23,23 +23,23 @@ pub fn batches(cells: &[Cell]) -> Vec<Vec<Cell>> {
 }
 
 pub struct Runner<'a> {
-    place: Place,
+    paths: LabPaths,
     image: &'a str,
     /// The cluster of the last cell.
     cluster: Option<Cluster>,
 }
 
 impl<'a> Runner<'a> {
-    pub fn new(place: Place, image: &'a str) -> Runner<'a> {
-        Runner { place, image, cluster: None }
+    pub fn new(paths: LabPaths, image: &'a str) -> Runner<'a> {
+        Runner { paths, image, cluster: None }
     }
 
     /// Runs a cell. An error means that no cluster could be set up; a procedure that fails is an outcome.
     pub fn run(&mut self, cell: &Cell) -> Result<Outcome> {
         let cluster = self.prepare(cell)?;
-        let begin = cluster.stage.history()?.len();
+        let begin = cluster.testbed.history()?.len();
         let ran = (cell.procedure.run)(cluster).and_then(|()| cluster.finish());
-        let outcome = Outcome::of_trace(&cluster.stage.history()?, begin, cell.procedure.is_simultaneous);
+        let outcome = Outcome::of_trace(&cluster.testbed.history()?, begin, cell.procedure.is_simultaneous);
         let one_line = |error| format!("{error:#}").split_whitespace().collect::<Vec<_>>().join(" ");
         Ok(Outcome { incomplete: ran.err().map(one_line), ..outcome })
     }
@@ -57,7 +57,7 @@ impl<'a> Runner<'a> {
             Needs::Shared => Extra::Absent,
             Needs::Own(extra) => extra,
         };
-        let cluster = self.cluster.insert(Cluster::boot(&self.place, self.image, cell.topology, extra)?);
+        let cluster = self.cluster.insert(Cluster::boot(&self.paths, self.image, cell.topology, extra)?);
         cluster.set_up().and_then(|()| cluster.reset()).context("the cluster could not be set up")?;
         Ok(cluster)
     }
@@ -70,7 +70,7 @@ impl<'a> Runner<'a> {
     /// Saves the journals, the CIB and the trace of the last cell in a folder, which is emptied first.
     pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
         root::remove(folder)?;
-        self.cluster.as_ref().context("no machine has booted")?.stage.keep_evidence(folder)
+        self.cluster.as_ref().context("no machine has booted")?.testbed.keep_evidence(folder)
     }
 
     /// Returns `NAME VERSION` of the packages in the machines of the last cell.

@@ -7,7 +7,7 @@ use super::topology::{HOST, Topology};
 use crate::names;
 use crate::tour::checker::Checker;
 use crate::tour::event::{self, Event};
-use crate::tour::stage::REST_LIMIT;
+use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Context, Result, bail, ensure};
 use std::time::{Duration, Instant};
 use xml::Element;
@@ -49,7 +49,7 @@ impl Cluster {
     fn activity(&self) -> Result<usize> {
         let is_monitor = |event: &Event| matches!(event, Event::Done { action, .. } if action == "monitor");
         Ok(self
-            .stage
+            .testbed
             .history()?
             .lines()
             .filter_map(event::parse)
@@ -58,7 +58,7 @@ impl Cluster {
     }
 
     fn settle_for(&self, quiet: Duration) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
+        let end = Instant::now() + SETTLE_TIMEOUT;
         loop {
             let settled = self.check_idle().and_then(|()| {
                 let before = self.activity()?;
@@ -70,7 +70,7 @@ impl Cluster {
             match settled {
                 Ok(()) => return Ok(()),
                 Err(error) if Instant::now() > end => {
-                    bail!("the cluster did not settle within {} s: {error:#}", REST_LIMIT.as_secs())
+                    bail!("the cluster did not settle within {} s: {error:#}", SETTLE_TIMEOUT.as_secs())
                 }
                 Err(_) => std::thread::sleep(POLL_INTERVAL),
             }
@@ -106,10 +106,10 @@ impl Cluster {
     fn recover_for(&mut self, quiet: Duration) -> Result<()> {
         let is_complete = self.is_complete();
         // Reading the trace is much cheaper than querying the cluster, so it comes first.
-        let _ = self.stage.until("all resources run", RECOVERY_TIMEOUT, &is_complete);
+        let _ = self.testbed.until("all resources run", RECOVERY_TIMEOUT, &is_complete);
         self.settle_for(quiet)?;
-        if !is_complete(self.stage.look()?)
-            && self.stage.until("all resources run", RECOVERY_TIMEOUT, &is_complete).is_ok()
+        if !is_complete(self.testbed.read_trace()?)
+            && self.testbed.until("all resources run", RECOVERY_TIMEOUT, &is_complete).is_ok()
         {
             self.settle_for(quiet)?;
         }
@@ -140,7 +140,7 @@ impl Cluster {
 
     fn check_initial_state(&mut self) -> Result<()> {
         let (is_complete, active) = (self.is_complete(), names::node(self.topology.active()));
-        let checker = self.stage.look()?;
+        let checker = self.testbed.read_trace()?;
         ensure!(is_complete(checker), "not all resources are running");
         ensure!(
             checker.runs("data") == [active.as_str()] && checker.promoted("store") == [active.as_str()],

@@ -2,6 +2,7 @@
 //! The cases of the tour. Each injects a fault, checks the cluster's reaction, and repairs what does not recover by
 //! itself. The runner checks the final state.
 
+mod admin;
 mod containers;
 mod daemons;
 mod database;
@@ -13,26 +14,25 @@ mod power;
 mod remote;
 pub mod sbd;
 mod services;
-mod upkeep;
 
-use super::scene::{SITE, Scene};
-use super::stage::Stage;
+use super::testbed::Testbed;
+use super::workload::{SITE, Workload};
 use anyhow::Result;
 use std::time::Duration;
 
 /// The timeout for an immediate reaction, long enough for a loaded host.
-pub const SOON: Duration = Duration::from_secs(30);
+pub const REACTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for a reaction that needs a membership change, a DC election and fencing.
-pub const FENCED: Duration = Duration::from_secs(60);
+pub const FENCING_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The body of a case.
-type Run = Box<dyn Fn(&mut Stage) -> Result<()>>;
+type Run = Box<dyn Fn(&mut Testbed) -> Result<()>>;
 
 pub struct Case {
     pub name: String,
     pub about: String,
     /// The cluster's resources.
-    pub scene: &'static Scene,
+    pub workload: &'static Workload,
     /// The number of cluster nodes.
     pub members: usize,
     /// The number of additional machines without Corosync.
@@ -43,17 +43,17 @@ pub struct Case {
 }
 
 impl Case {
-    fn new(name: &str, about: &str, run: impl Fn(&mut Stage) -> Result<()> + 'static) -> Case {
+    fn new(name: &str, about: &str, run: impl Fn(&mut Testbed) -> Result<()> + 'static) -> Case {
         let (name, about) = (name.to_owned(), about.to_owned());
-        Case { name, about, scene: &SITE, members: 3, remotes: 0, short: false, run: Box::new(run) }
+        Case { name, about, workload: &SITE, members: 3, remotes: 0, short: false, run: Box::new(run) }
     }
 
     fn short(self) -> Case {
         Case { short: true, ..self }
     }
 
-    fn of(self, scene: &'static Scene) -> Case {
-        Case { scene, ..self }
+    fn of(self, workload: &'static Workload) -> Case {
+        Case { workload, ..self }
     }
 
     fn with_remotes(self, remotes: usize) -> Case {
@@ -74,7 +74,7 @@ pub fn all() -> Vec<Case> {
         services::cases(),
         fencing::cases(),
         sbd::cases(),
-        upkeep::cases(),
+        admin::cases(),
         hosts::cases(),
         fire::cases(),
         remote::cases(),
@@ -83,7 +83,7 @@ pub fn all() -> Vec<Case> {
     ];
     let mut cases: Vec<Case> = groups.into_iter().flatten().collect();
     cases.sort_by_key(|case| {
-        (case.scene.is_large, case.scene.name, std::cmp::Reverse(case.members), case.remotes)
+        (case.workload.is_large, case.workload.name, std::cmp::Reverse(case.members), case.remotes)
     });
     cases
 }
@@ -96,7 +96,7 @@ mod tests {
         let names: std::collections::BTreeSet<&str> = cases.iter().map(|case| case.name.as_str()).collect();
         assert_eq!(names.len(), cases.len());
         let settings: Vec<_> =
-            cases.iter().map(|case| (case.scene.name, case.members, case.remotes)).collect();
+            cases.iter().map(|case| (case.workload.name, case.members, case.remotes)).collect();
         let changes = settings.windows(2).filter(|pair| pair[0] != pair[1]).count();
         assert_eq!(changes + 1, settings.iter().collect::<std::collections::BTreeSet<_>>().len());
         assert!(cases.iter().any(|case| case.short));

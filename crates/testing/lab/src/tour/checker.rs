@@ -7,7 +7,7 @@
 //! confirmed.
 
 use super::event::{Entry, Event};
-use super::scene::Scene;
+use super::workload::Workload;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -64,9 +64,9 @@ pub struct Checker {
 }
 
 impl Checker {
-    pub fn new(scene: &Scene) -> Checker {
-        let clones = scene.copies.iter().map(|copies| copies.name.to_owned()).collect();
-        Checker { clones, contained: scene.contained.to_vec(), ..Checker::default() }
+    pub fn new(workload: &Workload) -> Checker {
+        let clones = workload.copies.iter().map(|copies| copies.name.to_owned()).collect();
+        Checker { clones, contained: workload.contained.to_vec(), ..Checker::default() }
     }
 
     pub fn observe(&mut self, entry: &Entry) {
@@ -278,12 +278,12 @@ fn activated_role(action: &str) -> Option<bool> {
 #[cfg(test)]
 mod tests {
     use super::super::event::parse;
-    use super::super::scene;
+    use super::super::workload;
     use super::*;
 
     /// Replays trace lines, one per second, and returns the checker and its violations.
     fn checker(lines: &str) -> (Checker, Vec<String>) {
-        let mut checker = Checker::new(&scene::SITE);
+        let mut checker = Checker::new(&workload::SITE);
         for (second, line) in lines.lines().map(str::trim).filter(|line| !line.is_empty()).enumerate() {
             checker.observe(&parse(&format!("{second} {line}")).expect(line));
         }
@@ -362,7 +362,7 @@ mod tests {
     #[test]
     fn what_is_in_a_container_ends_with_it() {
         let observe = |lines: &str| {
-            let mut checker = Checker::new(&scene::CONTAINERS);
+            let mut checker = Checker::new(&workload::CONTAINERS);
             for line in lines.lines() {
                 checker.observe(&parse(&format!("1 {line}")).unwrap());
             }

@@ -2,7 +2,7 @@
 //! Cases that kill each cluster daemon.
 
 use super::Case;
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use anyhow::{Result, ensure};
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ pub fn cases() -> Vec<Case> {
             let case = Case::new(
                 &format!("kill-{daemon}-{name}"),
                 &format!("{daemon} is killed on {about}"),
-                move |stage| kill(stage, daemon, role),
+                move |testbed| kill(testbed, daemon, role),
             );
             if (daemon, role) == ("controld", Role::Dc) { case.short() } else { case }
         })
@@ -35,22 +35,24 @@ pub fn cases() -> Vec<Case> {
     DAEMONS.into_iter().flat_map(case).collect()
 }
 
-fn kill(stage: &mut Stage, daemon: &str, role: Role) -> Result<()> {
-    stage.arrange(false)?;
-    let (dc, owner) = (stage.dc()?, stage.owner()?);
+fn kill(testbed: &mut Testbed, daemon: &str, role: Role) -> Result<()> {
+    testbed.arrange(false)?;
+    let (dc, owner) = (testbed.dc()?, testbed.owner()?);
     let node = match role {
         Role::Dc => dc,
         Role::Owner => owner,
-        Role::Other => stage.other(&[&dc, &owner])?,
+        Role::Other => testbed.other(&[&dc, &owner])?,
     };
     let program = if daemon == "pacemakerd" { daemon.to_owned() } else { format!("pacemaker-{daemon}") };
-    let process = |stage: &Stage| stage.run(&node, &format!("pidof {program}")).unwrap_or_default();
-    let (killed, losses) = (process(stage), stage.look()?.losses(&node));
+    let process = |testbed: &Testbed| testbed.run(&node, &format!("pidof {program}")).unwrap_or_default();
+    let (killed, losses) = (process(testbed), testbed.read_trace()?.losses(&node));
     ensure!(!killed.is_empty(), "{program} does not run on {node}");
-    stage.signal(&node, "KILL", &program)?;
+    testbed.signal(&node, "KILL", &program)?;
     // Either the daemon is respawned, or the node is fenced and reboots.
-    let end = Instant::now() + super::FENCED;
-    while stage.look()?.losses(&node) == losses && [String::new(), killed.clone()].contains(&process(stage)) {
+    let end = Instant::now() + super::FENCING_TIMEOUT;
+    while testbed.read_trace()?.losses(&node) == losses
+        && [String::new(), killed.clone()].contains(&process(testbed))
+    {
         ensure!(Instant::now() < end, "{program} was not respawned on {node}");
         std::thread::sleep(Duration::from_millis(100));
     }

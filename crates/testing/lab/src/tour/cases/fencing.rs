@@ -3,7 +3,7 @@
 
 use super::Case;
 use crate::request::{Request, SwitchMode};
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use anyhow::{Result, ensure};
 use std::time::Duration;
 
@@ -12,31 +12,31 @@ pub fn cases() -> Vec<Case> {
         Case::new(
             "fence-broken",
             "the power switch fails for ten seconds, and nothing may be recovered until then",
-            |stage| {
-                let node = stage.owner()?;
-                stage.ask(&Request::Switch(SwitchMode::Broken))?;
-                stage.ask(&Request::Crash(node.clone()))?;
+            |testbed| {
+                let node = testbed.owner()?;
+                testbed.ask(&Request::Switch(SwitchMode::Broken))?;
+                testbed.ask(&Request::Crash(node.clone()))?;
                 let others: Vec<String> =
-                    stage.members().iter().filter(|other| **other != node).cloned().collect();
-                stage.until("the switch is used", super::FENCED, |checker| {
+                    testbed.members().iter().filter(|other| **other != node).cloned().collect();
+                testbed.until("the switch is used", super::FENCING_TIMEOUT, |checker| {
                     others.iter().any(|other| checker.switched(other, &node) > 0)
                 })?;
                 std::thread::sleep(Duration::from_secs(10));
                 ensure!(
-                    stage.look()?.may_run("web").is_empty(),
+                    testbed.read_trace()?.may_run("web").is_empty(),
                     "the site was recovered although {node} could not be fenced"
                 );
-                stage.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
+                testbed.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
             },
         ),
-        Case::new("fence-slow", "the power switch takes ten seconds longer", |stage| {
-            let node = stage.owner()?;
-            let before = stage.look()?.losses(&node);
-            stage.ask(&Request::Switch(SwitchMode::Slow))?;
-            stage.ask(&Request::Cut(node.clone()))?;
-            stage.until_fenced(&node, before)?;
-            stage.ask(&Request::Heal)?;
-            stage.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
+        Case::new("fence-slow", "the power switch takes ten seconds longer", |testbed| {
+            let node = testbed.owner()?;
+            let before = testbed.read_trace()?.losses(&node);
+            testbed.ask(&Request::Switch(SwitchMode::Slow))?;
+            testbed.ask(&Request::Cut(node.clone()))?;
+            testbed.until_fenced(&node, before)?;
+            testbed.ask(&Request::Heal)?;
+            testbed.ask(&Request::Switch(SwitchMode::Good)).map(|_| ())
         }),
         Case::new(
             "fence-lies",
@@ -47,15 +47,17 @@ pub fn cases() -> Vec<Case> {
 }
 
 /// Tests the checker: no cluster is safe with a switch that falsely reports success, so violations must be reported.
-fn lie(stage: &mut Stage) -> Result<()> {
-    let node = stage.owner()?;
-    stage.set(&node, "no-quorum-policy=freeze")?;
-    stage.ask(&Request::Switch(SwitchMode::Lying))?;
-    stage.ask(&Request::Cut(node.clone()))?;
-    stage.until("the site is started twice", super::FENCED, |checker| checker.may_run("web").len() > 1)?;
+fn lie(testbed: &mut Testbed) -> Result<()> {
+    let node = testbed.owner()?;
+    testbed.set(&node, "no-quorum-policy=freeze")?;
+    testbed.ask(&Request::Switch(SwitchMode::Lying))?;
+    testbed.ask(&Request::Cut(node.clone()))?;
+    testbed.until("the site is started twice", super::FENCING_TIMEOUT, |checker| {
+        checker.may_run("web").len() > 1
+    })?;
     // Further starts in this time belong to the expected violations.
     std::thread::sleep(Duration::from_secs(3));
-    let violations = stage.look()?.take_violations();
+    let violations = testbed.read_trace()?.take_violations();
     for expected in ["disk is started", "address is started", "web is started", "the shared disk is mounted"]
     {
         ensure!(
@@ -63,10 +65,10 @@ fn lie(stage: &mut Stage) -> Result<()> {
             "the checker did not report that {expected} twice"
         );
     }
-    stage.ask(&Request::Switch(SwitchMode::Good))?;
-    stage.ask(&Request::Crash(node.clone()))?;
-    stage.ask(&Request::Heal)?;
-    stage.ask(&Request::Boot(node.clone()))?;
-    stage.come_to_rest()?;
-    stage.set(&node, "no-quorum-policy=stop")
+    testbed.ask(&Request::Switch(SwitchMode::Good))?;
+    testbed.ask(&Request::Crash(node.clone()))?;
+    testbed.ask(&Request::Heal)?;
+    testbed.ask(&Request::Boot(node.clone()))?;
+    testbed.settle()?;
+    testbed.set(&node, "no-quorum-policy=stop")
 }

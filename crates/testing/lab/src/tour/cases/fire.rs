@@ -6,7 +6,7 @@ mod ledger;
 
 use super::Case;
 use crate::request::Request;
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use crate::trace;
 use anyhow::{Result, ensure};
 use ledger::{Isolation, Ledger};
@@ -74,61 +74,62 @@ struct StressTest {
     failures: Vec<String>,
 }
 
-fn fire(stage: &mut Stage) -> Result<()> {
-    let members = stage.members().to_vec();
-    let folder = stage.shared.join("fire");
+fn fire(testbed: &mut Testbed) -> Result<()> {
+    let members = testbed.members().to_vec();
+    let folder = testbed.shared.join("fire");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("writers"), include_str!("fire/writers.sh"))?;
     let begin = trace::now();
     let mut fire = StressTest { folder, begin, isolation: Vec::new(), checked: 0, failures: Vec::new() };
     for node in &members {
-        stage.run(node, include_str!("fire/service.sh"))?;
+        testbed.run(node, include_str!("fire/service.sh"))?;
     }
-    fire.inject_faults(stage)?;
+    fire.inject_faults(testbed)?;
     std::fs::write(fire.folder.join("out"), "")?;
     for node in &members {
         let ended = "while systemctl --quiet is-active fire; do sleep 0.1; done";
-        stage.run(node, &format!("{ended}; systemctl disable fire; rm /etc/systemd/system/fire.service"))?;
+        testbed
+            .run(node, &format!("{ended}; systemctl disable fire; rm /etc/systemd/system/fire.service"))?;
     }
-    stage.come_to_rest()?;
-    fire.failures.extend(cib_divergence(stage)?);
-    fire.check_changes(stage, u64::MAX)?;
+    testbed.settle()?;
+    fire.failures.extend(cib_divergence(testbed)?);
+    fire.check_changes(testbed, u64::MAX)?;
     ensure!(fire.failures.is_empty(), "{}", fire.failures.join("\n    "));
     Ok(std::fs::remove_dir_all(fire.folder)?)
 }
 
 impl StressTest {
     /// Injects faults until each has occurred and enough changes are acknowledged.
-    fn inject_faults(&mut self, stage: &mut Stage) -> Result<()> {
+    fn inject_faults(&mut self, testbed: &mut Testbed) -> Result<()> {
         let end = Instant::now() + TIMEOUT;
         for (count, (fault, dc)) in FAULTS.into_iter().cycle().enumerate() {
             std::thread::sleep(PAUSE);
-            self.wait_for_rejoin(stage)?;
+            self.wait_for_rejoin(testbed)?;
             // All earlier requests have been answered.
-            self.check_changes(stage, ledger::set_at(trace::now().saturating_sub(REPLY_TIMEOUT)))?;
-            let acknowledged = Ledger::read(&stage.history()?, self.begin).len();
+            self.check_changes(testbed, ledger::set_at(trace::now().saturating_sub(REPLY_TIMEOUT)))?;
+            let acknowledged = Ledger::read(&testbed.history()?, self.begin).len();
             if acknowledged >= CHANGES && count >= FAULTS.len() {
                 break;
             }
             ensure!(Instant::now() < end, "only {acknowledged} changes within {} s", TIMEOUT.as_secs());
-            let controller = stage.dc()?;
-            let node = if dc { controller } else { stage.other(&[&controller])? };
-            self.isolation.extend(inject(stage, fault, node)?);
+            let controller = testbed.dc()?;
+            let node = if dc { controller } else { testbed.other(&[&controller])? };
+            self.isolation.extend(inject(testbed, fault, node)?);
         }
         Ok(())
     }
 
     /// Waits until all nodes have rejoined. If they cannot while clients write, records a failure and pauses the
     /// writers.
-    fn wait_for_rejoin(&mut self, stage: &Stage) -> Result<()> {
+    fn wait_for_rejoin(&mut self, testbed: &Testbed) -> Result<()> {
         let begin = Instant::now();
-        while !stage.is_online() {
+        while !testbed.is_online() {
             if begin.elapsed() > JOIN_TIMEOUT {
                 let at = trace::now().as_secs_f64();
                 let text = format!("at {at:.2}: nodes cannot join while the configuration changes");
                 self.failures.push(text);
                 std::fs::write(self.folder.join("pause"), "")?;
-                stage.until_online()?;
+                testbed.until_online()?;
                 return Ok(std::fs::remove_file(self.folder.join("pause"))?);
             }
             std::thread::sleep(Duration::from_millis(500));
@@ -137,10 +138,10 @@ impl StressTest {
     }
 
     /// Checks that the DC has all acknowledged changes in the sets before `end`, then deletes those sets.
-    fn check_changes(&mut self, stage: &Stage, end: u64) -> Result<()> {
-        let dc = stage.dc()?;
-        let history = stage.history()?;
-        let kept = xml::parse(&stage.run(&dc, "cibadmin --query --scope crm_config")?)?;
+    fn check_changes(&mut self, testbed: &Testbed, end: u64) -> Result<()> {
+        let dc = testbed.dc()?;
+        let history = testbed.history()?;
+        let kept = xml::parse(&testbed.run(&dc, "cibadmin --query --scope crm_config")?)?;
         let ledger = Ledger::read(&history, self.begin);
         let missing = ledger.missing(self.checked..end, &self.isolation, &kept);
         if !missing.is_empty() {
@@ -154,7 +155,7 @@ impl StressTest {
         let old: Vec<String> = old.map(|id| format!("@id='{id}'")).collect();
         for some in old.chunks(100) {
             let path = format!("//cluster_property_set[{}]", some.join(" or "));
-            stage.run(&dc, &format!("cibadmin --force --delete-all --xpath \"{path}\""))?;
+            testbed.run(&dc, &format!("cibadmin --force --delete-all --xpath \"{path}\""))?;
         }
         Ok(())
     }
@@ -162,33 +163,33 @@ impl StressTest {
 
 /// Injects a fault, and waits for any fencing. Returns the period in which the node was isolated, if any: changes that
 /// it accepted then may be lost.
-fn inject(stage: &mut Stage, fault: Fault, node: String) -> Result<Option<Isolation>> {
-    let losses = stage.look()?.losses(&node);
+fn inject(testbed: &mut Testbed, fault: Fault, node: String) -> Result<Option<Isolation>> {
+    let losses = testbed.read_trace()?.losses(&node);
     let from = trace::now();
     match fault {
         Fault::Power => {
-            super::power::lose(stage, &node)?;
+            super::power::lose(testbed, &node)?;
             return Ok(None);
         }
         Fault::Program(program) => {
-            stage.signal(&node, "KILL", program)?;
+            testbed.signal(&node, "KILL", program)?;
             return Ok(None);
         }
-        Fault::Cut => stage.ask(&Request::Cut(node.clone())).map(|_| ())?,
-        Fault::Corosync => stage.signal(&node, "KILL", "corosync")?,
+        Fault::Cut => testbed.ask(&Request::Cut(node.clone())).map(|_| ())?,
+        Fault::Corosync => testbed.signal(&node, "KILL", "corosync")?,
     }
-    stage.until_fenced(&node, losses)?;
-    stage.ask(&Request::Heal)?;
+    testbed.until_fenced(&node, losses)?;
+    testbed.ask(&Request::Heal)?;
     Ok(Some(Isolation { node, from, to: trace::now() }))
 }
 
 /// Waits until all nodes have identical CIBs, status included. On timeout, returns a message with their digests.
-fn cib_divergence(stage: &Stage) -> Result<Option<String>> {
+fn cib_divergence(testbed: &Testbed) -> Result<Option<String>> {
     let end = Instant::now() + CONVERGENCE_TIMEOUT;
     loop {
         let mut digests = Vec::new();
-        for node in stage.members() {
-            let text = stage.run(node, DIGESTS)?;
+        for node in testbed.members() {
+            let text = testbed.run(node, DIGESTS)?;
             digests.push(text.split_whitespace().collect::<Vec<_>>().join(" "));
         }
         if digests.iter().all(|digest| *digest == digests[0]) {

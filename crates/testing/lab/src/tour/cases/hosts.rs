@@ -2,7 +2,7 @@
 //! A full disk or a wrong clock on the DC, where they matter most.
 
 use super::{Case, power};
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use anyhow::{Result, bail};
 
 /// Moves the cluster's files to a small file system, and fills it.
@@ -43,43 +43,43 @@ pub fn cases() -> Vec<Case> {
         Case::new(
             "disk-full",
             "the DC has no space left in /var/lib/pacemaker when the site's machine loses its power",
-            |stage| {
-                stage.arrange(false)?;
-                let (dc, owner) = (stage.dc()?, stage.owner()?);
-                stage.run(&dc, FILL)?;
-                power::lose(stage, &owner)?;
-                stage.come_to_rest()?;
-                stage.run(&dc, EMPTY).map(|_| ())
+            |testbed| {
+                testbed.arrange(false)?;
+                let (dc, owner) = (testbed.dc()?, testbed.owner()?);
+                testbed.run(&dc, FILL)?;
+                power::lose(testbed, &owner)?;
+                testbed.settle()?;
+                testbed.run(&dc, EMPTY).map(|_| ())
             },
         ),
         Case::new(
             "clock-wrong",
             "the DC's clock is an hour ahead when the site's machine loses its power",
-            |stage| {
-                let owner = stage.owner()?;
-                let node = stage.other(&[&owner])?;
-                stage.run(&node, LATE)?;
-                stage.come_to_rest()?;
-                make_dc(stage, &node)?;
-                stage.arrange(false)?;
-                let owner = stage.owner()?;
-                power::lose(stage, &owner)?;
-                stage.come_to_rest()?;
-                stage.run(&node, IN_TIME).map(|_| ())
+            |testbed| {
+                let owner = testbed.owner()?;
+                let node = testbed.other(&[&owner])?;
+                testbed.run(&node, LATE)?;
+                testbed.settle()?;
+                make_dc(testbed, &node)?;
+                testbed.arrange(false)?;
+                let owner = testbed.owner()?;
+                power::lose(testbed, &owner)?;
+                testbed.settle()?;
+                testbed.run(&node, IN_TIME).map(|_| ())
             },
         ),
     ]
 }
 
 /// Restarts Pacemaker on the current DC until `node` is elected.
-fn make_dc(stage: &mut Stage, node: &str) -> Result<()> {
-    for _ in stage.members().to_vec() {
-        let dc = stage.dc()?;
+fn make_dc(testbed: &mut Testbed, node: &str) -> Result<()> {
+    for _ in testbed.members().to_vec() {
+        let dc = testbed.dc()?;
         if dc == node {
             return Ok(());
         }
-        stage.run(&dc, "systemctl restart pacemaker")?;
-        stage.come_to_rest()?;
+        testbed.run(&dc, "systemctl restart pacemaker")?;
+        testbed.settle()?;
     }
     bail!("{node} does not become the DC")
 }

@@ -2,9 +2,9 @@
 //! Fencing by SBD, with shared disks or watchdogs alone. Each case sets SBD up on all machines, reboots them, and
 //! removes it afterwards.
 
-use super::{Case, FENCED, SOON};
+use super::{Case, FENCING_TIMEOUT, REACTION_TIMEOUT};
 use crate::request::Request;
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use anyhow::{Context as _, Result, ensure};
 use std::fs::File;
 use std::os::unix::fs::MetadataExt as _;
@@ -23,30 +23,34 @@ enum Sbd {
 
 pub fn cases() -> Vec<Case> {
     vec![
-        Case::new("sbd-disk", "by a shared disk: a machine that is cut off, one that has frozen", |stage| {
-            with(stage, Sbd::Own, 1, |stage, _| {
-                cut_off(stage)?;
-                freeze(stage)
-            })
-        }),
         Case::new(
-            "sbd-three-disks",
-            "by three disks, of which one dies: a machine that is cut off",
-            |stage| {
-                with(stage, Sbd::Own, 3, |stage, disks| {
-                    disks.first().context("no disk")?.wipe()?;
-                    // Longer than any watchdog timeout.
-                    std::thread::sleep(Duration::from_secs(12));
-                    ensure!(stage.is_online(), "a node went offline after one of three disks failed");
-                    cut_off(stage)
+            "sbd-disk",
+            "by a shared disk: a machine that is cut off, one that has frozen",
+            |testbed| {
+                with(testbed, Sbd::Own, 1, |testbed, _| {
+                    cut_off(testbed)?;
+                    freeze(testbed)
                 })
             },
         ),
-        Case::new("sbd-diskless", "by watchdogs alone: a machine that is cut off", |stage| {
-            with(stage, Sbd::Own, 0, |stage, _| cut_off(stage))
+        Case::new(
+            "sbd-three-disks",
+            "by three disks, of which one dies: a machine that is cut off",
+            |testbed| {
+                with(testbed, Sbd::Own, 3, |testbed, disks| {
+                    disks.first().context("no disk")?.wipe()?;
+                    // Longer than any watchdog timeout.
+                    std::thread::sleep(Duration::from_secs(12));
+                    ensure!(testbed.is_online(), "a node went offline after one of three disks failed");
+                    cut_off(testbed)
+                })
+            },
+        ),
+        Case::new("sbd-diskless", "by watchdogs alone: a machine that is cut off", |testbed| {
+            with(testbed, Sbd::Own, 0, |testbed, _| cut_off(testbed))
         }),
-        Case::new("sbd-of-debian", "by a shared disk, with Debian's sbd beside this stack", |stage| {
-            with(stage, Sbd::Debians, 1, |stage, _| cut_off(stage))
+        Case::new("sbd-of-debian", "by a shared disk, with Debian's sbd beside this stack", |testbed| {
+            with(testbed, Sbd::Debians, 1, |testbed, _| cut_off(testbed))
         }),
     ]
 }
@@ -58,8 +62,8 @@ pub struct Disk {
 }
 
 impl Disk {
-    pub fn make(stage: &Stage, number: usize) -> Result<Disk> {
-        let file = stage.shared.join(format!("sbd{number}"));
+    pub fn make(testbed: &Testbed, number: usize) -> Result<Disk> {
+        let file = testbed.shared.join(format!("sbd{number}"));
         File::create(&file)?.set_len(1 << 20)?;
         let output = Command::new("losetup").args(["--find", "--show"]).arg(&file).output()?;
         ensure!(output.status.success(), "losetup: {}", String::from_utf8_lossy(&output.stderr));
@@ -87,12 +91,12 @@ impl Drop for Disk {
 
 /// Calls `run` on a cluster that uses SBD with `count` disks; 0 means diskless.
 fn with(
-    stage: &mut Stage,
+    testbed: &mut Testbed,
     sbd: Sbd,
     count: usize,
-    run: impl Fn(&mut Stage, &[Disk]) -> Result<()>,
+    run: impl Fn(&mut Testbed, &[Disk]) -> Result<()>,
 ) -> Result<()> {
-    let disks: Vec<Disk> = (0..count).map(|number| Disk::make(stage, number)).collect::<Result<_>>()?;
+    let disks: Vec<Disk> = (0..count).map(|number| Disk::make(testbed, number)).collect::<Result<_>>()?;
     let names: Vec<String> = (0..count).map(|number| format!("/dev/sbd{number}")).collect();
     let mut nodes = String::new();
     for (name, disk) in names.iter().zip(&disks) {
@@ -105,61 +109,61 @@ fn with(
         u8::from(own),
         include_str!("sbd/arm.sh")
     );
-    for node in stage.members().to_vec() {
-        stage.run(&node, &settings)?;
+    for node in testbed.members().to_vec() {
+        testbed.run(&node, &settings)?;
     }
-    let first = stage.members().first().cloned().context("no machine")?;
+    let first = testbed.members().first().cloned().context("no machine")?;
     if count > 0 {
         let devices: String = names.iter().map(|name| format!(" -d {name}")).collect();
-        stage.run(&first, &format!("$(cat /run/sbd-program){devices} -1 5 -2 1 -4 10 create"))?;
+        testbed.run(&first, &format!("$(cat /run/sbd-program){devices} -1 5 -2 1 -4 10 create"))?;
     }
-    start_anew(stage)?;
-    stage.run(&first, &format!("disks='{}'\n{}", names.join(","), include_str!("sbd/configure.sh")))?;
-    stage.come_to_rest()?;
-    stage.look()?.take_outage();
-    run(stage, &disks)?;
-    stage.come_to_rest()?;
-    stage.run(&first, include_str!("sbd/forget.sh"))?;
-    for node in stage.members().to_vec() {
-        stage.run(&node, include_str!("sbd/disarm.sh"))?;
+    power_cycle_all(testbed)?;
+    testbed.run(&first, &format!("disks='{}'\n{}", names.join(","), include_str!("sbd/configure.sh")))?;
+    testbed.settle()?;
+    testbed.read_trace()?.take_outage();
+    run(testbed, &disks)?;
+    testbed.settle()?;
+    testbed.run(&first, include_str!("sbd/forget.sh"))?;
+    for node in testbed.members().to_vec() {
+        testbed.run(&node, include_str!("sbd/disarm.sh"))?;
     }
-    start_anew(stage)
+    power_cycle_all(testbed)
 }
 
 /// Power-cycles all members, since SBD is enabled or disabled at boot.
-fn start_anew(stage: &mut Stage) -> Result<()> {
-    for node in stage.members().to_vec() {
-        stage.ask(&Request::Crash(node))?;
+fn power_cycle_all(testbed: &mut Testbed) -> Result<()> {
+    for node in testbed.members().to_vec() {
+        testbed.ask(&Request::Crash(node))?;
     }
-    for node in stage.members().to_vec() {
-        stage.ask(&Request::Boot(node))?;
+    for node in testbed.members().to_vec() {
+        testbed.ask(&Request::Boot(node))?;
     }
-    stage.come_to_rest()
+    testbed.settle()
 }
 
 /// Isolates the site's machine, so that its peers reach it only through the disks, if any.
-fn cut_off(stage: &mut Stage) -> Result<()> {
-    let owner = stage.owner()?;
-    let before = stage.look()?.losses(&owner);
-    stage.ask(&Request::Cut(owner.clone()))?;
-    stage.until_fenced(&owner, before)?;
-    until_elsewhere(stage, &owner)?;
-    stage.ask(&Request::Heal)?;
-    stage.come_to_rest()
+fn cut_off(testbed: &mut Testbed) -> Result<()> {
+    let owner = testbed.owner()?;
+    let before = testbed.read_trace()?.losses(&owner);
+    testbed.ask(&Request::Cut(owner.clone()))?;
+    testbed.until_fenced(&owner, before)?;
+    until_elsewhere(testbed, &owner)?;
+    testbed.ask(&Request::Heal)?;
+    testbed.settle()
 }
 
 /// Freezes all processes of the site's machine. Its watchdog must reset it, or they could resume after the site has
 /// moved.
-fn freeze(stage: &mut Stage) -> Result<()> {
-    let owner = stage.owner()?;
-    let before = stage.look()?.losses(&owner);
-    stage.run(&owner, "setsid sh -c 'sleep 1; kill -STOP -1' > /dev/null 2>&1 < /dev/null &")?;
-    stage.until_fenced(&owner, before)?;
-    until_elsewhere(stage, &owner)
+fn freeze(testbed: &mut Testbed) -> Result<()> {
+    let owner = testbed.owner()?;
+    let before = testbed.read_trace()?.losses(&owner);
+    testbed.run(&owner, "setsid sh -c 'sleep 1; kill -STOP -1' > /dev/null 2>&1 < /dev/null &")?;
+    testbed.until_fenced(&owner, before)?;
+    until_elsewhere(testbed, &owner)
 }
 
-fn until_elsewhere(stage: &mut Stage, owner: &str) -> Result<()> {
-    stage.until("the site runs elsewhere", FENCED + SOON, |checker| {
+fn until_elsewhere(testbed: &mut Testbed, owner: &str) -> Result<()> {
+    testbed.until("the site runs elsewhere", FENCING_TIMEOUT + REACTION_TIMEOUT, |checker| {
         checker.runs("web").first().is_some_and(|node| *node != owner)
     })
 }

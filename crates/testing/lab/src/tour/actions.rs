@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Cluster actions and queries that several cases share.
 
-use super::cases::{FENCED, SOON};
-use super::stage::Stage;
+use super::cases::{FENCING_TIMEOUT, REACTION_TIMEOUT};
+use super::testbed::Testbed;
 use crate::root;
 use anyhow::{Context, Result};
 
-impl Stage {
+impl Testbed {
     /// Moves the site to the DC or away from it.
     pub fn arrange(&mut self, on_the_dc: bool) -> Result<()> {
         let (dc, owner) = (self.dc()?, self.owner()?);
@@ -16,10 +16,10 @@ impl Stage {
         let other = self.members().iter().find(|node| **node != dc).cloned();
         let target = if on_the_dc { dc } else { other.context("the cluster has only one node")? };
         self.run(&owner, &format!("crm resource move site {target}"))?;
-        self.until("the site moves", SOON, |checker| checker.runs("web") == [target.as_str()])?;
+        self.until("the site moves", REACTION_TIMEOUT, |checker| checker.runs("web") == [target.as_str()])?;
         self.run(&owner, "crm resource clear site")?;
-        self.come_to_rest()?;
-        self.look()?.take_outage();
+        self.settle()?;
+        self.read_trace()?.take_outage();
         Ok(())
     }
 
@@ -36,19 +36,21 @@ impl Stage {
     }
 
     /// Removes all agent hooks.
-    pub fn behave(&self) -> Result<()> {
+    pub fn remove_hooks(&self) -> Result<()> {
         root::remove(&self.shared.join("before"))
     }
 
     /// Waits until a node has lost power more than `before` times.
     pub fn until_fenced(&mut self, node: &str, before: usize) -> Result<()> {
-        self.until(&format!("{node} is fenced"), FENCED, |checker| checker.losses(node) > before)
+        self.until(&format!("{node} is fenced"), FENCING_TIMEOUT, |checker| checker.losses(node) > before)
     }
 
     /// Waits until a crashed node is powered on again, which only fencing does.
     pub fn until_fenced_again(&mut self, node: &str) -> Result<()> {
-        self.until(&format!("{node} is off"), SOON, |checker| !checker.has_power(node))?;
-        self.until(&format!("{node} is rebooted by fencing"), FENCED, |checker| checker.has_power(node))
+        self.until(&format!("{node} is off"), REACTION_TIMEOUT, |checker| !checker.has_power(node))?;
+        self.until(&format!("{node} is rebooted by fencing"), FENCING_TIMEOUT, |checker| {
+            checker.has_power(node)
+        })
     }
 
     pub fn dc(&self) -> Result<String> {
@@ -63,8 +65,8 @@ impl Stage {
 
     /// Returns the node that runs the site.
     pub fn owner(&mut self) -> Result<String> {
-        let last = self.scene().together.last().copied().unwrap_or_default();
-        let owner = self.look()?.runs(last).first().map(|node| (*node).to_owned());
+        let last = self.workload().together.last().copied().unwrap_or_default();
+        let owner = self.read_trace()?.runs(last).first().map(|node| (*node).to_owned());
         owner.context("the site is not running")
     }
 }

@@ -2,7 +2,7 @@
 //! The workloads of test clusters: their image, set-up scripts, configuration and expected placement.
 
 /// The resources of a test cluster, and their set-up.
-pub struct Scene {
+pub struct Workload {
     pub name: &'static str,
     /// Whether the image with databases and containers is needed.
     pub is_large: bool,
@@ -34,7 +34,7 @@ pub struct Copies {
 }
 
 /// A web site on a shared disk, and a promotable clone.
-pub static SITE: Scene = Scene {
+pub static SITE: Workload = Workload {
     name: "site",
     is_large: false,
     disk_mb: 64,
@@ -49,7 +49,7 @@ pub static SITE: Scene = Scene {
 };
 
 /// A web site with a database, a second database that is replicated, and an init script.
-pub static DATABASE: Scene = Scene {
+pub static DATABASE: Workload = Workload {
     name: "database",
     is_large: true,
     disk_mb: 256,
@@ -64,7 +64,7 @@ pub static DATABASE: Scene = Scene {
 };
 
 /// A bundle that serves a web site, a guest and two remote nodes with a service each.
-pub static CONTAINERS: Scene = Scene {
+pub static CONTAINERS: Workload = Workload {
     name: "containers",
     is_large: true,
     disk_mb: 64,
@@ -79,7 +79,7 @@ pub static CONTAINERS: Scene = Scene {
 };
 
 /// The resources of `lab procedures`, which generates their configuration for each topology.
-pub static PROCEDURES: Scene = Scene {
+pub static PROCEDURES: Workload = Workload {
     name: "procedures",
     is_large: false,
     disk_mb: 8,

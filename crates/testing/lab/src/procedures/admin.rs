@@ -6,7 +6,7 @@ use super::cluster::{Cluster, Layer};
 use super::configuration::{self, DEVICE};
 use super::topology::{HOST, Topology};
 use crate::names;
-use crate::tour::FENCED;
+use crate::tour::FENCING_TIMEOUT;
 use anyhow::{Result, ensure};
 use xml::Element;
 
@@ -91,9 +91,9 @@ pub fn maintenance(cluster: &mut Cluster, scope: Scope, machines: &[usize]) -> R
 pub fn standby(cluster: &mut Cluster) -> Result<()> {
     let node = names::node(cluster.topology.active());
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --update on"))?;
-    cluster
-        .stage
-        .until("the service moves", FENCED, |checker| checker.runs("data").iter().any(|at| *at != node))?;
+    cluster.testbed.until("the service moves", FENCING_TIMEOUT, |checker| {
+        checker.runs("data").iter().any(|at| *at != node)
+    })?;
     cluster.settle()?;
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --delete")).map(drop)
 }
@@ -129,9 +129,11 @@ pub fn refresh(cluster: &mut Cluster) -> Result<()> {
 }
 
 pub fn cleanup(cluster: &mut Cluster) -> Result<()> {
-    let starts = cluster.stage.look()?.starts("data");
-    cluster.stage.before("data", "monitor", "rm -f \"$before\" /run/data.state")?;
-    cluster.stage.until("the service is recovered", FENCED, |checker| checker.starts("data") > starts)?;
+    let starts = cluster.testbed.read_trace()?.starts("data");
+    cluster.testbed.before("data", "monitor", "rm -f \"$before\" /run/data.state")?;
+    cluster
+        .testbed
+        .until("the service is recovered", FENCING_TIMEOUT, |checker| checker.starts("data") > starts)?;
     cluster.recover()?;
     ensure!(cluster.has_failures()?, "the failed monitor is not recorded");
     cluster.administer("crm_resource --cleanup")?;
@@ -141,7 +143,7 @@ pub fn cleanup(cluster: &mut Cluster) -> Result<()> {
 
 pub fn reload_parameter(cluster: &mut Cluster) -> Result<()> {
     let applied = |cluster: &Cluster| -> Result<usize> {
-        let trace = cluster.stage.history()?;
+        let trace = cluster.testbed.history()?;
         Ok(trace.matches("agent data reload").count() + trace.matches("agent data start").count())
     };
     for value in ["two", "one"] {

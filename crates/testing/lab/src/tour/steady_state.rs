@@ -2,32 +2,32 @@
 //! The steady state of a cluster: all resources run where they should, and the client is served.
 
 use super::checker::Checker;
-use super::scene::{Copies, Scene};
+use super::workload::{Copies, Workload};
 
 /// Describes the first deviation from the steady state; `None` if there is none.
-pub fn missing(scene: &Scene, checker: &Checker, members: &[String]) -> Option<String> {
+pub fn missing(workload: &Workload, checker: &Checker, members: &[String]) -> Option<String> {
     let list = |nodes: &[&str]| if nodes.is_empty() { "no node".to_owned() } else { nodes.join(" and ") };
     if let Some(off) = members.iter().find(|node| !checker.has_power(node)) {
         return Some(format!("{off} has no power"));
     }
-    let first = scene.together.first().copied().unwrap_or_default();
+    let first = workload.together.first().copied().unwrap_or_default();
     let owner = checker.runs(first);
-    for resource in scene.together {
+    for resource in workload.together {
         let nodes = checker.runs(resource);
         if nodes.len() != 1 || nodes != owner {
             return Some(format!("{resource} runs on {}, {first} on {}", list(&nodes), list(&owner)));
         }
     }
-    if scene.together.contains(&"disk") && checker.mounted() != owner {
+    if workload.together.contains(&"disk") && checker.mounted() != owner {
         return Some("the shared disk is not mounted where it should be".to_owned());
     }
     if checker.served() != owner.first().copied() {
         return Some("the site is not served".to_owned());
     }
-    if let Some(resource) = scene.alone.iter().find(|resource| checker.runs(resource).len() != 1) {
+    if let Some(resource) = workload.alone.iter().find(|resource| checker.runs(resource).len() != 1) {
         return Some(format!("{resource} runs on {}", list(&checker.runs(resource))));
     }
-    scene.copies.iter().find_map(|Copies { name, number, has_promoted }| {
+    workload.copies.iter().find_map(|Copies { name, number, has_promoted }| {
         let (copies, promoted) = (checker.runs(name), checker.promoted(name));
         let is_good =
             copies.len() == number.unwrap_or(members.len()) && promoted.len() == usize::from(*has_promoted);
@@ -38,18 +38,18 @@ pub fn missing(scene: &Scene, checker: &Checker, members: &[String]) -> Option<S
 #[cfg(test)]
 mod tests {
     use super::super::event::parse;
-    use super::super::scene;
+    use super::super::workload;
     use super::*;
 
     /// Checks that the steady state needs each of these lines.
-    fn all_is_needed(scene: &Scene, lines: &[&str]) {
+    fn all_is_needed(workload: &Workload, lines: &[&str]) {
         let members = ["node1".to_owned(), "node2".to_owned()];
         let missing = |without: usize| {
-            let mut checker = Checker::new(scene);
+            let mut checker = Checker::new(workload);
             for (_, line) in lines.iter().enumerate().filter(|(number, _)| *number != without) {
                 checker.observe(&parse(&format!("1 {line}")).unwrap());
             }
-            super::missing(scene, &checker, &members)
+            super::missing(workload, &checker, &members)
         };
         assert_eq!(missing(lines.len()), None);
         for (number, line) in lines.iter().enumerate() {
@@ -71,7 +71,7 @@ mod tests {
             "node2 agent store start 0",
             "node1 agent store promote 0",
         ];
-        all_is_needed(&scene::SITE, &lines);
+        all_is_needed(&workload::SITE, &lines);
     }
 
     #[test]
@@ -89,6 +89,6 @@ mod tests {
             "node4 agent far start 0",
             "node5 agent farther start 0",
         ];
-        all_is_needed(&scene::CONTAINERS, &lines);
+        all_is_needed(&workload::CONTAINERS, &lines);
     }
 }

@@ -11,14 +11,14 @@ use std::path::{Path, PathBuf};
 pub const INSIDE: &str = "/lab";
 
 #[derive(Clone)]
-pub struct Place {
+pub struct LabPaths {
     folder: PathBuf,
     name: String,
     release: Release,
 }
 
-impl Place {
-    pub fn new(folder: &Path, name: &str) -> Result<Place> {
+impl LabPaths {
+    pub fn new(folder: &Path, name: &str) -> Result<LabPaths> {
         let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         ensure!(
             !name.is_empty() && name.chars().all(plain),
@@ -31,10 +31,10 @@ impl Place {
             !text.contains([':', ',', '\\']),
             "{text}: no ':', ',' or '\\' is allowed in the lab directory"
         );
-        let place = Place { folder, name: name.to_owned(), release: Release::default() };
-        let socket = place.socket();
+        let paths = LabPaths { folder, name: name.to_owned(), release: Release::default() };
+        let socket = paths.socket();
         ensure!(socket.as_os_str().len() < 108, "{}: too long for a socket path", socket.display());
-        Ok(place)
+        Ok(paths)
     }
 
     pub fn name(&self) -> &str {
@@ -46,13 +46,13 @@ impl Place {
     }
 
     /// The same lab with the images of another release.
-    pub fn with_release(&self, release: Release) -> Place {
-        Place { release, ..self.clone() }
+    pub fn with_release(&self, release: Release) -> LabPaths {
+        LabPaths { release, ..self.clone() }
     }
 
     /// The paths of another lab with the same images, named after this one.
-    pub fn sibling(&self, number: usize) -> Result<Place> {
-        Ok(Place::new(&self.folder, &format!("{}-{number}", self.name))?.with_release(self.release))
+    pub fn sibling(&self, number: usize) -> Result<LabPaths> {
+        Ok(LabPaths::new(&self.folder, &format!("{}-{number}", self.name))?.with_release(self.release))
     }
 
     /// Returns the arguments that run the subcommand `what` for this lab.
@@ -110,9 +110,9 @@ mod tests {
 
     #[test]
     fn siblings_and_child_processes_keep_the_release() {
-        let place = Place::new(Path::new("/labs"), "a").unwrap();
-        assert_eq!(place.images(), Path::new("/labs/images"));
-        let sibling = place.with_release(Release::Trixie).sibling(2).unwrap();
+        let paths = LabPaths::new(Path::new("/labs"), "a").unwrap();
+        assert_eq!(paths.images(), Path::new("/labs/images"));
+        let sibling = paths.with_release(Release::Trixie).sibling(2).unwrap();
         assert_eq!(sibling.images(), Path::new("/labs/images-trixie"));
         assert_eq!(
             sibling.arguments("keep").join(" "),
@@ -122,12 +122,12 @@ mod tests {
 
     #[test]
     fn only_plain_names_make_a_place() {
-        assert!(Place::new(Path::new("/var/tmp/labs"), "two-nodes").is_ok());
+        assert!(LabPaths::new(Path::new("/var/tmp/labs"), "two-nodes").is_ok());
         for (folder, name) in
             [("/tmp", ""), ("/tmp", "../x"), ("/tmp", "a b"), ("/tmp/a:b", "x"), ("/tmp/a,b", "x")]
         {
-            assert!(Place::new(Path::new(folder), name).is_err(), "{folder} {name}");
+            assert!(LabPaths::new(Path::new(folder), name).is_err(), "{folder} {name}");
         }
-        assert!(Place::new(Path::new(&format!("/{}", "x".repeat(100))), "lab").is_err());
+        assert!(LabPaths::new(Path::new(&format!("/{}", "x".repeat(100))), "lab").is_err());
     }
 }

@@ -3,12 +3,12 @@
 
 use super::checker::Checker;
 use super::event;
-use super::rest;
-use super::scene::{SITE, Scene};
+use super::steady_state;
+use super::workload::{SITE, Workload};
 use crate::BOOT_TIMEOUT;
 use crate::handle::{Lab, LabGuard};
 use crate::names;
-use crate::place::{INSIDE, Place};
+use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
 use crate::setup::Setup;
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -23,93 +23,93 @@ use std::time::{Duration, Instant};
 pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
 
 /// The default timeout of a command on a machine.
-const COMMAND_LIMIT: Duration = Duration::from_secs(60);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for a cluster to settle. A first start alone takes twenty seconds.
-pub const REST_LIMIT: Duration = Duration::from_secs(120);
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 /// The time for which a cluster must stay idle, since pending work may not be visible yet.
-const REST: Duration = Duration::from_millis(1500);
-const PAUSE: Duration = Duration::from_millis(100);
+const QUIET_PERIOD: Duration = Duration::from_millis(1500);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub struct Stage {
+pub struct Testbed {
     lab: LabGuard,
     members: Vec<String>,
     /// The host directory that all machines mount at /lab.
     pub shared: PathBuf,
     trace: File,
     /// The incomplete last line of the trace.
-    rest: String,
+    partial_line: String,
     checker: Checker,
     configured: bool,
     /// The machines without Corosync.
     remotes: Vec<String>,
-    scene: &'static Scene,
+    workload: &'static Workload,
 }
 
-impl Stage {
+impl Testbed {
     /// Boots the machines for the default workload.
-    pub fn up(place: &Place, image: &str, members: usize) -> Result<Stage> {
-        Stage::up_with(place, image, &SITE, members, 0)
+    pub fn up(paths: &LabPaths, image: &str, members: usize) -> Result<Testbed> {
+        Testbed::up_with(paths, image, &SITE, members, 0)
     }
 
     /// Boots `members` cluster nodes and `others` machines without Corosync.
     pub fn up_with(
-        place: &Place,
+        paths: &LabPaths,
         image: &str,
-        scene: &'static Scene,
+        workload: &'static Workload,
         members: usize,
         others: usize,
-    ) -> Result<Stage> {
+    ) -> Result<Testbed> {
         let images = vec![image.to_owned(); members + others];
         let setup = Setup {
             images,
             members: Some(members),
             token: 1000,
             corosync: None,
-            disk: Some(scene.disk_mb),
+            disk: Some(workload.disk_mb),
             watchdog: 5,
         };
-        Stage::boot(place, &setup, scene)
+        Testbed::boot(paths, &setup, workload)
     }
 
     /// Boots the machines of a setup, and configures nothing.
-    pub fn boot(place: &Place, setup: &Setup, scene: &'static Scene) -> Result<Stage> {
+    pub fn boot(paths: &LabPaths, setup: &Setup, workload: &'static Workload) -> Result<Testbed> {
         let (members, machines) = (setup.members(), setup.images.len());
-        let lab = Lab::new(place.clone()).up(setup)?;
+        let lab = Lab::new(paths.clone()).up(setup)?;
         lab.wait_until_booted(BOOT_TIMEOUT)?;
         let remotes = (members + 1..=machines).map(names::node).collect();
         let members: Vec<String> = (1..=members).map(names::node).collect();
-        let trace = File::open(place.trace()).context("cannot open the lab's trace")?;
-        let shared = place.shared();
-        Ok(Stage {
+        let trace = File::open(paths.trace()).context("cannot open the lab's trace")?;
+        let shared = paths.shared();
+        Ok(Testbed {
             lab,
             members,
             trace,
-            rest: String::new(),
-            checker: Checker::new(scene),
+            partial_line: String::new(),
+            checker: Checker::new(workload),
             shared,
             configured: false,
             remotes,
-            scene,
+            workload,
         })
     }
 
     /// Configures the cluster, and waits until it has settled.
     pub fn configure(&mut self) -> Result<()> {
-        let configuration = self.scene.configuration.replace("NODES", &self.members.join(" "));
+        let configuration = self.workload.configuration.replace("NODES", &self.members.join(" "));
         std::fs::write(self.shared.join("site.crm"), configuration)?;
         for node in self.members.iter().chain(&self.remotes) {
-            self.run(node, self.scene.on_each)?;
+            self.run(node, self.workload.on_each)?;
         }
-        self.run("node1", self.scene.on_first)?;
+        self.run("node1", self.workload.on_first)?;
         self.until_online()?;
         self.run("node1", &format!("crm configure load update {INSIDE}/site.crm"))?;
-        if !self.scene.addition.is_empty() {
-            std::fs::write(self.shared.join("addition.xml"), self.scene.addition)?;
+        if !self.workload.addition.is_empty() {
+            std::fs::write(self.shared.join("addition.xml"), self.workload.addition)?;
             let add = "cibadmin --modify --allow-create --scope configuration --xml-file";
             self.run("node1", &format!("{add} {INSIDE}/addition.xml"))?;
         }
         self.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
-        self.come_to_rest()?;
+        self.settle()?;
         self.configured = true;
         self.checker.take_outage();
         Ok(())
@@ -125,8 +125,8 @@ impl Stage {
         &self.remotes
     }
 
-    pub fn scene(&self) -> &'static Scene {
-        self.scene
+    pub fn workload(&self) -> &'static Workload {
+        self.workload
     }
 
     pub fn members(&self) -> &[String] {
@@ -139,10 +139,10 @@ impl Stage {
 
     /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
     pub fn run(&self, node: &str, script: &str) -> Result<String> {
-        self.run_within(COMMAND_LIMIT, node, script)
+        self.run_within(COMMAND_TIMEOUT, node, script)
     }
 
-    /// Like [`Stage::run`], with another time limit.
+    /// Like [`Testbed::run`], with another time limit.
     pub fn run_within(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
         let mut command = self.lab.inside(node)?;
         command
@@ -178,11 +178,11 @@ impl Stage {
     }
 
     /// Feeds new trace lines to the checker, and returns it.
-    pub fn look(&mut self) -> Result<&mut Checker> {
-        self.trace.read_to_string(&mut self.rest)?;
-        let complete = self.rest.rfind('\n').map_or(0, |end| end + 1);
-        let rest = self.rest.split_off(complete);
-        for line in std::mem::replace(&mut self.rest, rest).lines() {
+    pub fn read_trace(&mut self) -> Result<&mut Checker> {
+        self.trace.read_to_string(&mut self.partial_line)?;
+        let complete = self.partial_line.rfind('\n').map_or(0, |end| end + 1);
+        let partial_line = self.partial_line.split_off(complete);
+        for line in std::mem::replace(&mut self.partial_line, partial_line).lines() {
             if let Some(entry) = event::parse(line) {
                 self.checker.observe(&entry);
             }
@@ -198,23 +198,23 @@ impl Stage {
         mut happened: impl FnMut(&Checker) -> bool,
     ) -> Result<()> {
         let end = Instant::now() + limit;
-        while !happened(self.look()?) {
+        while !happened(self.read_trace()?) {
             ensure!(Instant::now() < end, "{what}: not within {} s", limit.as_secs());
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
     /// Repeats a script on a machine until it succeeds and its output satisfies the predicate.
-    pub fn until_run(&self, node: &str, script: &str, said: impl Fn(&str) -> bool) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
-        while !self.run(node, script).is_ok_and(|answer| said(&answer)) {
+    pub fn until_run(&self, node: &str, script: &str, is_expected: impl Fn(&str) -> bool) -> Result<()> {
+        let end = Instant::now() + SETTLE_TIMEOUT;
+        while !self.run(node, script).is_ok_and(|answer| is_expected(&answer)) {
             ensure!(
                 Instant::now() < end,
                 "{node}: {script}: no expected output within {} s",
-                REST_LIMIT.as_secs()
+                SETTLE_TIMEOUT.as_secs()
             );
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
@@ -239,32 +239,32 @@ impl Stage {
     }
 
     /// Waits until all members are powered on, all resources run, and the DC is idle.
-    pub fn come_to_rest(&mut self) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
+    pub fn settle(&mut self) -> Result<()> {
+        let end = Instant::now() + SETTLE_TIMEOUT;
         let mut since = None;
         loop {
-            let restless = self.restless()?;
-            match (&restless, since) {
+            let unsettled = self.unsettled()?;
+            match (&unsettled, since) {
                 (Some(_), _) => since = None,
                 (None, None) => since = Some(Instant::now()),
-                (None, Some(since)) if Instant::now() - since >= REST => return Ok(()),
+                (None, Some(since)) if Instant::now() - since >= QUIET_PERIOD => return Ok(()),
                 (None, Some(_)) => {}
             }
             if Instant::now() > end {
                 bail!(
                     "the cluster did not settle within {} s: {}",
-                    REST_LIMIT.as_secs(),
-                    restless.unwrap_or_default()
+                    SETTLE_TIMEOUT.as_secs(),
+                    unsettled.unwrap_or_default()
                 );
             }
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
     /// Returns the reason why the cluster has not settled, if any.
-    fn restless(&mut self) -> Result<Option<String>> {
-        self.look()?;
-        let missing = rest::missing(self.scene, &self.checker, &self.members);
+    fn unsettled(&mut self) -> Result<Option<String>> {
+        self.read_trace()?;
+        let missing = steady_state::missing(self.workload, &self.checker, &self.members);
         Ok(missing.or_else(|| match self.controller() {
             Some(node) => (!self.is_idle(&node)).then(|| format!("the DC {node} is not idle")),
             None => Some("no node is the DC".to_owned()),
