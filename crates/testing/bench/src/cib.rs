@@ -4,7 +4,7 @@
 use super::generate::{self, PLANS, Plan};
 use super::libxml2;
 use super::measure::{shortest, shortest_of_many};
-use super::table::{Table, Wanted};
+use super::table::{Table, Target};
 use anyhow::{Context, Result};
 use cib::{Operation, Request, patch, perform, schema};
 use std::path::Path;
@@ -64,41 +64,41 @@ pub fn run(options: &Options) -> Result<()> {
             plan.resources,
             2 * plan.nodes * plan.resources
         ));
-        reading(&mut table, &file, &text)?;
-        changes.push(changing(&mut table, plan, &text)?);
-        configuring(&mut table, plan, &text)?;
-        summing(&mut table, &file, &text)?;
-        searching(&mut table, &text)?;
-        remembering(&mut table, &file, text.len())?;
+        measure_parsing(&mut table, &file, &text)?;
+        changes.push(measure_updates(&mut table, plan, &text)?);
+        measure_configuration(&mut table, plan, &text)?;
+        measure_digests(&mut table, &file, &text)?;
+        measure_xpath(&mut table, &text)?;
+        measure_memory(&mut table, &file, text.len())?;
     }
     if let [first, .., last] = changes.as_slice() {
         let growth = last.as_secs_f64() / first.as_secs_f64();
-        let wish = format!("<= {GROWTH}x");
+        let target_text = format!("<= {GROWTH}x");
         table.group("from the smallest to the largest");
-        table.other("a change takes", "", &format!("{growth:.1}x"), &wish, growth <= GROWTH);
+        table.other("a change takes", "", &format!("{growth:.1}x"), &target_text, growth <= GROWTH);
     }
     table.finish()
 }
 
 /// Measures parsing, validation and serialization.
-fn reading(table: &mut Table, file: &Path, text: &str) -> Result<()> {
+fn measure_parsing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     let has_xmllint = libxml2::is_installed("xmllint");
     let ours = shortest(|| xml::parse(text));
     let theirs = has_xmllint.then(|| libxml2::parse(file, text.len())).transpose()?;
-    table.time("parse and free: xmllint", ours, theirs, Wanted::TimesC(3.0));
+    table.time("parse and free: xmllint", ours, theirs, Target::Speedup(3.0));
     let issues = schema::validate(&xml::parse(text)?);
     anyhow::ensure!(issues.is_empty(), "the generated CIB is not valid: {}", issues[0]);
     let ours = shortest(|| xml::parse(text).map(|tree| schema::validate(&tree).len()));
     let has_schema = has_xmllint && Path::new(SCHEMA).is_file();
     let theirs = has_schema.then(|| libxml2::validate(file, text.len(), Path::new(SCHEMA))).transpose()?;
-    table.time("parse and validate: xmllint", ours, theirs, Wanted::TimesC(5.0));
+    table.time("parse and validate: xmllint", ours, theirs, Target::Speedup(5.0));
     let tree = xml::parse(text)?;
-    table.time("write, indented", shortest(|| xml::write_indented(&tree)), None, Wanted::Nothing);
+    table.time("write, indented", shortest(|| xml::write_indented(&tree)), None, Target::Nothing);
     Ok(())
 }
 
 /// Measures status updates and patchsets. Returns the median time of an update.
-fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
+fn measure_updates(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     let mut tree = xml::parse(text)?;
     let context =
         cib::Context { last_written: "Mon Jan  5 12:00:01 2026".to_owned(), ..cib::Context::default() };
@@ -119,9 +119,9 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     }
     times.sort_unstable();
     let median = times.get(CHANGES / 2).copied().unwrap_or_default();
-    table.time("one result: change and patch", median, None, Wanted::Within(CHANGE));
+    table.time("one result: change and patch", median, None, Target::Within(CHANGE));
     let high = times.get(CHANGES * 99 / 100).copied().unwrap_or_default();
-    table.time("  (99th percentile)", high, None, Wanted::Nothing);
+    table.time("  (99th percentile)", high, None, Target::Nothing);
     let xpath = XPath::parse("//node_state[@uname='node2']/lrm/lrm_resources/lrm_resource[@id='rsc7']")?;
     let mut searched = tree.clone();
     let mut searches = Vec::with_capacity(CHANGES / 10);
@@ -137,22 +137,22 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     }
     searches.sort_unstable();
     let search = searches.get(searches.len() / 2).copied().unwrap_or_default();
-    table.time("XPath for one, after a change", search, None, Wanted::Nothing);
-    table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Wanted::Nothing);
+    table.time("XPath for one, after a change", search, None, Target::Nothing);
+    table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Target::Nothing);
     let made = shortest_of_many(10, || patch::make(&before, &tree));
-    table.time("make the patch", made, None, Wanted::Within(CHANGE));
+    table.time("make the patch", made, None, Target::Within(CHANGE));
     let patch = patch.context("the change produced no patchset")?;
     let applied = shortest_of_many(10, || patch::apply(&before, &patch, Escaping::Modern));
     anyhow::ensure!(
         patch::apply(&before, &patch, Escaping::Modern)?.cib == tree,
         "applying the patchset gives a different CIB"
     );
-    table.time("apply the patch", applied, None, Wanted::Within(CHANGE));
+    table.time("apply the patch", applied, None, Target::Within(CHANGE));
     Ok(median)
 }
 
 /// Measures configuration changes: modifying a value, and adding a resource.
-fn configuring(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
+fn measure_configuration(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
     let tree = xml::parse(text)?;
     let context = cib::Context { cib_is_valid: true, ..cib::Context::default() };
     let value = xml::parse("<nvpair id='rsc1-ip' value='10.9.9.9'/>")?;
@@ -171,13 +171,13 @@ fn configuring(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
             "{what}: incremental validation does not apply"
         );
         let time = shortest(|| perform(&tree, &request, &context).map(|outcome| outcome.is_valid));
-        table.time(what, time, None, Wanted::Within(CONFIGURATION));
+        table.time(what, time, None, Target::Within(CONFIGURATION));
     }
     Ok(())
 }
 
 /// Measures both digests, and checks them against Pacemaker's (2.1 uses the legacy escaping).
-fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
+fn measure_digests(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     type Digest = fn(&Element, Escaping) -> String;
     let kinds: [(&str, &str, Digest); 2] = [
         ("-5", "read and digest: cibadmin -5", xml::digest_v1),
@@ -195,14 +195,14 @@ fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
                 known[0]
             );
         }
-        table.time(what, ours, theirs.map(|(_, time)| time), Wanted::Nothing);
+        table.time(what, ours, theirs.map(|(_, time)| time), Target::Nothing);
     }
     let tree = xml::parse(text)?;
-    table.time("digest alone", shortest(|| xml::digest_v2(&tree, Escaping::Modern)), None, Wanted::Nothing);
+    table.time("digest alone", shortest(|| xml::digest_v2(&tree, Escaping::Modern)), None, Target::Nothing);
     Ok(())
 }
 
-fn searching(table: &mut Table, text: &str) -> Result<()> {
+fn measure_xpath(table: &mut Table, text: &str) -> Result<()> {
     let tree = xml::parse(text)?;
     for expression in [
         "//node_state[@id='3']",
@@ -218,13 +218,13 @@ fn searching(table: &mut Table, text: &str) -> Result<()> {
         } else {
             expression.to_owned()
         };
-        table.time(&shown, time, None, Wanted::Nothing);
+        table.time(&shown, time, None, Target::Nothing);
     }
     Ok(())
 }
 
 /// Measures a tree's memory by the RSS growth of a child process that parses several copies.
-fn remembering(table: &mut Table, file: &Path, size: usize) -> Result<()> {
+fn measure_memory(table: &mut Table, file: &Path, size: usize) -> Result<()> {
     let copies = (20_000_000 / size).clamp(1, 100);
     let mut child = Command::new(std::env::current_exe()?);
     let output = child.args(["bench", "memory"]).arg(file).arg(copies.to_string()).output()?;

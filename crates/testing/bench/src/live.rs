@@ -2,9 +2,9 @@
 //! Benchmarks of live clusters: Systole, then Debian's Pacemaker, in the same lab. They measure failover time, start-up
 //! time, idle cost, and operations on many resources.
 
+mod bulk_start;
 mod cost;
-mod crowd;
-mod cut;
+mod failover;
 mod mixed;
 
 use super::table::{Table, seconds};
@@ -60,14 +60,14 @@ pub struct Options {
 struct Measured {
     site: Option<Site>,
     /// The time to start all resources, in seconds.
-    crowd: Option<f64>,
+    bulk_start: Option<f64>,
     mixed: Option<mixed::Times>,
 }
 
 /// The results of the site benchmark. Times are in seconds, memory in megabytes.
 struct Site {
     starts: Vec<f64>,
-    cuts: Vec<cut::Parts>,
+    cuts: Vec<failover::Phases>,
     memory: f64,
     idle: f64,
 }
@@ -90,24 +90,24 @@ fn measure(options: &Options, paths: &LabPaths, stack: Option<&str>) -> Result<M
         asked
     };
     let site = asked(Part::Site, "a web site").then(|| site(options, paths, &image)).transpose()?;
-    let crowd = asked(Part::Crowd, "many resources")
-        .then(|| crowd::start(paths, &image, options.resources))
+    let bulk_start = asked(Part::Crowd, "many resources")
+        .then(|| bulk_start::start(paths, &image, options.resources))
         .transpose()?;
     let mixed = asked(Part::Mixed, "resources of all classes")
         .then(|| mixed::measure(paths, &image, options.mixed))
         .transpose()?;
-    Ok(Measured { site, crowd, mixed })
+    Ok(Measured { site, bulk_start, mixed })
 }
 
 fn site(options: &Options, paths: &LabPaths, image: &str) -> Result<Site> {
-    let says = |what: &str| println!("{image}: {what}");
+    let progress = |what: &str| println!("{image}: {what}");
     let mut testbed = Testbed::up(paths, image, 3)?;
     testbed.configure()?;
-    says("starting");
+    progress("starting");
     let starts = (0..STARTS).map(|_| start(&mut testbed)).collect::<Result<_>>()?;
-    says("failover");
-    let cuts = (0..options.cuts).map(|_| cut::measure(&mut testbed)).collect::<Result<_>>()?;
-    says("idle");
+    progress("failover");
+    let cuts = (0..options.cuts).map(|_| failover::measure(&mut testbed)).collect::<Result<_>>()?;
+    progress("idle");
     let idle = cost::idle(&testbed, Duration::from_secs(u64::from(options.idle) * 60))?;
     let memory = cost::memory(&testbed)?;
     Ok(Site { starts, cuts, memory, idle })
@@ -135,7 +135,7 @@ fn report(options: &Options, ours: &Measured, theirs: &Measured) -> Table {
         table.group("from power to all nodes online");
         table.spread("three machines", &ours.starts, &theirs.starts);
         table.group("power failure of the active node");
-        for (what, part) in cut::PARTS {
+        for (what, part) in failover::PHASES {
             let of = |site: &Site| site.cuts.iter().map(part).collect::<Vec<_>>();
             table.spread(what, &of(ours), &of(theirs));
         }
@@ -143,7 +143,7 @@ fn report(options: &Options, ours: &Measured, theirs: &Measured) -> Table {
         table.beside("memory of a node's daemons", ours.memory, theirs.memory, |mb| format!("{mb:.1} MB"));
         table.beside(&format!("CPU time, {} min idle", options.idle), ours.idle, theirs.idle, seconds);
     }
-    if let (Some(ours), Some(theirs)) = (ours.crowd, theirs.crowd) {
+    if let (Some(ours), Some(theirs)) = (ours.bulk_start, theirs.bulk_start) {
         table.group("many resources");
         table.beside(&format!("{} Dummy started", options.resources), ours, theirs, seconds);
     }

@@ -37,11 +37,11 @@ fn main() -> Result<()> {
 #[derive(clap::Args)]
 struct Options {
     #[command(subcommand)]
-    what: What,
+    what: Benchmark,
 }
 
 #[derive(clap::Subcommand)]
-enum What {
+enum Benchmark {
     /// Measure parsing, validating, changing and diffing CIBs of several sizes
     Cib(cib::Options),
     /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
@@ -65,7 +65,7 @@ enum What {
 
 /// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
 fn run(options: &Options) -> Result<()> {
-    if let What::Live(options) = &options.what {
+    if let Benchmark::Live(options) = &options.what {
         // This measures the installed package, so the profile of this program does not matter.
         return live::run(options);
     }
@@ -75,11 +75,11 @@ fn run(options: &Options) -> Result<()> {
         return dev_support::check(dev_support::cargo().args(release).args(arguments));
     }
     match &options.what {
-        What::Cib(options) => cib::run(options),
-        What::Scheduler(options) => scheduler::run(options),
-        What::Live(options) => live::run(options),
-        What::Cost { limit_s, command } => scheduler::cost(*limit_s, command),
-        What::Stages { file } => scheduler::stages(file),
-        What::Memory { file, copies } => cib::memory(file, *copies),
+        Benchmark::Cib(options) => cib::run(options),
+        Benchmark::Scheduler(options) => scheduler::run(options),
+        Benchmark::Live(options) => live::run(options),
+        Benchmark::Cost { limit_s, command } => scheduler::cost(*limit_s, command),
+        Benchmark::Stages { file } => scheduler::stages(file),
+        Benchmark::Memory { file, copies } => cib::memory(file, *copies),
     }
 }

@@ -148,7 +148,7 @@ impl Bench<'_> {
         let [cold_file, steady_file, nodefail_file] = &files;
         let cold = generate::cold(size);
         write(cold_file, &cold)?;
-        let simulated = self.bring_to_rest(size, cold_file)?;
+        let simulated = self.settle(size, cold_file)?;
         let steady = generate::at_rest(&cold, &simulated)?;
         write(steady_file, &steady)?;
         write(nodefail_file, &generate::with_lost_node(&steady)?)?;
@@ -156,7 +156,7 @@ impl Bench<'_> {
     }
 
     /// Simulates transitions until the graph is empty, and returns the resulting CIB.
-    fn bring_to_rest(&self, size: Size, cold: &Path) -> Result<xml::Element> {
+    fn settle(&self, size: Size, cold: &Path) -> Result<xml::Element> {
         let simulated = self.folder.join(format!("{size}-simulated.xml"));
         let graph = self.folder.join("graph.xml");
         let mut from = cold;

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 /// The target of a measurement.
 #[derive(Clone, Copy)]
-pub enum Wanted {
+pub enum Target {
     /// The minimum speed-up over the C implementation.
-    TimesC(f64),
+    Speedup(f64),
     /// The maximum time.
     Within(Duration),
     /// No target.
@@ -32,17 +32,17 @@ impl Table {
     }
 
     /// Prints a time, with the C implementation's if there is one.
-    pub fn time(&mut self, what: &str, ours: Duration, theirs: Option<Duration>, wanted: Wanted) {
+    pub fn time(&mut self, what: &str, ours: Duration, theirs: Option<Duration>, wanted: Target) {
         let ratio = theirs.map(|theirs| theirs.as_secs_f64() / ours.as_secs_f64());
-        let (wish, met) = match wanted {
+        let (target_text, met) = match wanted {
             // Without a reference, the target counts as met.
-            Wanted::TimesC(times) => (format!(">= {times}x"), ratio.is_none_or(|ratio| ratio >= times)),
-            Wanted::Within(limit) => (format!("< {}", shown(limit)), ours < limit),
-            Wanted::Nothing => (String::new(), true),
+            Target::Speedup(times) => (format!(">= {times}x"), ratio.is_none_or(|ratio| ratio >= times)),
+            Target::Within(limit) => (format!("< {}", shown(limit)), ours < limit),
+            Target::Nothing => (String::new(), true),
         };
         let theirs = theirs.map_or_else(|| "-".to_owned(), shown);
         let ratio = ratio.map_or_else(String::new, |ratio| format!("{ratio:.1}x"));
-        self.line(what, &shown(ours), &theirs, &ratio, &wish, met);
+        self.line(what, &shown(ours), &theirs, &ratio, &target_text, met);
     }
 
     /// Prints two results, for which lower is better.
@@ -59,12 +59,12 @@ impl Table {
     }
 
     /// Prints a preformatted result.
-    pub fn other(&mut self, what: &str, ours: &str, ratio: &str, wish: &str, met: bool) {
-        self.line(what, ours, "-", ratio, wish, met);
+    pub fn other(&mut self, what: &str, ours: &str, ratio: &str, target_text: &str, met: bool) {
+        self.line(what, ours, "-", ratio, target_text, met);
     }
 
-    fn line(&mut self, what: &str, ours: &str, theirs: &str, ratio: &str, wish: &str, met: bool) {
-        let mut line = format!("  {what:<32} {ours:>12} {theirs:>12} {ratio:>9}  {wish}");
+    fn line(&mut self, what: &str, ours: &str, theirs: &str, ratio: &str, target_text: &str, met: bool) {
+        let mut line = format!("  {what:<32} {ours:>12} {theirs:>12} {ratio:>9}  {target_text}");
         if !met {
             let _ = write!(line, "  MISSED");
             self.missed.push(what.to_owned());

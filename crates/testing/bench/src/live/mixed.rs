@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 /// The timeout of each step.
-const LIMIT: Duration = Duration::from_secs(1200);
+const TIMEOUT: Duration = Duration::from_secs(1200);
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// The agent attributes of each kind of resource. `#` is replaced by a number.
@@ -81,9 +81,9 @@ fn time(testbed: &Testbed, command: &str, reached: impl Fn(&Running) -> bool) ->
             return Ok(took);
         }
         ensure!(
-            begin.elapsed() < LIMIT,
+            begin.elapsed() < TIMEOUT,
             "{command}: {running:?} resources run on the nodes after {} s",
-            LIMIT.as_secs()
+            TIMEOUT.as_secs()
         );
         std::thread::sleep(PAUSE);
     }

@@ -103,7 +103,7 @@ impl Report {
     /// Prints the result of each target, and fails if any was missed.
     pub fn finish(self) -> anyhow::Result<()> {
         let mut missed = Vec::new();
-        let mut judge = |what: String, met: Option<bool>| {
+        let mut check = |what: String, met: Option<bool>| {
             let verdict = match met {
                 Some(true) => "met",
                 Some(false) => "MISSED",
@@ -119,7 +119,7 @@ impl Report {
             let here = |nodes: usize, resources: usize| row.size == Size { nodes, resources };
             for (nodes, resources, states, times) in TIMES_FASTER {
                 if here(nodes, resources) && states.contains(&row.state) {
-                    judge(
+                    check(
                         format!("{}: {times} times faster than Pacemaker", row.name()),
                         row.ratio().map(|r| r >= times),
                     );
@@ -127,7 +127,7 @@ impl Report {
             }
             for (nodes, resources, state, limit_s) in WITHIN_S {
                 if here(nodes, resources) && state == row.state {
-                    judge(format!("{}: under {limit_s} s", row.name()), Some(row.ours.cpu_s < limit_s));
+                    check(format!("{}: under {limit_s} s", row.name()), Some(row.ours.cpu_s < limit_s));
                 }
             }
             // Releases break ties between nodes differently, so a different graph is not a failure.
@@ -139,7 +139,7 @@ impl Report {
                 && let Some(theirs) = row.theirs.cost()
             {
                 let met = row.ours.peak_mb <= theirs.peak_mb * MEMORY_SHARE;
-                judge(format!("{}: a quarter of Pacemaker's memory", row.name()), Some(met));
+                check(format!("{}: a quarter of Pacemaker's memory", row.name()), Some(met));
             }
         }
         for state in State::ALL {
@@ -155,7 +155,7 @@ impl Report {
                     large.name(),
                     small.size
                 );
-                judge(what, Some(cost <= allowed));
+                check(what, Some(cost <= allowed));
             }
         }
         anyhow::ensure!(

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 /// The timeout for all resources to start.
-const LIMIT: Duration = Duration::from_secs(1200);
+const TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// Returns the seconds that three nodes take to start `count` resources.
 pub fn start(paths: &LabPaths, image: &str, count: usize) -> Result<f64> {
@@ -31,9 +31,9 @@ pub fn start(paths: &LabPaths, image: &str, count: usize) -> Result<f64> {
             return Ok(begin.elapsed().as_secs_f64());
         }
         ensure!(
-            begin.elapsed() < LIMIT,
+            begin.elapsed() < TIMEOUT,
             "only {running} of {count} resources run after {} s",
-            LIMIT.as_secs()
+            TIMEOUT.as_secs()
         );
         std::thread::sleep(Duration::from_millis(250));
     }

@@ -9,23 +9,23 @@ use std::time::Duration;
 
 /// The duration of each phase, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Parts {
+pub struct Phases {
     noticed: f64,
     fenced: f64,
     started: f64,
 }
 
-type Part = fn(&Parts) -> f64;
+type Part = fn(&Phases) -> f64;
 
-pub const PARTS: [(&str, Part); 4] = [
-    ("not served", |parts| parts.noticed + parts.fenced + parts.started),
-    ("  until Corosync notices", |parts| parts.noticed),
-    ("  until it is fenced", |parts| parts.fenced),
-    ("  until it is served again", |parts| parts.started),
+pub const PHASES: [(&str, Part); 4] = [
+    ("not served", |phases| phases.noticed + phases.fenced + phases.started),
+    ("  until Corosync notices", |phases| phases.noticed),
+    ("  until it is fenced", |phases| phases.fenced),
+    ("  until it is served again", |phases| phases.started),
 ];
 
 /// Cuts the power of the active node, and measures the failover.
-pub fn measure(testbed: &mut Testbed) -> Result<Parts> {
+pub fn measure(testbed: &mut Testbed) -> Result<Phases> {
     let node = testbed.owner()?;
     let witness = testbed.other(&[&node])?;
     testbed.ask(&Request::Crash(node.clone()))?;
@@ -38,7 +38,7 @@ pub fn measure(testbed: &mut Testbed) -> Result<Parts> {
 }
 
 /// Splits a node's last outage into phases, using the trace and a peer's Corosync log.
-fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
+fn split(trace: &str, node: &str, corosync: &str) -> Option<Phases> {
     let entries: Vec<Entry> = trace.lines().filter_map(parse).collect();
     let lost = entries.iter().rposition(
         |entry| matches!(&entry.event, Event::Off { node: lost, fenced: false } if lost == node),
@@ -53,7 +53,7 @@ fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
         first(&|event| matches!(event, Event::Switched { node: fenced, done: true, .. } if fenced == node))?;
     let served_at = first(&|event| matches!(event, Event::Served(Some(by)) if by != node))?;
     let between = |from: Duration, to: Duration| to.saturating_sub(from).as_secs_f64();
-    Some(Parts {
+    Some(Phases {
         noticed: between(lost_at, noticed_at),
         fenced: between(noticed_at, fenced_at),
         started: between(fenced_at, served_at),
@@ -79,8 +79,8 @@ mod tests {
         let corosync = "[   12.000000] node2 corosync[5]: [TOTEM ] A new membership (1.2) was formed.\n\
                         [   24.000000] node2 corosync[5]: [TOTEM ] A new membership (1.3) was formed.\n\
                         [   24.100000] node2 corosync[5]: [QUORUM] Members[2]: 2 3\n";
-        let parts = split(trace, "node1", corosync);
-        assert_eq!(parts, Some(Parts { noticed: 4.0, fenced: 2.0, started: 0.5 }));
+        let phases = split(trace, "node1", corosync);
+        assert_eq!(phases, Some(Phases { noticed: 4.0, fenced: 2.0, started: 0.5 }));
         assert_eq!(split(trace, "node2", corosync), None);
     }
 }
