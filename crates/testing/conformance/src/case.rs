@@ -136,7 +136,7 @@ impl Case {
     }
 
     /// Runs the case, catching panics, and compares its outputs.
-    pub fn judge(&self) -> Verdict {
+    pub fn check(&self) -> Verdict {
         let outputs = catch_unwind(AssertUnwindSafe(|| self.run()));
         let Ok(Ok(outputs)) = outputs else {
             return Verdict { panicked: outputs.is_err(), ..Verdict::default() };
@@ -165,9 +165,9 @@ impl Case {
             "-sSQ".into(),
         ];
         let code = self.simulate(&arguments, &out, &err);
-        let mut complaints = err.text();
+        let mut error_output = err.text();
         if code != ExitCode::OK {
-            complaints.push_str(&format!("(ended with {}: {code})\n", code.value()));
+            error_output.push_str(&format!("(ended with {}: {code})\n", code.value()));
         }
         let mut scores: Vec<String> = out.text().lines().map(|line| format!("{line}\n")).collect();
         scores.sort();
@@ -176,7 +176,7 @@ impl Case {
             without_release(&fs::read_to_string(&graph).unwrap_or_default()),
             sorted_dot(&fs::read_to_string(&dot).unwrap_or_default()),
             scores.concat(),
-            complaints,
+            error_output,
         ]))
     }
 

@@ -33,20 +33,20 @@ pub fn run(cases: &[Case], count: u64, seed: u64, against: &Path) -> Result<()> 
     for seed in seed..seed.saturating_add(count) {
         let mut choices = Choices::from_seed(seed);
         let Some(case) = cases.get(choices.next(cases.len())) else { break };
-        let question = Question::made(&mut choices, case, scratch.path())?;
-        let (theirs, from) = question.ask_them(scratch.path(), against)?;
+        let invocation = Invocation::made(&mut choices, case, scratch.path())?;
+        let (theirs, from) = invocation.run_reference(scratch.path(), against)?;
         let Some(theirs) = theirs else {
             seen.entry("no output from the reference".to_owned()).or_default().push(seed.to_string());
             continue;
         };
-        let ours = question.ask_us(scratch.path(), from);
+        let ours = invocation.run_systole(scratch.path(), from);
         let until = now();
         let plain = |text: &str| comparable(text, from, until);
         let pairs =
             theirs.iter().zip(&ours).map(|((name, theirs), (_, ours))| (name, plain(theirs), plain(ours)));
         let different: Vec<_> = pairs.filter(|(_, theirs, ours)| theirs != ours).collect();
         if count == 1 {
-            println!("{} crm_simulate {}", case.name, question.arguments.join(" "));
+            println!("{} crm_simulate {}", case.name, invocation.arguments.join(" "));
             for (name, theirs, ours) in &different {
                 println!("{name}: - reference, + Systole\n{}", diff::lines(theirs, ours));
             }
@@ -76,7 +76,8 @@ fn now() -> i64 {
 /// Removes irrelevant differences: timestamps of the run, the program's path, and the attributes that the reference
 /// adds to failed operations in its input.
 fn comparable(text: &str, from: i64, until: i64) -> String {
-    let text = (from..=until).fold(text.to_owned(), |text, moment| text.replace(&moment.to_string(), "NOW"));
+    let text =
+        (from..=until).fold(text.to_owned(), |text, timestamp| text.replace(&timestamp.to_string(), "NOW"));
     let plain = |line: &str| {
         let notes = [" uname=\"", " op-restart-digest=\"calculated-"].map(|note| line.find(note));
         if let (Some(at), true) =
@@ -93,13 +94,13 @@ fn comparable(text: &str, from: i64, until: i64) -> String {
 }
 
 /// The input and arguments for both programs.
-struct Question {
+struct Invocation {
     cib: String,
     arguments: Vec<String>,
 }
 
-impl Question {
-    fn made(choices: &mut Choices, case: &Case, scratch: &Path) -> Result<Question> {
+impl Invocation {
+    fn made(choices: &mut Choices, case: &Case, scratch: &Path) -> Result<Invocation> {
         let cib = case.cib()?;
         let known = Known::of(&cib);
         let mut arguments: Vec<String> = case.arguments.clone();
@@ -143,7 +144,7 @@ impl Question {
                 arguments.extend([option.to_owned(), value]);
             }
         }
-        Ok(Question { cib: cib.to_string(), arguments })
+        Ok(Invocation { cib: cib.to_string(), arguments })
     }
 
     /// Writes the input, and removes the output of the previous run.
@@ -155,7 +156,7 @@ impl Question {
     }
 
     /// Runs the reference. Returns its output (`None` if it crashed) and its start time in Unix seconds.
-    fn ask_them(&self, scratch: &Path, against: &Path) -> Result<(Option<Answer>, i64)> {
+    fn run_reference(&self, scratch: &Path, against: &Path) -> Result<(Option<Answer>, i64)> {
         self.prepare(scratch)?;
         let from = now();
         let mut command = Command::new(against);
@@ -166,7 +167,7 @@ impl Question {
         Ok((answer, from))
     }
 
-    fn ask_us(&self, scratch: &Path, at: i64) -> Answer {
+    fn run_systole(&self, scratch: &Path, at: i64) -> Answer {
         let run = || {
             self.prepare(scratch).ok()?;
             let mut input: Box<dyn Read> = Box::new(File::open(scratch.join(CIB)).ok()?);

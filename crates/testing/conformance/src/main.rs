@@ -4,13 +4,13 @@
 //! The corpus of inputs and expected outputs is not part of this project. Cases run in this process, through
 //! `crm_simulate`'s entry point.
 
-mod account;
-mod beside;
 mod case;
 mod diff;
+mod differential;
+mod dropped;
 mod events;
+mod explanations;
 mod faults;
-mod given_up;
 mod mutation;
 mod random;
 #[allow(dead_code, clippy::unwrap_used)] // shared test code
@@ -81,7 +81,7 @@ struct Options {
 }
 
 fn run(options: &Options) -> Result<()> {
-    let beside = |cases| {
+    let differential = |cases| {
         let (count, against) = options.random.zip(options.against.as_deref())?;
         Some(random::run(&random::Plan {
             count,
@@ -92,7 +92,7 @@ fn run(options: &Options) -> Result<()> {
         }))
     };
     if !options.mutate
-        && let Some(done) = beside(None)
+        && let Some(done) = differential(None)
     {
         return done;
     }
@@ -105,7 +105,7 @@ fn run(options: &Options) -> Result<()> {
     if let (Some(count), Some(against)) = (options.events, &options.against) {
         return events::run(&cases, count, options.seed, against);
     }
-    if let Some(done) = beside(Some(&cases)) {
+    if let Some(done) = differential(Some(&cases)) {
         return done;
     }
     if !options.names.is_empty() {
@@ -114,7 +114,7 @@ fn run(options: &Options) -> Result<()> {
     // Panics are counted per case; their messages would flood the output.
     std::panic::set_hook(Box::new(|_| {}));
     let started = Instant::now();
-    let verdicts = judge_all(&cases);
+    let verdicts = check_all(&cases);
     let _ = std::panic::take_hook();
     if let Some(kind) = &options.list {
         return list(&cases, &verdicts, kind);
@@ -125,7 +125,7 @@ fn run(options: &Options) -> Result<()> {
     }
     let full = count(&verdicts, Verdict::matches_fully);
     println!("{:>9} {full:>4}", "all");
-    let unaccounted = account::verify(&cases)?;
+    let unaccounted = explanations::verify(&cases)?;
     println!("{:>9} {:>4}", "accounts", cases.len() - unaccounted.len());
     let panicked = count(&verdicts, |verdict| verdict.panicked);
     if panicked > 0 {
@@ -183,7 +183,7 @@ fn find_corpus() -> Option<PathBuf> {
     folder.join("cases.tsv").is_file().then_some(folder)
 }
 
-fn judge_all(cases: &[Case]) -> Vec<Verdict> {
+fn check_all(cases: &[Case]) -> Vec<Verdict> {
     let next = AtomicUsize::new(0);
     let verdicts = Mutex::new(vec![Verdict::default(); cases.len()]);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -193,7 +193,7 @@ fn judge_all(cases: &[Case]) -> Vec<Verdict> {
                 loop {
                     let index = next.fetch_add(1, Ordering::Relaxed);
                     let Some(case) = cases.get(index) else { return };
-                    let verdict = case.judge();
+                    let verdict = case.check();
                     if let Some(slot) = verdicts.lock().ok().as_mut().and_then(|all| all.get_mut(index)) {
                         *slot = verdict;
                     }

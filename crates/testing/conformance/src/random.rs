@@ -2,8 +2,8 @@
 //! `cargo xtask conformance --random N --against PATH`: compares Systole with a reference `crm_simulate` on random
 //! CIBs. These come from the generator of the scheduler's tests, or from a `mutation` of the corpus.
 
-use super::beside::{Beside, Verdict};
 use super::case::Case;
+use super::differential::{Differential, Verdict};
 use super::random_cib::{self, Choices};
 use super::{mutation, reduce};
 use anyhow::{Context, Result};
@@ -36,13 +36,13 @@ pub fn run(plan: &Plan<'_>) -> Result<()> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let work = || -> Result<()> {
         let scratch = tempfile::tempdir()?;
-        let beside = Beside { against: plan.against, scratch: scratch.path() };
+        let differential = Differential { against: plan.against, scratch: scratch.path() };
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             if seed >= plan.seed.saturating_add(plan.count) {
                 return Ok(());
             }
-            let verdict = plan.one(seed, &beside).with_context(|| format!("seed {seed}"))?;
+            let verdict = plan.one(seed, &differential).with_context(|| format!("seed {seed}"))?;
             if let Ok(mut seen) = seen.lock() {
                 seen.entry(verdict).or_default().push(seed);
             }
@@ -64,14 +64,14 @@ pub fn run(plan: &Plan<'_>) -> Result<()> {
 }
 
 impl Plan<'_> {
-    fn one(&self, seed: u64, beside: &Beside<'_>) -> Result<Verdict> {
+    fn one(&self, seed: u64, differential: &Differential<'_>) -> Result<Verdict> {
         let mut choices = Choices::from_seed(seed);
         let (cib, arguments) = match self.cases {
             None => {
                 let cib = random_cib::cib(&mut choices);
                 let alone = choices.chance(50);
                 let cib = if alone {
-                    xml::write_indented(&mutation::leave_alone(&xml::parse(&cib)?, &mut choices))
+                    xml::write_indented(&mutation::restrict_resources(&xml::parse(&cib)?, &mut choices))
                 } else {
                     cib
                 };
@@ -84,14 +84,14 @@ impl Plan<'_> {
                 (xml::write_indented(&cib), case.arguments.clone())
             }
         };
-        let verdict = beside.compare(&cib, &arguments)?;
+        let verdict = differential.compare(&cib, &arguments)?;
         if let Some(folder) = self.keep.as_ref().filter(|_| verdict.is_wrong()) {
             let mut arguments = arguments;
-            if !arguments.is_empty() && beside.compare(&cib, &[])?.shares(&verdict) {
+            if !arguments.is_empty() && differential.compare(&cib, &[])?.shares(&verdict) {
                 arguments.clear();
             }
             let shows = &mut |fewer: &xml::Element| {
-                let now = beside.compare(&xml::write_indented(fewer), &arguments);
+                let now = differential.compare(&xml::write_indented(fewer), &arguments);
                 now.is_ok_and(|now| now.shares(&verdict))
             };
             let small = xml::write_indented(&reduce::reduce(&xml::parse(&cib)?, shows));

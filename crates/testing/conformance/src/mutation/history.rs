@@ -2,14 +2,14 @@
 //! Mutations that change, add or remove operation history. The result need not be reachable in a real cluster.
 
 use super::super::random_cib::{Choices, status};
-use super::site::Site;
+use super::editor::Editor;
 
 /// Changes a recorded operation.
-pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_rsc_op"])?;
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
-    let node = choices.pick(&site.known.nodes).cloned()?;
-    let operation = site.at(&path)?;
+pub fn result(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_rsc_op"])?;
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
+    let node = choices.pick(&editor.known.nodes).cloned()?;
+    let operation = editor.at(&path)?;
     match choices.next(12) {
         0..=5 => {
             let rc =
@@ -32,7 +32,7 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
                 operation.set_attr("id", &id);
                 // IDs must be unique within a resource's history.
                 let (last, history) = path.split_last()?;
-                let known = site.at(history)?;
+                let known = editor.at(history)?;
                 let others = known.children().iter().enumerate().filter(|(place, _)| place != last);
                 let twice =
                     others.filter_map(|(_, node)| node.element()).any(|other| other.id() == Some(&*id));
@@ -67,20 +67,20 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
 }
 
 /// Adds or replaces the history of a resource on a node.
-pub fn more(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_resources"])?;
-    let primitive = choices.pick_any(&site.known.primitives)?;
-    let node = choices.pick(&site.known.nodes)?;
+pub fn more(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_resources"])?;
+    let primitive = choices.pick_any(&editor.known.primitives)?;
+    let node = choices.pick(&editor.known.nodes)?;
     let here = choices.chance(70);
-    let history = xml::parse(&status::history(choices, &site.known, primitive, node, here)).ok()?;
-    let histories = site.at(&path)?;
+    let history = xml::parse(&status::history(choices, &editor.known, primitive, node, here)).ok()?;
+    let histories = editor.at(&path)?;
     let id = history.id()?.to_owned();
     histories.remove_elements(|old| old.id() == Some(&id));
     histories.push(history);
     Some(())
 }
 
-pub fn gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_rsc_op", "lrm_resource", "lrm_resource"])?;
-    site.remove(&path)
+pub fn gone(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_rsc_op", "lrm_resource", "lrm_resource"])?;
+    editor.remove(&path)
 }

@@ -2,26 +2,26 @@
 //! Random CIB mutations that imitate administrators and cluster events. Mutations that violate the schema are
 //! discarded.
 
-mod alone;
 mod constraints;
+mod editor;
 mod history;
 mod options;
 mod resources;
-mod site;
+mod unmanaged;
 
 use super::random_cib::{Choices, MOMENT};
 use cib::schema::{SchemaVersion, is_valid};
 use cib::upgrade::upgrade;
+use editor::Editor;
 use model::CompatLevel;
-use site::Site;
 use xml::Element;
 
 /// A mutation. Returns `None` if it does not apply.
-type Change = fn(&mut Site, &mut Choices) -> Option<()>;
+type Change = fn(&mut Editor, &mut Choices) -> Option<()>;
 
 /// The mutations, with their relative weights.
 const CHANGES: [(usize, Change); 21] = [
-    (8, alone::left_alone),
+    (8, unmanaged::restrict_resource),
     (6, options::cluster_option),
     (2, options::default_option),
     (4, options::node_attribute),
@@ -72,14 +72,15 @@ pub fn mutate(cib: &Element, choices: &mut Choices) -> Element {
 }
 
 /// Returns the CIB with some resources unmanaged, blocked or disabled.
-pub fn leave_alone(cib: &Element, choices: &mut Choices) -> Element {
-    (0..=choices.next(2)).fold(cib.clone(), |cib, number| changed(cib, number, alone::left_alone, choices))
+pub fn restrict_resources(cib: &Element, choices: &mut Choices) -> Element {
+    (0..=choices.next(2))
+        .fold(cib.clone(), |cib, number| changed(cib, number, unmanaged::restrict_resource, choices))
 }
 
 /// Applies a mutation. Returns the CIB unchanged if it does not apply or the result is invalid.
 fn changed(cib: Element, number: usize, change: Change, choices: &mut Choices) -> Element {
     let newest = SchemaVersion::newest(CompatLevel::NEWEST);
     let version = cib.attr("validate-with").and_then(|text| text.parse().ok()).unwrap_or(newest);
-    let mut site = Site::new(&cib, number);
-    if change(&mut site, choices).is_some() && is_valid(&site.cib, version) { site.cib } else { cib }
+    let mut editor = Editor::new(&cib, number);
+    if change(&mut editor, choices).is_some() && is_valid(&editor.cib, version) { editor.cib } else { cib }
 }

@@ -2,7 +2,7 @@
 //! Mutations of cluster options, defaults, node attributes and node states.
 
 use super::super::random_cib::Choices;
-use super::site::Site;
+use super::editor::Editor;
 
 /// An option's name and candidate values.
 pub type Values = (&'static str, &'static [&'static str]);
@@ -43,20 +43,20 @@ const CLUSTER: [Values; 31] = [
     ("no-such-option", &["x"]),
 ];
 
-pub fn cluster_option(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["crm_config"])?;
+pub fn cluster_option(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["crm_config"])?;
     let &(name, values) = choices.pick_any(&CLUSTER)?;
-    site.set(&path, "cluster_property_set", name, choices.of(values))
+    editor.set(&path, "cluster_property_set", name, choices.of(values))
 }
 
-pub fn default_option(site: &mut Site, choices: &mut Choices) -> Option<()> {
+pub fn default_option(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
     let section = choices.of(&["rsc_defaults", "op_defaults"]);
-    site.cib.child_mut("configuration")?.child_or_insert(if section == "op_defaults" {
+    editor.cib.child_mut("configuration")?.child_or_insert(if section == "op_defaults" {
         "op_defaults"
     } else {
         "rsc_defaults"
     });
-    let path = site.one(choices, &[section])?;
+    let path = editor.one(choices, &[section])?;
     let (name, values) = if section == "op_defaults" {
         *choices.pick_any(&[
             ("timeout", &["45s", "90000"][..]),
@@ -67,7 +67,7 @@ pub fn default_option(site: &mut Site, choices: &mut Choices) -> Option<()> {
     } else {
         *choices.pick_any(super::resources::META)?
     };
-    site.set(&path, "meta_attributes", name, choices.of(values))
+    editor.set(&path, "meta_attributes", name, choices.of(values))
 }
 
 const NODE: [Values; 10] = [
@@ -83,15 +83,15 @@ const NODE: [Values; 10] = [
     ("node-health-base", &["10"]),
 ];
 
-pub fn node_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["node"])?;
+pub fn node_attribute(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["node"])?;
     let &(name, values) = choices.pick_any(&NODE)?;
-    site.set(&path, "instance_attributes", name, choices.of(values))
+    editor.set(&path, "instance_attributes", name, choices.of(values))
 }
 
-fn set_transient(site: &mut Site, choices: &mut Choices, name: &str, value: &str) -> Option<()> {
-    let path = site.one(choices, &["node_state"])?;
-    let state = site.at(&path)?;
+fn set_transient(editor: &mut Editor, choices: &mut Choices, name: &str, value: &str) -> Option<()> {
+    let path = editor.one(choices, &["node_state"])?;
+    let state = editor.at(&path)?;
     let id = state.id()?.to_owned();
     let index = match state.position("transient_attributes", xml::Ids::Any) {
         Some(index) => index,
@@ -100,58 +100,58 @@ fn set_transient(site: &mut Site, choices: &mut Choices, name: &str, value: &str
             0
         }
     };
-    site.set(&[path.as_slice(), &[index]].concat(), "instance_attributes", name, value)
+    editor.set(&[path.as_slice(), &[index]].concat(), "instance_attributes", name, value)
 }
 
-pub fn transient_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
+pub fn transient_attribute(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
     if choices.chance(30) {
         let since = [0, now - 60, now - 100_000][choices.next(3)];
-        return set_transient(site, choices, "shutdown", &since.to_string());
+        return set_transient(editor, choices, "shutdown", &since.to_string());
     }
     let &(name, values) = choices.pick_any(&NODE)?;
     let value = choices.of(values);
-    set_transient(site, choices, name, value)
+    set_transient(editor, choices, name, value)
 }
 
-pub fn fail_count(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
-    let id = choices.pick_any(&site.known.primitives)?.id.clone();
+pub fn fail_count(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
+    let id = choices.pick_any(&editor.known.primitives)?.id.clone();
     let operation = choices.of(&["monitor_10000", "start_0", "stop_0", "monitor_0", "promote_0"]);
     let count = choices.of(&["1", "3", "1000000", "INFINITY", "0"]);
     let ago = [10, 1_000, 100_000][choices.next(3)];
     // Set both attributes on one node, or only the fail count.
-    let path = site.one(choices, &["instance_attributes"]).filter(|path| path.first() == Some(&1));
+    let path = editor.one(choices, &["instance_attributes"]).filter(|path| path.first() == Some(&1));
     let (counted, last) = (format!("fail-count-{id}#{operation}"), format!("last-failure-{id}#{operation}"));
     match path {
         Some(path) => {
             let (_, owner) = path.split_last()?;
-            site.set(owner, "instance_attributes", &counted, count)?;
-            site.set(owner, "instance_attributes", &last, &(now - ago).to_string())
+            editor.set(owner, "instance_attributes", &counted, count)?;
+            editor.set(owner, "instance_attributes", &last, &(now - ago).to_string())
         }
-        None => set_transient(site, choices, &counted, count),
+        None => set_transient(editor, choices, &counted, count),
     }
 }
 
-pub fn utilization(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["node", "primitive"])?;
+pub fn utilization(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["node", "primitive"])?;
     let name = choices.of(&["cpu", "memory", "capacity"]);
-    site.set(&path, "utilization", name, choices.of(&["1", "2", "4", "0", "1000", "-1"]))
+    editor.set(&path, "utilization", name, choices.of(&["1", "2", "4", "0", "1000", "-1"]))
 }
 
-pub fn node_state(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
+pub fn node_state(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
     if choices.chance(15) {
         let quorum = choices.chance(50);
-        site.cib.set_attr("have-quorum", if quorum { "1" } else { "0" });
+        editor.cib.set_attr("have-quorum", if quorum { "1" } else { "0" });
         return Some(());
     }
-    let path = site.one(choices, &["node_state"])?;
+    let path = editor.one(choices, &["node_state"])?;
     if choices.chance(6) {
-        return site.remove(&path);
+        return editor.remove(&path);
     }
     let since = (now - [30, 5_000, 100_000][choices.next(3)]).to_string();
-    let state = site.at(&path)?;
+    let state = editor.at(&path)?;
     if state.attr("remote_node").is_some() {
         let name = choices.of(&["in_ccm", "node_in_maintenance", "node_fenced"]);
         state.set_attr(name, choices.of(&["true", "false", "1", "0"]));

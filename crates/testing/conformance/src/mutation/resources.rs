@@ -2,8 +2,8 @@
 //! Mutations of resources and their operations.
 
 use super::super::random_cib::Choices;
+use super::editor::Editor;
 use super::options::Values;
-use super::site::Site;
 use xml::Element;
 
 const BOTH: &[&str] = &["true", "false"];
@@ -40,10 +40,10 @@ const CLONE: &[Values] = &[
 
 const GROUP: &[Values] = &[("ordered", BOTH), ("colocated", BOTH)];
 
-pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["primitive", "group", "clone", "bundle", "template"])?;
-    let nodes = site.known.nodes.clone();
-    let element = site.at(&path)?;
+pub fn meta_attribute(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["primitive", "group", "clone", "bundle", "template"])?;
+    let nodes = editor.known.nodes.clone();
+    let element = editor.at(&path)?;
     let own = match element.name() {
         "clone" => CLONE,
         "group" => GROUP,
@@ -51,11 +51,11 @@ pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
     };
     if element.name() == "primitive" && choices.chance(4) {
         let name = format!("guest-{}", element.id()?);
-        return site.set(&path, "meta_attributes", "remote-node", &name);
+        return editor.set(&path, "meta_attributes", "remote-node", &name);
     }
     if element.name() == "primitive" && choices.chance(3) {
-        let container = choices.pick_any(&site.known.primitives)?.id.clone();
-        return site.set(&path, "meta_attributes", "container", &container);
+        let container = choices.pick_any(&editor.known.primitives)?.id.clone();
+        return editor.set(&path, "meta_attributes", "container", &container);
     }
     if element.name() == "bundle" && choices.chance(40) {
         return replicas(element, choices);
@@ -65,10 +65,10 @@ pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
     let value = choices.of(values);
     if choices.chance(12) {
         // Make the value conditional on a rule.
-        let index = site.at(&path)?.position("meta_attributes", xml::Ids::Any);
+        let index = editor.at(&path)?.position("meta_attributes", xml::Ids::Any);
         let node = choices.pick(&nodes)?;
         let (block, pair, rule, inner) =
-            (site.id("ruled"), site.id("pair"), site.id("rule"), site.id("expression"));
+            (editor.id("ruled"), editor.id("pair"), editor.id("rule"), editor.id("expression"));
         let condition = condition(choices, node, &inner);
         let rule = Element::new("rule").with_attr("id", rule).with_child(condition);
         let pair =
@@ -77,10 +77,10 @@ pub fn meta_attribute(site: &mut Site, choices: &mut Choices) -> Option<()> {
         if choices.chance(50) {
             made.set_attr("score", choices.of(&["1", "INFINITY", "-1"]));
         }
-        site.at(&path)?.insert(index.unwrap_or(0), made.with_child(rule).with_child(pair));
+        editor.at(&path)?.insert(index.unwrap_or(0), made.with_child(rule).with_child(pair));
         return Some(());
     }
-    site.set(&path, "meta_attributes", name, value)
+    editor.set(&path, "meta_attributes", name, value)
 }
 
 /// Returns a random resource, date or node expression.
@@ -120,13 +120,13 @@ fn replicas(bundle: &mut Element, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-pub fn parameter(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["primitive"])?;
+pub fn parameter(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["primitive"])?;
     let name = choices.of(&["state", "fake", "ip", "op_sleep", "passwd"]);
-    site.set(&path, "instance_attributes", name, choices.of(&["/run/x", "1", "10.0.0.7"]))
+    editor.set(&path, "instance_attributes", name, choices.of(&["/run/x", "1", "10.0.0.7"]))
 }
 
-pub fn operation(site: &mut Site, choices: &mut Choices) -> Option<()> {
+pub fn operation(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
     const SETTINGS: &[Values] = &[
         (
             "on-fail",
@@ -147,21 +147,21 @@ pub fn operation(site: &mut Site, choices: &mut Choices) -> Option<()> {
         ("id", &["changed"]),
         ("description", &["some words"]),
     ];
-    if let Some(path) = site.one(choices, &["op"]).filter(|_| choices.chance(50)) {
+    if let Some(path) = editor.one(choices, &["op"]).filter(|_| choices.chance(50)) {
         let &(name, values) = choices.pick_any(SETTINGS)?;
         let value = choices.of(values);
         if choices.chance(15) && matches!(name, "timeout" | "on-fail" | "enabled") {
-            return site.set(&path, "meta_attributes", name, value);
+            return editor.set(&path, "meta_attributes", name, value);
         }
-        let operation = site.at(&path)?;
+        let operation = editor.at(&path)?;
         if name == "start-delay" {
             operation.remove_attr("interval-origin");
         }
         operation.set_attr(name, value);
         return Some(());
     }
-    let path = site.one(choices, &["primitive", "template"])?;
-    let id = site.id("op");
+    let path = editor.one(choices, &["primitive", "template"])?;
+    let id = editor.id("op");
     let name =
         choices.of(&["monitor", "monitor", "monitor", "start", "stop", "promote", "demote", "migrate_from"]);
     let interval = if name == "monitor" { choices.of(&["10s", "13s", "20", "1h", "0"]) } else { "0" };
@@ -171,7 +171,7 @@ pub fn operation(site: &mut Site, choices: &mut Choices) -> Option<()> {
         let &(name, values) = choices.pick_any(&SETTINGS[..7])?;
         operation.set_attr(name, choices.of(values));
     }
-    let owner = site.at(&path)?;
+    let owner = editor.at(&path)?;
     match owner.child_mut("operations") {
         Some(operations) => operations.push(operation),
         None => owner.push(Element::new("operations").with_child(operation)),
@@ -179,33 +179,33 @@ pub fn operation(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-pub fn operation_gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["op"])?;
-    site.remove(&path)
+pub fn operation_gone(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["op"])?;
+    editor.remove(&path)
 }
 
-pub fn resource_gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["primitive", "group", "clone", "bundle"])?;
+pub fn resource_gone(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["primitive", "group", "clone", "bundle"])?;
     let (last, parent) = path.split_last()?;
-    let within = site.at(parent)?;
+    let within = editor.at(parent)?;
     // Remove a parent that would become empty.
     let alone = within.name() != "resources" && within.elements_named("primitive").count() < 2;
     if alone && within.name() != "bundle" {
-        site.remove(parent)
+        editor.remove(parent)
     } else {
-        site.remove(&[parent, &[*last]].concat())
+        editor.remove(&[parent, &[*last]].concat())
     }
 }
 
 /// Wraps a top-level resource in a clone or a group.
-pub fn into_clone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["primitive", "group"])?;
+pub fn into_clone(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["primitive", "group"])?;
     let (last, parent) = path.split_last()?;
-    if site.at(parent)?.name() != "resources" {
+    if editor.at(parent)?.name() != "resources" {
         return None;
     }
-    let id = site.id("around");
-    let resources = site.at(parent)?;
+    let id = editor.id("around");
+    let resources = editor.at(parent)?;
     let inner = resources.children().get(*last)?.element()?.clone();
     let kind = if inner.name() == "primitive" && choices.chance(40) { "group" } else { "clone" };
     resources.replace(*last, Element::new(kind).with_attr("id", id).with_child(inner));
@@ -213,10 +213,10 @@ pub fn into_clone(site: &mut Site, choices: &mut Choices) -> Option<()> {
 }
 
 /// Moves a primitive's agent, and sometimes its operations, into a new template.
-pub fn template(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["primitive"])?;
-    let id = site.id("template");
-    let primitive = site.at(&path)?;
+pub fn template(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["primitive"])?;
+    let id = editor.id("template");
+    let primitive = editor.at(&path)?;
     primitive.attr("type")?;
     let mut template = Element::new("template").with_attr("id", &id);
     for name in ["class", "provider", "type"] {
@@ -230,20 +230,20 @@ pub fn template(site: &mut Site, choices: &mut Choices) -> Option<()> {
     {
         template.push(operations);
     }
-    site.cib.child_mut("configuration")?.child_mut("resources")?.insert(0, template);
+    editor.cib.child_mut("configuration")?.child_mut("resources")?.insert(0, template);
     Some(())
 }
 
-pub fn tag(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let id = site.id("tag");
+pub fn tag(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let id = editor.id("tag");
     let mut tag = Element::new("tag").with_attr("id", id);
     for _ in 0..=choices.next(3) {
-        let member = choices.pick(&site.known.ids)?;
+        let member = choices.pick(&editor.known.ids)?;
         if tag.child_with_id("obj_ref", member).is_none() {
             tag.push(Element::new("obj_ref").with_attr("id", member));
         }
     }
-    let configuration = site.cib.child_mut("configuration")?;
+    let configuration = editor.cib.child_mut("configuration")?;
     match configuration.child_mut("tags") {
         Some(tags) => tags.push(tag),
         None => configuration.push(Element::new("tags").with_child(tag)),

@@ -2,7 +2,7 @@
 //! Differential testing: runs Systole's and a reference `crm_simulate` on one CIB, and compares their output.
 
 use super::case::{Shared, sorted_dot, without_release};
-use super::given_up;
+use super::dropped;
 use anyhow::{Context, Result};
 use model::{ExitCode, WallTime};
 use std::ffi::{OsStr, OsString};
@@ -20,7 +20,7 @@ struct Answer {
     graph: String,
     dot: String,
     scores: Vec<String>,
-    complaints: String,
+    error_output: String,
     /// Whether the transition ran to completion.
     complete: bool,
 }
@@ -96,17 +96,17 @@ impl Answer {
     fn without_own_faults(self) -> Answer {
         let logged = |line: &str| line.strip_prefix('(').is_some_and(|rest| rest.contains(") \t"));
         let rest = |text: &str| text.split_inclusive('\n').filter(|line| !logged(line)).collect();
-        Answer { summary: rest(&self.summary), complaints: rest(&self.complaints), ..self }
+        Answer { summary: rest(&self.summary), error_output: rest(&self.error_output), ..self }
     }
 }
 
 /// The reference program and a scratch directory.
-pub struct Beside<'a> {
+pub struct Differential<'a> {
     pub against: &'a Path,
     pub scratch: &'a Path,
 }
 
-impl Beside<'_> {
+impl Differential<'_> {
     /// Compares both programs. With extra arguments, retries once on a difference, since the clock may have advanced
     /// between the runs.
     pub fn compare(&self, cib: &str, arguments: &[String]) -> Result<Verdict> {
@@ -131,7 +131,7 @@ impl Beside<'_> {
         };
         let ours = ours?;
         if !theirs.complete {
-            let explained = || given_up::explains(cib, &ours.graph, &theirs.graph);
+            let explained = || dropped::explains(cib, &ours.graph, &theirs.graph);
             return Ok(Verdict::TheirsIsStuck(match ours.complete {
                 true if explained() => Ours::Explained,
                 true => Ours::Different,
@@ -144,7 +144,7 @@ impl Beside<'_> {
             ("scores", ours.scores == theirs.scores),
             ("dot", ours.dot == theirs.dot),
             ("summary", ours.summary == theirs.summary),
-            ("stderr", ours.complaints == theirs.complaints),
+            ("stderr", ours.error_output == theirs.error_output),
             ("completion", ours.complete),
         ];
         let different: Vec<&str> = parts.iter().filter(|(_, same)| !same).map(|&(name, _)| name).collect();
@@ -223,13 +223,13 @@ fn summary(input: &Path) -> Vec<OsString> {
     words(&["-x".as_ref(), input.as_ref(), "-S".as_ref()])
 }
 
-fn answer(dot: &Path, graph: &Path, summary: String, out: &str, complaints: String) -> Option<Answer> {
+fn answer(dot: &Path, graph: &Path, summary: String, out: &str, error_output: String) -> Option<Answer> {
     let (dot, graph) = (fs::read_to_string(dot).ok()?, fs::read_to_string(graph).ok()?);
     let mut scores: Vec<String> = out.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect();
     scores.sort();
-    let complete = !complaints.contains("An invalid transition was produced");
+    let complete = !error_output.contains("An invalid transition was produced");
     let graph = installed_as_usual(&without_release(&graph));
-    Some(Answer { summary, graph, dot: sorted_dot(&dot), scores, complaints, complete })
+    Some(Answer { summary, graph, dot: sorted_dot(&dot), scores, error_output, complete })
 }
 
 /// Replaces a custom installation prefix, which appears in the parameters of containers, with the standard paths.

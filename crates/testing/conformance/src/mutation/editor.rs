@@ -8,7 +8,7 @@ use xml::Element;
 pub type Path = Vec<usize>;
 
 /// A CIB that is being mutated.
-pub struct Site {
+pub struct Editor {
     pub cib: Element,
     /// The existing objects that new elements can refer to.
     pub known: Made,
@@ -17,14 +17,14 @@ pub struct Site {
     number: usize,
 }
 
-impl Site {
+impl Editor {
     /// Copies a CIB for the mutation with this sequence number.
-    pub fn new(cib: &Element, number: usize) -> Site {
+    pub fn new(cib: &Element, number: usize) -> Editor {
         // The epoch keeps new IDs distinct from those of earlier mutations.
         let before = cib.attr("epoch").and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut cib = cib.clone();
         cib.set_attr("epoch", before + 1);
-        Site { known: known(&cib), cib, serial: 0, number: number + before * 100 }
+        Editor { known: known(&cib), cib, serial: 0, number: number + before * 100 }
     }
 
     /// Returns an unused ID.

@@ -3,26 +3,26 @@
 //! fencing), and that make other resources depend on it.
 
 use super::super::random_cib::Choices;
-use super::site::{Path, Site};
+use super::editor::{Editor, Path};
 use xml::{Element, Name};
 
 /// Applies several such mutations to one resource, since one alone rarely exposes a difference.
-pub fn left_alone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["clone", "clone", "group", "primitive"])?;
+pub fn restrict_resource(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["clone", "clone", "group", "primitive"])?;
     for _ in 0..=choices.next(3) {
-        reason(site, choices, &path)?;
+        reason(editor, choices, &path)?;
     }
     if choices.chance(60) {
-        fencing(site, choices)?;
+        fencing(editor, choices)?;
     }
     for _ in 0..choices.next(3) {
-        companion(site, choices, &path)?;
+        companion(editor, choices, &path)?;
     }
     Some(())
 }
 
 /// Adds a failed stop, a node's maintenance attribute, or a meta-attribute of the resource or a descendant.
-fn reason(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
+fn reason(editor: &mut Editor, choices: &mut Choices, path: &[usize]) -> Option<()> {
     const SETTINGS: [(&str, &str); 6] = [
         ("is-managed", "false"),
         ("is-managed", "false"),
@@ -32,31 +32,32 @@ fn reason(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> 
         ("multiple-active", "block"),
     ];
     if choices.chance(25) {
-        return failed_stop(site, choices, path);
+        return failed_stop(editor, choices, path);
     }
     if choices.chance(15) {
-        let node = site.one(choices, &["node"])?;
-        return site.set(&node, "instance_attributes", "maintenance", choices.of(&["true", "false"]));
+        let node = editor.one(choices, &["node"])?;
+        return editor.set(&node, "instance_attributes", "maintenance", choices.of(&["true", "false"]));
     }
     let &(name, value) = choices.pick_any(&SETTINGS)?;
     let within: Vec<Path> =
-        site.all(&["primitive", "group"]).into_iter().filter(|part| part.starts_with(path)).collect();
+        editor.all(&["primitive", "group"]).into_iter().filter(|part| part.starts_with(path)).collect();
     let part = choices.pick_any(&within).filter(|_| choices.chance(40)).cloned();
-    site.set(&part.unwrap_or(path.to_vec()), "meta_attributes", name, value)
+    editor.set(&part.unwrap_or(path.to_vec()), "meta_attributes", name, value)
 }
 
 /// Records a failed stop as the resource's latest operation on one node.
-fn failed_stop(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
-    let ids: Vec<String> = site.at(path)?.descendants().filter_map(Element::id).map(str::to_owned).collect();
-    let histories: Vec<Path> = site.all(&["lrm_resource"]);
-    let ours = |path: &Path, site: &mut Site| {
-        let id = site.at(path).and_then(|history| history.id().map(str::to_owned));
+fn failed_stop(editor: &mut Editor, choices: &mut Choices, path: &[usize]) -> Option<()> {
+    let ids: Vec<String> =
+        editor.at(path)?.descendants().filter_map(Element::id).map(str::to_owned).collect();
+    let histories: Vec<Path> = editor.all(&["lrm_resource"]);
+    let ours = |path: &Path, editor: &mut Editor| {
+        let id = editor.at(path).and_then(|history| history.id().map(str::to_owned));
         id.is_some_and(|id| ids.iter().any(|known| id.split(':').next() == Some(known)))
     };
-    let histories: Vec<Path> = histories.into_iter().filter(|path| ours(path, site)).collect();
+    let histories: Vec<Path> = histories.into_iter().filter(|path| ours(path, editor)).collect();
     let history = choices.pick_any(&histories)?;
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
-    let history = site.at(history)?;
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
+    let history = editor.at(history)?;
     let id = history.id()?.to_owned();
     let key = "9:1:0:11111111-2222-3333-4444-555555555555";
     let rc = choices.of(&["1", "1", "5"]);
@@ -81,20 +82,20 @@ fn failed_stop(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option
 }
 
 /// Disables or enables fencing, and may remove the fence devices.
-fn fencing(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let options = site.one(choices, &["cluster_property_set"])?;
-    let set = site.at(&options)?;
+fn fencing(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let options = editor.one(choices, &["cluster_property_set"])?;
+    let set = editor.at(&options)?;
     set.remove_elements(|pair| matches!(pair.attr("name"), Some("stonith-enabled" | "fencing-enabled")));
-    let id = site.id("fencing");
+    let id = editor.id("fencing");
     let pair = Element::new("nvpair").with_attr("id", id).with_attr("name", "stonith-enabled");
-    site.at(&options)?.push(pair.with_attr("value", choices.of(&["false", "false", "true"])));
+    editor.at(&options)?.push(pair.with_attr("value", choices.of(&["false", "false", "true"])));
     if choices.chance(50) {
-        let devices = site.all(&["primitive"]);
+        let devices = editor.all(&["primitive"]);
         for path in devices.into_iter().rev() {
-            let is_device = site.at(&path)?.attr("class") == Some("stonith");
+            let is_device = editor.at(&path)?.attr("class") == Some("stonith");
             let (_, parent) = path.split_last()?;
-            if is_device && site.at(parent)?.name() == "resources" {
-                site.remove(&path)?;
+            if is_device && editor.at(parent)?.name() == "resources" {
+                editor.remove(&path)?;
             }
         }
     }
@@ -102,11 +103,11 @@ fn fencing(site: &mut Site, choices: &mut Choices) -> Option<()> {
 }
 
 /// Colocates the resource with a random one, in either direction.
-fn companion(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<()> {
-    let id = site.at(path).and_then(|resource| resource.id().map(str::to_owned))?;
-    let other = choices.pick(&site.known.ids)?.clone();
+fn companion(editor: &mut Editor, choices: &mut Choices, path: &[usize]) -> Option<()> {
+    let id = editor.at(path).and_then(|resource| resource.id().map(str::to_owned))?;
+    let other = choices.pick(&editor.known.ids)?.clone();
     let (rsc, with) = if choices.chance(80) { (other, id) } else { (id, other) };
-    let mut colocation = Element::new("rsc_colocation").with_attr("id", site.id("with"));
+    let mut colocation = Element::new("rsc_colocation").with_attr("id", editor.id("with"));
     colocation.set_attr("rsc", rsc);
     colocation.set_attr("with-rsc", with);
     colocation.set_attr("score", choices.of(&["INFINITY", "INFINITY", "100", "-INFINITY", "-50"]));
@@ -116,6 +117,6 @@ fn companion(site: &mut Site, choices: &mut Choices, path: &[usize]) -> Option<(
     if choices.chance(20) {
         colocation.set_attr("rsc-role", choices.of(&["Promoted", "Unpromoted"]));
     }
-    site.cib.child_mut("configuration")?.child_or_insert("constraints").push(colocation);
+    editor.cib.child_mut("configuration")?.child_or_insert("constraints").push(colocation);
     Some(())
 }

@@ -38,13 +38,13 @@ pub fn explains(cib: &str, ours: &str, theirs: &str) -> bool {
 
     let left_out: Vec<_> = theirs.iter().filter(|(actions, _)| !ours.contains_key(*actions)).collect();
     let gone: BTreeSet<&String> = left_out.iter().flat_map(|(_, (numbers, _))| numbers).collect();
-    let mut given_up = 0;
+    let mut dropped = 0;
     for (actions, (_, inputs)) in &ours {
         let Some((_, before)) = theirs.get(actions) else { return false };
         if !inputs.is_subset(before) {
             return false;
         }
-        given_up += before.difference(inputs).filter(|input| !gone.contains(input)).count();
+        dropped += before.difference(inputs).filter(|input| !gone.contains(input)).count();
     }
-    left_out.len() == named("Leaving out") && given_up == named("Giving up")
+    left_out.len() == named("Leaving out") && dropped == named("Giving up")
 }
