@@ -11,13 +11,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 /// The manifest: a line for each file with its digest, and one for each created directory.
-const LIST: &str = "share/systole/installed";
+const MANIFEST: &str = "share/systole/installed";
 /// The backup directory for files that `--force` replaced.
 const REPLACED: &str = "share/systole/replaced";
 
 /// The contents of the manifest.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct List {
+struct Manifest {
     files: BTreeMap<PathBuf, String>,
     folders: BTreeSet<PathBuf>,
 }
@@ -26,12 +26,12 @@ struct List {
 /// any change if a foreign or modified file would be replaced.
 pub fn place(from: &Path, prefix: &Path, force: bool) -> Result<()> {
     let mut digests = Digests::default();
-    let mut fresh = List::default();
+    let mut fresh = Manifest::default();
     for path in files_in(from)? {
         let digest = digests.of(&from.join(&path))?;
         fresh.files.insert(path, digest);
     }
-    let old = List::read(prefix)?.map_or_else(|| unlisted(prefix, &fresh, &mut digests), Ok)?;
+    let old = Manifest::read(prefix)?.map_or_else(|| unlisted(prefix, &fresh, &mut digests), Ok)?;
     let mut foreign = Vec::new();
     for (path, digest) in &fresh.files {
         let target = prefix.join(path);
@@ -66,8 +66,9 @@ pub fn place(from: &Path, prefix: &Path, force: bool) -> Result<()> {
 /// Removes the installed files, and restores those they replaced. Returns the files that were kept because they were
 /// modified.
 pub fn remove(prefix: &Path) -> Result<Vec<PathBuf>> {
-    let no_list = || format!("there is no installation below {} to undo (no {LIST} there)", prefix.display());
-    let list = List::read(prefix)?.with_context(no_list)?;
+    let no_list =
+        || format!("there is no installation below {} to undo (no {MANIFEST} there)", prefix.display());
+    let list = Manifest::read(prefix)?.with_context(no_list)?;
     let mut digests = Digests::default();
     let mut changed = Vec::new();
     for (path, digest) in &list.files {
@@ -85,7 +86,7 @@ pub fn remove(prefix: &Path) -> Result<Vec<PathBuf>> {
             }
         }
     }
-    fs::remove_file(prefix.join(LIST))?;
+    fs::remove_file(prefix.join(MANIFEST))?;
     // Deepest first. Directories with other files in them stay.
     for folder in list.folders.iter().rev() {
         let _ = fs::remove_dir(prefix.join(folder));
@@ -107,9 +108,9 @@ fn remove_own(path: &Path, digest: &str, digests: &mut Digests) -> Result<bool> 
 
 /// Reconstructs the manifest of an older installation without one, recognized by a daemon that is a hard link to
 /// `systole`.
-fn unlisted(prefix: &Path, fresh: &List, digests: &mut Digests) -> Result<List> {
+fn unlisted(prefix: &Path, fresh: &Manifest, digests: &mut Digests) -> Result<Manifest> {
     let number = |path: &str| prefix.join(path).metadata().map(|file| (file.dev(), file.ino())).ok();
-    let mut list = List::default();
+    let mut list = Manifest::default();
     let program = number("sbin/systole");
     if program.is_none() || program != number("libexec/pacemaker/pacemaker-based") {
         return Ok(list);
@@ -120,14 +121,14 @@ fn unlisted(prefix: &Path, fresh: &List, digests: &mut Digests) -> Result<List> 
     Ok(list)
 }
 
-impl List {
-    fn read(prefix: &Path) -> Result<Option<List>> {
-        let path = prefix.join(LIST);
+impl Manifest {
+    fn read(prefix: &Path) -> Result<Option<Manifest>> {
+        let path = prefix.join(MANIFEST);
         let text = match fs::read_to_string(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             text => text.with_context(|| format!("cannot read {}", path.display()))?,
         };
-        let mut list = List::default();
+        let mut list = Manifest::default();
         for line in text.lines().filter(|line| !line.starts_with('#')) {
             let broken = || format!("{}: expected DIGEST PATH, found '{line}'", path.display());
             let (digest, path) = line.split_once(' ').with_context(broken)?;
@@ -143,7 +144,7 @@ impl List {
     }
 
     fn write(&mut self, prefix: &Path) -> Result<()> {
-        self.make_folders(prefix, Path::new(LIST))?;
+        self.make_folders(prefix, Path::new(MANIFEST))?;
         let mut text = "# What was installed here, for 'cargo xtask install --undo'\n".to_owned();
         for folder in &self.folders {
             text.push_str(&format!("folder {}\n", folder.display()));
@@ -151,7 +152,7 @@ impl List {
         for (path, digest) in &self.files {
             text.push_str(&format!("{digest} {}\n", path.display()));
         }
-        fs::write(prefix.join(LIST), text).context("cannot write the installation manifest")
+        fs::write(prefix.join(MANIFEST), text).context("cannot write the installation manifest")
     }
 
     /// Moves a file to a path below the prefix.
@@ -236,7 +237,7 @@ mod tests {
 
     /// Returns the paths and contents of all files except the manifest.
     fn there(folder: &Path) -> Vec<(String, String)> {
-        let files = files_in(folder).unwrap().into_iter().filter(|path| path != Path::new(LIST));
+        let files = files_in(folder).unwrap().into_iter().filter(|path| path != Path::new(MANIFEST));
         files
             .map(|path| (path.display().to_string(), fs::read_to_string(folder.join(&path)).unwrap()))
             .collect()

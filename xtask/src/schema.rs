@@ -29,7 +29,7 @@ pub fn folder() -> PathBuf {
 /// Writes all generated files, and removes unexpected ones.
 pub fn run() -> Result<()> {
     std::fs::create_dir_all(folder())?;
-    for name in strangers()? {
+    for name in unexpected_files()? {
         std::fs::remove_file(folder().join(name))?;
     }
     for (name, text) in files()? {
@@ -43,7 +43,7 @@ pub fn run() -> Result<()> {
 /// Fails if a file is missing, out of date or unexpected.
 pub fn verify() -> Result<()> {
     let mut wrong: Vec<String> =
-        strangers()?.into_iter().map(|name| format!("{name} is unexpected")).collect();
+        unexpected_files()?.into_iter().map(|name| format!("{name} is unexpected")).collect();
     for (name, text) in files()? {
         if std::fs::read_to_string(folder().join(&name)).is_ok_and(|found| found == text) {
             continue;
@@ -90,18 +90,18 @@ fn versions() -> String {
 }
 
 /// Returns the names of unexpected files in the directory.
-fn strangers() -> Result<Vec<String>> {
+fn unexpected_files() -> Result<Vec<String>> {
     let known: BTreeSet<String> =
         files()?.into_iter().map(|(name, _)| name).chain([STYLESHEET.to_owned()]).collect();
     let Ok(entries) = std::fs::read_dir(folder()) else { return Ok(Vec::new()) };
-    let mut strangers = Vec::new();
+    let mut unexpected_files = Vec::new();
     for entry in entries {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         // Skip `api/`, which has the schemas of tool output.
         if !known.contains(&name) && entry.file_type()?.is_file() {
-            strangers.push(name);
+            unexpected_files.push(name);
         }
     }
-    Ok(strangers)
+    Ok(unexpected_files)
 }
