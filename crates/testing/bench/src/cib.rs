@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is done to a CIB all day, at sizes from a small cluster's to a very large one's.
+//! Benchmarks of common CIB operations, on CIBs from 0.1 to 30 MB.
 
 use super::generate::{self, PLANS, Plan};
 use super::libxml2;
 use super::measure::{shortest, shortest_of_many};
-use super::table::{Table, Wanted};
+use super::table::{Table, Target};
 use anyhow::{Context, Result};
 use cib::{Operation, Request, patch, perform, schema};
 use std::path::Path;
@@ -12,16 +12,16 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 use xml::{Element, Escaping, XPath};
 
-/// Debian's, of the version that the generated CIBs claim.
+/// Debian's schema file for the version that the generated CIBs declare.
 const SCHEMA: &str = "/usr/share/pacemaker/pacemaker-3.9.rng";
-/// One change may take so long, however large the CIB is.
+/// The target time for a status update, at any CIB size.
 const CHANGE: Duration = Duration::from_micros(200);
-/// And that of the largest CIB so many times as long as that of the smallest: what is left of the size is where in the
-/// machine's caches things are.
+/// The allowed ratio of update times between the largest and the smallest CIB. Size should matter only through CPU
+/// caches.
 const GROWTH: f64 = 3.0;
-/// A change of the configuration may take so long, the look whether it is still valid included.
+/// The target time for a configuration change, including validation.
 const CONFIGURATION: Duration = Duration::from_millis(10);
-/// How many changes are made one after the other.
+/// The number of consecutive status updates.
 const CHANGES: usize = 2_000;
 
 #[derive(clap::Args)]
@@ -29,7 +29,7 @@ pub struct Options {
     /// Only this size: 0.1, 1, 8 or 30 MB
     #[arg(long, value_name = "MB")]
     size: Option<String>,
-    /// Leave the generated CIBs in this folder
+    /// Keep the generated CIBs in this directory
     #[arg(long, value_name = "DIR")]
     keep: Option<std::path::PathBuf>,
 }
@@ -64,45 +64,45 @@ pub fn run(options: &Options) -> Result<()> {
             plan.resources,
             2 * plan.nodes * plan.resources
         ));
-        reading(&mut table, &file, &text)?;
-        changes.push(changing(&mut table, plan, &text)?);
-        configuring(&mut table, plan, &text)?;
-        summing(&mut table, &file, &text)?;
-        searching(&mut table, &text)?;
-        remembering(&mut table, &file, text.len())?;
+        measure_parsing(&mut table, &file, &text)?;
+        changes.push(measure_updates(&mut table, plan, &text)?);
+        measure_configuration(&mut table, plan, &text)?;
+        measure_digests(&mut table, &file, &text)?;
+        measure_xpath(&mut table, &text)?;
+        measure_memory(&mut table, &file, text.len())?;
     }
     if let [first, .., last] = changes.as_slice() {
         let growth = last.as_secs_f64() / first.as_secs_f64();
-        let wish = format!("<= {GROWTH}x");
+        let target_text = format!("<= {GROWTH}x");
         table.group("from the smallest to the largest");
-        table.other("a change takes", "", &format!("{growth:.1}x"), &wish, growth <= GROWTH);
+        table.other("a change takes", "", &format!("{growth:.1}x"), &target_text, growth <= GROWTH);
     }
     table.finish()
 }
 
-/// Text to trees, and whether they are CIBs.
-fn reading(table: &mut Table, file: &Path, text: &str) -> Result<()> {
+/// Measures parsing, validation and serialization.
+fn measure_parsing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     let has_xmllint = libxml2::is_installed("xmllint");
     let ours = shortest(|| xml::parse(text));
     let theirs = has_xmllint.then(|| libxml2::parse(file, text.len())).transpose()?;
-    table.time("parse and free: xmllint", ours, theirs, Wanted::TimesC(3.0));
+    table.time("parse and free: xmllint", ours, theirs, Target::Speedup(3.0));
     let issues = schema::validate(&xml::parse(text)?);
     anyhow::ensure!(issues.is_empty(), "the generated CIB is not valid: {}", issues[0]);
     let ours = shortest(|| xml::parse(text).map(|tree| schema::validate(&tree).len()));
     let has_schema = has_xmllint && Path::new(SCHEMA).is_file();
     let theirs = has_schema.then(|| libxml2::validate(file, text.len(), Path::new(SCHEMA))).transpose()?;
-    table.time("parse and validate: xmllint", ours, theirs, Wanted::TimesC(5.0));
+    table.time("parse and validate: xmllint", ours, theirs, Target::Speedup(5.0));
     let tree = xml::parse(text)?;
-    table.time("write, indented", shortest(|| xml::write_indented(&tree)), None, Wanted::Nothing);
+    table.time("write, indented", shortest(|| xml::write_indented(&tree)), None, Target::Nothing);
     Ok(())
 }
 
-/// One new result after the other; how long one takes.
-fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
+/// Measures status updates and patchsets. Returns the median time of an update.
+fn measure_updates(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     let mut tree = xml::parse(text)?;
     let context =
         cib::Context { last_written: "Mon Jan  5 12:00:01 2026".to_owned(), ..cib::Context::default() };
-    // As they come from a client: each of a message of its own.
+    // Parse each request separately, as if it came from a client.
     let requests: Vec<Request> = (0..CHANGES)
         .map(|number| {
             let input = xml::parse(&generate::update(plan, number).to_string())?;
@@ -119,14 +119,14 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     }
     times.sort_unstable();
     let median = times.get(CHANGES / 2).copied().unwrap_or_default();
-    table.time("one result: change and patch", median, None, Wanted::Within(CHANGE));
+    table.time("one result: change and patch", median, None, Target::Within(CHANGE));
     let high = times.get(CHANGES * 99 / 100).copied().unwrap_or_default();
-    table.time("  (99 of 100 within)", high, None, Wanted::Nothing);
+    table.time("  (99th percentile)", high, None, Target::Nothing);
     let xpath = XPath::parse("//node_state[@uname='node2']/lrm/lrm_resources/lrm_resource[@id='rsc7']")?;
     let mut searched = tree.clone();
     let mut searches = Vec::with_capacity(CHANGES / 10);
     for number in 0..CHANGES / 10 {
-        // What is found out about a tree for searches is partly gone with each change.
+        // Each change invalidates part of the tree's cached search data.
         let input = generate::update(plan, CHANGES + number);
         searched =
             perform(&searched, &Request::new(Operation::Modify).section("status").input(input), &context)?
@@ -137,41 +137,47 @@ fn changing(table: &mut Table, plan: &Plan, text: &str) -> Result<Duration> {
     }
     searches.sort_unstable();
     let search = searches.get(searches.len() / 2).copied().unwrap_or_default();
-    table.time("XPath for one, after a change", search, None, Wanted::Nothing);
-    table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Wanted::Nothing);
+    table.time("XPath for one, after a change", search, None, Target::Nothing);
+    table.time("snapshot", shortest_of_many(1_000, || tree.clone()), None, Target::Nothing);
     let made = shortest_of_many(10, || patch::make(&before, &tree));
-    table.time("make the patch", made, None, Wanted::Within(CHANGE));
-    let patch = patch.context("a change without a patch")?;
+    table.time("make the patch", made, None, Target::Within(CHANGE));
+    let patch = patch.context("the change produced no patchset")?;
     let applied = shortest_of_many(10, || patch::apply(&before, &patch, Escaping::Modern));
     anyhow::ensure!(
         patch::apply(&before, &patch, Escaping::Modern)?.cib == tree,
-        "the patch leads elsewhere"
+        "applying the patchset gives a different CIB"
     );
-    table.time("apply the patch", applied, None, Wanted::Within(CHANGE));
+    table.time("apply the patch", applied, None, Target::Within(CHANGE));
     Ok(median)
 }
 
-/// Changes of the configuration: of one value, and of what there is.
-fn configuring(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
+/// Measures configuration changes: modifying a value, and adding a resource.
+fn measure_configuration(table: &mut Table, plan: &Plan, text: &str) -> Result<()> {
     let tree = xml::parse(text)?;
     let context = cib::Context { cib_is_valid: true, ..cib::Context::default() };
     let value = xml::parse("<nvpair id='rsc1-ip' value='10.9.9.9'/>")?;
     let resource = generate::primitive(plan.resources);
     let requests = [
         ("one value: change and validate", Request::new(Operation::Modify).section("resources").input(value)),
-        ("one resource more, the same", Request::new(Operation::Create).section("resources").input(resource)),
+        (
+            "one resource: add and validate",
+            Request::new(Operation::Create).section("resources").input(resource),
+        ),
     ];
     for (what, request) in requests {
         let outcome = perform(&tree, &request, &context)?;
-        anyhow::ensure!(schema::stays_valid(&tree, &outcome.cib), "{what}: all of it is looked at");
+        anyhow::ensure!(
+            schema::stays_valid(&tree, &outcome.cib),
+            "{what}: incremental validation does not apply"
+        );
         let time = shortest(|| perform(&tree, &request, &context).map(|outcome| outcome.is_valid));
-        table.time(what, time, None, Wanted::Within(CONFIGURATION));
+        table.time(what, time, None, Target::Within(CONFIGURATION));
     }
     Ok(())
 }
 
-/// Both digests, and whether they are C's (2.1's, which escapes as it did).
-fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
+/// Measures both digests, and checks them against Pacemaker's (2.1 uses the legacy escaping).
+fn measure_digests(table: &mut Table, file: &Path, text: &str) -> Result<()> {
     type Digest = fn(&Element, Escaping) -> String;
     let kinds: [(&str, &str, Digest); 2] = [
         ("-5", "read and digest: cibadmin -5", xml::digest_v1),
@@ -183,16 +189,20 @@ fn summing(table: &mut Table, file: &Path, text: &str) -> Result<()> {
         let theirs = libxml2::is_installed("cibadmin").then(|| libxml2::digest(option, file)).transpose()?;
         if let Some((theirs, _)) = &theirs {
             let known = [Escaping::Legacy, Escaping::Modern].map(|escaping| digest(&tree, escaping));
-            anyhow::ensure!(known.contains(theirs), "cibadmin {option} says {theirs}, we say {}", known[0]);
+            anyhow::ensure!(
+                known.contains(theirs),
+                "cibadmin {option} printed {theirs}, but Systole computes {}",
+                known[0]
+            );
         }
-        table.time(what, ours, theirs.map(|(_, time)| time), Wanted::Nothing);
+        table.time(what, ours, theirs.map(|(_, time)| time), Target::Nothing);
     }
     let tree = xml::parse(text)?;
-    table.time("digest alone", shortest(|| xml::digest_v2(&tree, Escaping::Modern)), None, Wanted::Nothing);
+    table.time("digest alone", shortest(|| xml::digest_v2(&tree, Escaping::Modern)), None, Target::Nothing);
     Ok(())
 }
 
-fn searching(table: &mut Table, text: &str) -> Result<()> {
+fn measure_xpath(table: &mut Table, text: &str) -> Result<()> {
     let tree = xml::parse(text)?;
     for expression in [
         "//node_state[@id='3']",
@@ -208,13 +218,13 @@ fn searching(table: &mut Table, text: &str) -> Result<()> {
         } else {
             expression.to_owned()
         };
-        table.time(&shown, time, None, Wanted::Nothing);
+        table.time(&shown, time, None, Target::Nothing);
     }
     Ok(())
 }
 
-/// How much memory a tree takes, seen from outside: by how much a process grows that reads it some times.
-fn remembering(table: &mut Table, file: &Path, size: usize) -> Result<()> {
+/// Measures a tree's memory by the RSS growth of a child process that parses several copies.
+fn measure_memory(table: &mut Table, file: &Path, size: usize) -> Result<()> {
     let copies = (20_000_000 / size).clamp(1, 100);
     let mut child = Command::new(std::env::current_exe()?);
     let output = child.args(["bench", "memory"]).arg(file).arg(copies.to_string()).output()?;
@@ -232,7 +242,7 @@ fn remembering(table: &mut Table, file: &Path, size: usize) -> Result<()> {
     Ok(())
 }
 
-/// The child's part: by how many bytes it grew.
+/// Runs in the child process: parses the copies, and prints the RSS growth in bytes.
 pub fn memory(file: &Path, copies: usize) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let mut trees: Vec<Element> = Vec::with_capacity(copies);

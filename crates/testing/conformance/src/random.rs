@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask conformance --random N --against PATH`: CIBs nobody has seen, side by side with another `crm_simulate`.
-//!
-//! Decides: which CIBs, and how differences are sorted. Given: a seed, how many, the other program. Leaves to others: what is
-//! in made-up CIBs (the generator of the scheduler's own tests) and what is changed in the corpus' (`mutation`).
+//! `cargo xtask conformance --random N --against PATH`: compares Systole with a reference `crm_simulate` on random
+//! CIBs. These come from the generator of the scheduler's tests, or from a `mutation` of the corpus.
 
-use super::beside::{Beside, Verdict};
 use super::case::Case;
+use super::differential::{Differential, Verdict};
 use super::random_cib::{self, Choices};
 use super::{mutation, reduce};
 use anyhow::{Context, Result};
@@ -15,36 +13,36 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What is to be compared.
+/// The parameters of a run.
 pub struct Plan<'a> {
     pub count: u64,
     pub seed: u64,
     pub against: &'a Path,
-    /// What is changed; without these, CIBs are made up.
+    /// The cases to mutate; `None` to generate CIBs.
     pub cases: Option<&'a [Case]>,
-    /// Where CIBs that show a difference go, as small as they can be made.
+    /// The directory for minimized CIBs that show a difference.
     pub keep: Option<PathBuf>,
 }
 
-/// Compares, prints how often what was seen, with the seeds where something differs.
+/// Runs the comparisons, and prints the count and seeds of each verdict.
 pub fn run(plan: &Plan<'_>) -> Result<()> {
     if let Some(folder) = &plan.keep {
-        fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     }
-    // A CIB that makes us panic is reported as such.
+    // Panics are reported as verdicts.
     std::panic::set_hook(Box::new(|_| {}));
     let seen = Mutex::new(BTreeMap::<Verdict, Vec<u64>>::new());
     let next = AtomicU64::new(plan.seed);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let work = || -> Result<()> {
         let scratch = tempfile::tempdir()?;
-        let beside = Beside { against: plan.against, scratch: scratch.path() };
+        let differential = Differential { against: plan.against, scratch: scratch.path() };
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             if seed >= plan.seed.saturating_add(plan.count) {
                 return Ok(());
             }
-            let verdict = plan.one(seed, &beside).with_context(|| format!("seed {seed}"))?;
+            let verdict = plan.one(seed, &differential).with_context(|| format!("seed {seed}"))?;
             if let Ok(mut seen) = seen.lock() {
                 seen.entry(verdict).or_default().push(seed);
             }
@@ -66,14 +64,14 @@ pub fn run(plan: &Plan<'_>) -> Result<()> {
 }
 
 impl Plan<'_> {
-    fn one(&self, seed: u64, beside: &Beside<'_>) -> Result<Verdict> {
+    fn one(&self, seed: u64, differential: &Differential<'_>) -> Result<Verdict> {
         let mut choices = Choices::from_seed(seed);
         let (cib, arguments) = match self.cases {
             None => {
                 let cib = random_cib::cib(&mut choices);
                 let alone = choices.chance(50);
                 let cib = if alone {
-                    xml::write_indented(&mutation::leave_alone(&xml::parse(&cib)?, &mut choices))
+                    xml::write_indented(&mutation::restrict_resources(&xml::parse(&cib)?, &mut choices))
                 } else {
                     cib
                 };
@@ -86,14 +84,14 @@ impl Plan<'_> {
                 (xml::write_indented(&cib), case.arguments.clone())
             }
         };
-        let verdict = beside.compare(&cib, &arguments)?;
+        let verdict = differential.compare(&cib, &arguments)?;
         if let Some(folder) = self.keep.as_ref().filter(|_| verdict.is_wrong()) {
             let mut arguments = arguments;
-            if !arguments.is_empty() && beside.compare(&cib, &[])?.shares(&verdict) {
+            if !arguments.is_empty() && differential.compare(&cib, &[])?.shares(&verdict) {
                 arguments.clear();
             }
             let shows = &mut |fewer: &xml::Element| {
-                let now = beside.compare(&xml::write_indented(fewer), &arguments);
+                let now = differential.compare(&xml::write_indented(fewer), &arguments);
                 now.is_ok_and(|now| now.shares(&verdict))
             };
             let small = xml::write_indented(&reduce::reduce(&xml::parse(&cib)?, shows));

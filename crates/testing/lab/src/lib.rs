@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab`: whole Debian machines on this one, to install the cluster on and to break.
+//! `cargo xtask lab`: Debian machines in containers, for installing a cluster and injecting faults.
 //!
-//! Each machine boots its own systemd, has its own disk, network card, D-Bus and log, and can lose its power or its network.
-//! They share a kernel and a switched power supply, and have no way out. Decides: what the command line means. Leaves to
-//! others: images (`image`), a running lab (`keeper`, a process of its own), talking to it (`handle`).
+//! Each machine boots its own systemd, has its own disk, network interface, D-Bus and journal, and can lose its power
+//! or its network. The machines share a kernel and a power switch, and have no external network. `image` builds their
+//! images, `supervisor` runs a lab in a separate process, and `handle` is its client.
 
 mod base;
 mod change_over;
 mod handle;
 mod image;
-mod keeper;
-mod leash;
 mod names;
-pub mod place;
+pub mod paths;
 mod procedures;
 mod race;
 mod release;
 pub mod request;
 mod root;
 mod setup;
+mod subprocess;
+mod supervisor;
 mod table;
 pub mod tools;
 pub mod tour;
@@ -26,41 +26,42 @@ mod trace;
 
 use anyhow::Result;
 use handle::Lab;
-use place::Place;
+use paths::LabPaths;
 use release::Release;
 use request::Request;
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How long machines may take to boot on a busy host.
-const BOOT_LIMIT: Duration = Duration::from_secs(120);
+/// The timeout for booting, long enough for a loaded host.
+const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Where images and labs are kept, unless somebody says otherwise.
+/// The default directory for images and labs.
 pub const FOLDER: &str = "/var/tmp/systole-lab";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Where images and labs are kept
+    /// The directory for images and labs
     #[arg(long, value_name = "DIR", default_value = FOLDER)]
     folder: PathBuf,
-    /// Which lab is meant: several run side by side, from the same images
+    /// The lab's name; several labs can run at once and share images
     #[arg(long, default_value = "lab")]
     name: String,
     /// The machines' Debian release; each has its own images [default: bookworm, and both for change-over]
     #[arg(long)]
     release: Option<Release>,
     #[command(subcommand)]
-    what: What,
+    what: Action,
 }
 
 #[derive(clap::Subcommand)]
-enum What {
-    /// Make an image: Debian with Corosync, agents and ssh (made once, in two to three minutes), and what is named on top
+enum Action {
+    /// Build an image: the given packages and files on a Debian base with Corosync, agents and ssh (built once, in two
+    /// to three minutes)
     Image(image::Options),
-    /// Boot machines node1, node2, ... from these images, on a network of their own
+    /// Boot machines node1, node2, ... from these images, on a private network
     Up(setup::Setup),
-    /// Wait until every machine that has power has booted
+    /// Wait until all powered-on machines have booted
     Wait,
     /// Run a command on a machine
     Exec {
@@ -71,36 +72,36 @@ enum What {
     },
     /// Cut a machine's power
     Crash { node: String },
-    /// Give a machine power again; its disk is as it was
+    /// Power a machine on again; its disk is preserved
     Boot { node: String },
     /// Cut a machine off the network, or only the link between two
     Cut { node: String, other: Option<String> },
-    /// Make the network whole again
+    /// Undo all network cuts
     Heal,
-    /// Show a machine's journal, also while it has no power; further words are options of journalctl
+    /// Show a machine's journal, even while it is off; further arguments go to journalctl
     Log {
         node: String,
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         options: Vec<String>,
     },
-    /// Make the power switch behave well or badly
-    Switch { manner: request::Manner },
-    /// Break a cluster of three machines in many ways, and see whether its services ran once, and only once
+    /// Set the failure mode of the power switch
+    Switch { mode: request::SwitchMode },
+    /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
     Tour(tour::Options),
-    /// Have two machines lose sight of each other, many times: exactly one has to survive
+    /// Repeat a fence race between two nodes; exactly one must survive
     Race(race::Options),
     /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
     Procedures(procedures::Options),
     /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
     ChangeOver(change_over::Options),
-    /// End the lab, and keep the images
+    /// Stop the lab, and keep the images
     Down,
-    /// End the lab, and remove all images as well
+    /// Stop the lab, and remove all images
     Forget,
-    /// What `image` runs in namespaces of its own
+    /// For `image`: build the image in the current namespaces
     #[command(hide = true)]
     Make(image::Options),
-    /// The process that a lab lives in
+    /// For `up`: run the lab's supervisor
     #[command(hide = true)]
     Keep(setup::Setup),
 }
@@ -108,33 +109,33 @@ enum What {
 pub fn run(options: &Options) -> Result<()> {
     tools::verify()?;
     let release = options.release;
-    let place = Place::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
-    let lab = Lab::new(place.clone());
+    let paths = LabPaths::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
+    let lab = Lab::new(paths.clone());
     let node = |text: &str| names::read(text);
     match &options.what {
-        What::Image(options) => image::make(&place, options),
-        What::Make(options) => image::make_here(&place, options),
-        What::Up(setup) => lab.up(setup)?.stay(),
-        What::Keep(setup) => keeper::run(&place, setup),
-        What::Wait => lab.wait_until_booted(BOOT_LIMIT),
-        What::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
-        What::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
-        What::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
-        What::Cut { node: name, other: None } => lab.ask(&Request::Cut(node(name)?)).map(|_| ()),
-        What::Cut { node: name, other: Some(other) } => {
+        Action::Image(options) => image::make(&paths, options),
+        Action::Make(options) => image::make_here(&paths, options),
+        Action::Up(setup) => lab.up(setup)?.detach(),
+        Action::Keep(setup) => supervisor::run(&paths, setup),
+        Action::Wait => lab.wait_until_booted(BOOT_TIMEOUT),
+        Action::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
+        Action::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
+        Action::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: None } => lab.ask(&Request::Cut(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: Some(other) } => {
             lab.ask(&Request::CutLink(node(name)?, node(other)?)).map(|_| ())
         }
-        What::Heal => lab.ask(&Request::Heal).map(|_| ()),
-        What::Switch { manner } => lab.ask(&Request::Switch(*manner)).map(|_| ()),
-        What::Tour(options) => tour::run(&place, options),
-        What::Race(options) => race::run(&place, options),
-        What::Procedures(options) => procedures::run(&place, options),
-        What::ChangeOver(options) => change_over::run(&place, release, options),
-        What::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
-        What::Down => lab.down(),
-        What::Forget => {
+        Action::Heal => lab.ask(&Request::Heal).map(|_| ()),
+        Action::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
+        Action::Tour(options) => tour::run(&paths, options),
+        Action::Race(options) => race::run(&paths, options),
+        Action::Procedures(options) => procedures::run(&paths, options),
+        Action::ChangeOver(options) => change_over::run(&paths, release, options),
+        Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
+        Action::Down => lab.down(),
+        Action::Forget => {
             lab.down()?;
-            Release::ALL.into_iter().try_for_each(|release| image::forget(&place.with_release(release)))
+            Release::ALL.into_iter().try_for_each(|release| image::forget(&paths.with_release(release)))
         }
     }
 }

@@ -1,108 +1,107 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `cargo xtask lab race`: two nodes lose sight of each other, again and again. Each has quorum and has to fence the other one,
-//! and one of them has to survive.
+//! `cargo xtask lab race`: repeated fence races in a two-node cluster.
 //!
-//! Decides: what keeps them from shooting at once, and who should survive. Leaves to others: the cluster (`tour::stage`), and
-//! whether anything ran twice meanwhile (`tour::judge`).
+//! After the link is cut, both nodes have quorum and try to fence each other. A fencing delay must let exactly one
+//! survive, and no resource may be active twice.
 
-use super::place::Place;
+use super::paths::LabPaths;
 use super::request::Request;
-use super::tour::stage::Stage;
-use super::tour::{FENCED, image};
+use super::tour::testbed::Testbed;
+use super::tour::{FENCING_TIMEOUT, image};
 use anyhow::{Result, ensure};
 use std::io::Write as _;
 use std::time::{Duration, Instant};
 
-/// What one of the two waits for.
+/// The fencing delay that decides the race.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Delay {
-    /// priority-fencing-delay: who runs the site survives
+    /// priority-fencing-delay: the node that runs the site survives
     Priority,
     /// pcmk_delay_base: node1 survives
     Base,
-    /// pcmk_delay_max: chance decides
+    /// pcmk_delay_max: a random node survives
     Max,
 }
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Whose cluster: a package (systole_*.deb), or `debian` for Debian's own Pacemaker
+    /// The stack to test: a package (systole_*.deb), or `debian` for Debian's Pacemaker
     #[arg(long, value_name = "FILE.deb|debian")]
     stack: Option<String>,
-    /// What decides who survives
+    /// The fencing delay that decides the race
     #[arg(long, value_name = "WHAT", default_value = "priority")]
     delay: Delay,
-    /// How often
+    /// The number of races
     #[arg(long, value_name = "N", default_value_t = 100)]
     rounds: usize,
 }
 
-/// How a round went.
+/// The result of one race.
 struct Round {
-    /// Who lost power, as often as it did.
+    /// The nodes that lost power, with an entry for each loss.
     lost: Vec<String>,
-    /// From the cut until the first one was off.
+    /// The time from the cut until the first node was off.
     fenced: Duration,
-    /// How long the site was not served.
+    /// The longest outage of the site.
     outage: Duration,
-    wrongs: Vec<String>,
+    violations: Vec<String>,
 }
 
-pub fn run(place: &Place, options: &Options) -> Result<()> {
-    let image = image(place, options.stack.as_deref())?;
-    let mut stage = Stage::up(place, &image, 2)?;
-    stage.configure()?;
-    stage.run("node1", options.delay.script())?;
-    stage.come_to_rest()?;
+pub fn run(paths: &LabPaths, options: &Options) -> Result<()> {
+    let image = image(paths, options.stack.as_deref())?;
+    let mut testbed = Testbed::up(paths, &image, 2)?;
+    testbed.configure()?;
+    testbed.run("node1", options.delay.script())?;
+    testbed.settle()?;
     let mut rounds = Vec::new();
     let mut failed = 0;
     for number in 1..=options.rounds {
-        // The site is on the DC in every second round: the other one needs longer until it fences.
-        stage.arrange(number % 2 == 0)?;
-        let expected = options.delay.survivor(&mut stage)?;
-        let round = take(&mut stage)?;
-        let wrongs = round.wrongs(expected.as_deref());
+        // The site is on the DC in every second round, because the other node takes longer to start fencing.
+        testbed.arrange(number % 2 == 0)?;
+        let expected = options.delay.survivor(&mut testbed)?;
+        let round = take(&mut testbed)?;
+        let violations = round.violations(expected.as_deref());
         print!("{number:>4}  {} fenced after {:.1} s", round.lost.join(" and "), round.fenced.as_secs_f64());
         println!(", not served for {:.1} s", round.outage.as_secs_f64());
-        if !wrongs.is_empty() {
+        if !violations.is_empty() {
             failed += 1;
-            let folder = place.evidence(&format!("race-{number}"));
-            stage.keep_evidence(&folder)?;
-            println!("      WRONG: {} (see {})", wrongs.join("; "), folder.display());
+            let folder = paths.evidence(&format!("race-{number}"));
+            testbed.keep_evidence(&folder)?;
+            println!("      WRONG: {} (see {})", violations.join("; "), folder.display());
         }
         std::io::stdout().flush()?;
         rounds.push(round);
     }
     println!("{}", summary(&rounds));
-    ensure!(failed == 0, "{failed} of {} rounds were wrong", rounds.len());
+    ensure!(failed == 0, "{failed} of {} rounds failed", rounds.len());
     Ok(())
 }
 
-/// Cuts the only link there is, and mends it when somebody is off.
-fn take(stage: &mut Stage) -> Result<Round> {
-    let members = stage.members().to_vec();
-    let before: Vec<usize> = losses(stage, &members)?;
-    stage.look()?.take_outage();
+/// Runs one race: cuts the link, and restores it once a node is off.
+fn take(testbed: &mut Testbed) -> Result<Round> {
+    let members = testbed.members().to_vec();
+    let before: Vec<usize> = losses(testbed, &members)?;
+    testbed.read_trace()?.take_outage();
     let begin = Instant::now();
-    stage.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
+    testbed.ask(&Request::CutLink("node1".to_owned(), "node2".to_owned()))?;
     let total: usize = before.iter().sum();
-    stage.until("one is fenced", FENCED, |judge| {
-        members.iter().map(|node| judge.losses(node)).sum::<usize>() > total
+    testbed.until("a node is fenced", FENCING_TIMEOUT, |checker| {
+        members.iter().map(|node| checker.losses(node)).sum::<usize>() > total
     })?;
     let fenced = begin.elapsed();
-    stage.ask(&Request::Heal)?;
-    stage.come_to_rest()?;
-    let after = losses(stage, &members)?;
+    testbed.ask(&Request::Heal)?;
+    testbed.settle()?;
+    let after = losses(testbed, &members)?;
     let lost = members.iter().zip(before.iter().zip(&after));
     let lost = lost.flat_map(|(node, (before, after))| vec![node.clone(); after - before]).collect();
-    let judge = stage.look()?;
-    let wrongs = judge.take_wrongs().into_iter().map(|wrong| wrong.what).collect();
-    Ok(Round { lost, fenced, outage: judge.take_outage(), wrongs })
+    let checker = testbed.read_trace()?;
+    let violations = checker.take_violations().into_iter().map(|violation| violation.what).collect();
+    Ok(Round { lost, fenced, outage: checker.take_outage(), violations })
 }
 
-fn losses(stage: &mut Stage, members: &[String]) -> Result<Vec<usize>> {
-    let judge = stage.look()?;
-    Ok(members.iter().map(|node| judge.losses(node)).collect())
+fn losses(testbed: &mut Testbed, members: &[String]) -> Result<Vec<usize>> {
+    let checker = testbed.read_trace()?;
+    Ok(members.iter().map(|node| checker.losses(node)).collect())
 }
 
 impl Delay {
@@ -121,10 +120,10 @@ impl Delay {
         }
     }
 
-    /// Who has to survive, if that is not left to chance.
-    fn survivor(self, stage: &mut Stage) -> Result<Option<String>> {
+    /// Returns the node that must survive; `None` if that is random.
+    fn survivor(self, testbed: &mut Testbed) -> Result<Option<String>> {
         Ok(match self {
-            Delay::Priority => Some(stage.owner()?),
+            Delay::Priority => Some(testbed.owner()?),
             Delay::Base => Some("node1".to_owned()),
             Delay::Max => None,
         })
@@ -132,12 +131,12 @@ impl Delay {
 }
 
 impl Round {
-    fn wrongs(&self, survivor: Option<&str>) -> Vec<String> {
-        let mut all = self.wrongs.clone();
+    fn violations(&self, survivor: Option<&str>) -> Vec<String> {
+        let mut all = self.violations.clone();
         if self.lost.len() != 1 {
-            all.push("not exactly one was fenced".to_owned());
+            all.push("expected exactly one node to be fenced".to_owned());
         } else if self.lost.first().map(String::as_str) == survivor {
-            all.push("the other one should have been".to_owned());
+            all.push("the wrong node was fenced".to_owned());
         }
         all
     }
@@ -148,7 +147,7 @@ fn summary(rounds: &[Round]) -> String {
     let spread = |of: fn(&Round) -> Duration| {
         let mut all: Vec<f64> = rounds.iter().map(|round| of(round).as_secs_f64()).collect();
         all.sort_by(f64::total_cmp);
-        let at = |place: usize| all.get(place).copied().unwrap_or_default();
+        let at = |index: usize| all.get(index).copied().unwrap_or_default();
         format!("{:.1} s, at most {:.1} s", at(all.len() / 2), at(all.len().saturating_sub(1)))
     };
     format!(
@@ -169,12 +168,12 @@ mod tests {
             lost: lost.iter().map(|node| (*node).to_owned()).collect(),
             fenced: Duration::from_secs(7),
             outage: Duration::ZERO,
-            wrongs: Vec::new(),
+            violations: Vec::new(),
         };
-        assert!(round(&["node2"]).wrongs(Some("node1")).is_empty());
-        assert!(round(&["node2"]).wrongs(None).is_empty());
+        assert!(round(&["node2"]).violations(Some("node1")).is_empty());
+        assert!(round(&["node2"]).violations(None).is_empty());
         for (lost, survivor) in [(&["node1"][..], Some("node1")), (&["node1", "node2"], None), (&[], None)] {
-            assert_eq!(round(lost).wrongs(survivor).len(), 1, "{lost:?}");
+            assert_eq!(round(lost).violations(survivor).len(), 1, "{lost:?}");
         }
         let all = [round(&["node1"]), round(&["node1", "node2"])];
         assert!(

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a running lab can be asked, as a line of text: by us, and by the fence agents in its machines. The answer is a line
-//! too, `ok` or `error` and what there is to say.
+//! The supervisor's line protocol, used by clients on the host and by fence agents. A reply is one line: `ok` or
+//! `error`, followed by optional text.
 
 use std::fmt;
 use std::net::SocketAddr;
 
-/// What a fence agent wants of the power switch.
+/// A fence agent's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Power {
     Off,
@@ -14,34 +14,34 @@ pub enum Power {
     Status,
 }
 
-/// How the switch behaves.
+/// The failure mode of the power switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Manner {
-    /// As it should
+pub enum SwitchMode {
+    /// Work normally
     Good,
-    /// It refuses to do anything
+    /// Fail every power change
     Broken,
-    /// It takes ten seconds longer
+    /// Take ten seconds longer
     Slow,
-    /// It says that it has done what it has not
+    /// Report success without doing anything
     Lying,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// The power switch is used, by the machine named last.
+    /// Uses the power switch: action, target and requesting machine.
     Fence(Power, String, String),
-    /// Which machines the switch feeds.
+    /// Lists the machines on the switch.
     List,
-    /// A machine loses its power, and no cluster has asked for it.
+    /// Cuts a machine's power, without counting as fencing.
     Crash(String),
     Boot(String),
     Cut(String),
     CutLink(String, String),
     Heal,
-    /// From now on, the switch behaves so.
-    Switch(Manner),
-    /// A client is to ask for the web page at this address, as long as the lab lives.
+    /// Sets the failure mode of the switch.
+    Switch(SwitchMode),
+    /// Starts an HTTP client that polls this address for the lifetime of the lab.
     Watch(SocketAddr),
     Down,
 }
@@ -55,16 +55,16 @@ impl Power {
     }
 }
 
-impl Manner {
-    const ALL: [(&'static str, Manner); 4] = [
-        ("good", Manner::Good),
-        ("broken", Manner::Broken),
-        ("slow", Manner::Slow),
-        ("lying", Manner::Lying),
+impl SwitchMode {
+    const ALL: [(&'static str, SwitchMode); 4] = [
+        ("good", SwitchMode::Good),
+        ("broken", SwitchMode::Broken),
+        ("slow", SwitchMode::Slow),
+        ("lying", SwitchMode::Lying),
     ];
 
     fn as_str(self) -> &'static str {
-        Manner::ALL.iter().find(|(_, manner)| *manner == self).map_or("", |(word, _)| word)
+        SwitchMode::ALL.iter().find(|(_, mode)| *mode == self).map_or("", |(word, _)| word)
     }
 }
 
@@ -78,14 +78,14 @@ impl fmt::Display for Request {
             Request::Cut(node) => write!(out, "cut {node}"),
             Request::CutLink(node, other) => write!(out, "cut {node} {other}"),
             Request::Heal => write!(out, "heal"),
-            Request::Switch(manner) => write!(out, "switch {}", manner.as_str()),
+            Request::Switch(mode) => write!(out, "switch {}", mode.as_str()),
             Request::Watch(address) => write!(out, "watch {address}"),
             Request::Down => write!(out, "down"),
         }
     }
 }
 
-/// Reads a line; none if it says nothing we know.
+/// Parses a line; `None` if it is not a valid request.
 pub fn parse(line: &str) -> Option<Request> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let owned = |word: &str| word.to_owned();
@@ -100,7 +100,7 @@ pub fn parse(line: &str) -> Option<Request> {
         ["cut", node] => Request::Cut(owned(node)),
         ["cut", node, other] => Request::CutLink(owned(node), owned(other)),
         ["heal"] => Request::Heal,
-        ["switch", manner] => Request::Switch(Manner::ALL.into_iter().find(|(word, _)| *word == manner)?.1),
+        ["switch", mode] => Request::Switch(SwitchMode::ALL.into_iter().find(|(word, _)| *word == mode)?.1),
         ["watch", address] => Request::Watch(address.parse().ok()?),
         ["down"] => Request::Down,
         _ => return None,
@@ -123,7 +123,7 @@ mod tests {
             Request::Cut(node()),
             Request::CutLink(node(), "node3".to_owned()),
             Request::Heal,
-            Request::Switch(Manner::Lying),
+            Request::Switch(SwitchMode::Lying),
             Request::Watch(([10, 99, 0, 1], 80).into()),
             Request::Down,
         ];

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources of all classes that people mix: how long it takes to start all of them, to move those of one node away, and to
-//! stop all. What runs is not what the cluster says but what agents and services leave: each has a file while it runs.
+//! Measures starting, moving and stopping resources of mixed classes. Running resources are counted by the files that
+//! agents and services create, not by the cluster's status.
 
 use anyhow::{Context, Result, ensure};
-use lab::place::Place;
-use lab::tour::stage::Stage;
+use lab::paths::LabPaths;
+use lab::tour::testbed::Testbed;
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
-/// Past this, a cluster does not get there.
-const LIMIT: Duration = Duration::from_secs(1200);
+/// The timeout of each step.
+const TIMEOUT: Duration = Duration::from_secs(1200);
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// What is mixed: how a resource is configured, and the name of its service if that has one. `#` is its number.
+/// The agent attributes of each kind of resource. `#` is replaced by a number.
 const KINDS: [&str; 5] = [
     r#"class="ocf" provider="pacemaker" type="Dummy""#,
     r#"class="ocf" provider="heartbeat" type="Dummy""#,
@@ -21,7 +21,7 @@ const KINDS: [&str; 5] = [
     r#"class="service" type="mixed@service#""#,
 ];
 
-/// In seconds.
+/// The duration of each step, in seconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Times {
     start: f64,
@@ -33,63 +33,63 @@ type Time = fn(&Times) -> f64;
 
 pub const TIMES: [(&str, Time); 3] = [
     ("all started", |times| times.start),
-    ("those of a node moved away", |times| times.standby),
+    ("moved off one node", |times| times.standby),
     ("all stopped", |times| times.stop),
 ];
 
-/// How many resources run on each node.
+/// The number of running resources on each node.
 type Running = Vec<usize>;
 
-/// So many resources on three machines.
-pub fn measure(place: &Place, image: &str, count: usize) -> Result<Times> {
-    let stage = Stage::up(place, image, 3)?;
-    let first = stage.members().first().context("a cluster of none")?;
-    for node in stage.members() {
-        stage.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
+/// Runs the benchmark with `count` resources on three nodes.
+pub fn measure(paths: &LabPaths, image: &str, count: usize) -> Result<Times> {
+    let testbed = Testbed::up(paths, image, 3)?;
+    let first = testbed.members().first().context("the cluster has no nodes")?;
+    for node in testbed.members() {
+        testbed.run(node, &format!("COUNT={}\n{}", count.div_ceil(KINDS.len()), include_str!("mixed.sh")))?;
     }
-    stage.until_online()?;
-    // Nothing in this cluster may ever be in doubt, so it needs no fencing.
-    stage.run(first, "crm_attribute --name stonith-enabled --update false")?;
-    std::fs::write(stage.shared.join("mixed.xml"), resources(count))?;
+    testbed.until_online()?;
+    // No node fails in this benchmark, so it needs no fencing.
+    testbed.run(first, "crm_attribute --name stonith-enabled --update false")?;
+    std::fs::write(testbed.shared.join("mixed.xml"), resources(count))?;
     let all = |running: &Running| running.iter().sum::<usize>() == count;
-    let start = time(&stage, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
+    let start = time(&testbed, "cibadmin --replace --scope resources --xml-file /lab/mixed.xml", all)?;
     let moved = |running: &Running| all(running) && running.first() == Some(&0);
-    let standby = time(&stage, &format!("crm_standby --node {first} --update on"), moved)?;
-    // All three have something to stop again.
-    time(&stage, &format!("crm_standby --node {first} --delete"), |running| {
+    let standby = time(&testbed, &format!("crm_standby --node {first} --update on"), moved)?;
+    // Rebalance, so that all three nodes have resources to stop.
+    time(&testbed, &format!("crm_standby --node {first} --delete"), |running| {
         all(running) && running.iter().all(|running| *running >= count / 4)
     })?;
     let none = |running: &Running| running.iter().all(|running| *running == 0);
-    let stop = time(&stage, "crm_attribute --name stop-all-resources --update true", none)?;
+    let stop = time(&testbed, "crm_attribute --name stop-all-resources --update true", none)?;
     Ok(Times { start, standby, stop })
 }
 
-/// How many seconds there are between a command and what comes of it.
-fn time(stage: &Stage, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
-    let first = stage.members().first().context("a cluster of none")?;
+/// Runs a command, and returns the seconds until `reached` is true.
+fn time(testbed: &Testbed, command: &str, reached: impl Fn(&Running) -> bool) -> Result<f64> {
+    let first = testbed.members().first().context("the cluster has no nodes")?;
     let begin = Instant::now();
-    stage.run(first, command)?;
+    testbed.run(first, command)?;
     loop {
         let running = |node: &String| -> Result<usize> {
-            let files = stage.run(node, "ls /run/mixed | wc -l")?;
+            let files = testbed.run(node, "ls /run/mixed | wc -l")?;
             Ok(files.trim().parse()?)
         };
-        let running: Running = stage.members().iter().map(running).collect::<Result<_>>()?;
+        let running: Running = testbed.members().iter().map(running).collect::<Result<_>>()?;
         if reached(&running) {
             let took = begin.elapsed().as_secs_f64();
             println!("  {took:.1} s: {running:?} after {command}");
             return Ok(took);
         }
         ensure!(
-            begin.elapsed() < LIMIT,
+            begin.elapsed() < TIMEOUT,
             "{command}: {running:?} resources run on the nodes after {} s",
-            LIMIT.as_secs()
+            TIMEOUT.as_secs()
         );
         std::thread::sleep(PAUSE);
     }
 }
 
-/// Every resource is monitored, as people have them.
+/// Returns the `resources` section. Each resource has a monitor, as in real clusters.
 fn resources(count: usize) -> String {
     let mut text = "<resources>\n".to_owned();
     for (number, kind) in (0..count).zip(KINDS.iter().cycle()) {

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes of what has happened: results of every kind, more of them, fewer of them.
-//!
-//! Decides: what is said to have happened. Given: the site, choices. Leaves to others: whether it can have.
+//! Mutations that change, add or remove operation history. The result need not be reachable in a real cluster.
 
 use super::super::random_cib::{Choices, status};
-use super::site::Site;
+use super::editor::Editor;
 
-/// Another result of something that was done.
-pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_rsc_op"])?;
-    let now: i64 = site.cib.attr("execution-date")?.parse().ok()?;
-    let node = choices.pick(&site.known.nodes).cloned()?;
-    let operation = site.at(&path)?;
+/// Changes a recorded operation.
+pub fn result(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_rsc_op"])?;
+    let now: i64 = editor.cib.attr("execution-date")?.parse().ok()?;
+    let node = choices.pick(&editor.known.nodes).cloned()?;
+    let operation = editor.at(&path)?;
     match choices.next(12) {
         0..=5 => {
             let rc =
@@ -32,9 +30,9 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
                     operation.attr("operation_key")?.split(&format!("_{name}_")).next()?.to_owned();
                 let id = format!("{resource}_last_failure_0");
                 operation.set_attr("id", &id);
-                // No history has two of one id.
+                // IDs must be unique within a resource's history.
                 let (last, history) = path.split_last()?;
-                let known = site.at(history)?;
+                let known = editor.at(history)?;
                 let others = known.children().iter().enumerate().filter(|(place, _)| place != last);
                 let twice =
                     others.filter_map(|(_, node)| node.element()).any(|other| other.id() == Some(&*id));
@@ -68,21 +66,21 @@ pub fn result(site: &mut Site, choices: &mut Choices) -> Option<()> {
     Some(())
 }
 
-/// Something has a history where it had none.
-pub fn more(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_resources"])?;
-    let primitive = choices.pick_any(&site.known.primitives)?;
-    let node = choices.pick(&site.known.nodes)?;
+/// Adds or replaces the history of a resource on a node.
+pub fn more(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_resources"])?;
+    let primitive = choices.pick_any(&editor.known.primitives)?;
+    let node = choices.pick(&editor.known.nodes)?;
     let here = choices.chance(70);
-    let history = xml::parse(&status::history(choices, &site.known, primitive, node, here)).ok()?;
-    let histories = site.at(&path)?;
+    let history = xml::parse(&status::history(choices, &editor.known, primitive, node, here)).ok()?;
+    let histories = editor.at(&path)?;
     let id = history.id()?.to_owned();
     histories.remove_elements(|old| old.id() == Some(&id));
     histories.push(history);
     Some(())
 }
 
-pub fn gone(site: &mut Site, choices: &mut Choices) -> Option<()> {
-    let path = site.one(choices, &["lrm_rsc_op", "lrm_resource", "lrm_resource"])?;
-    site.remove(&path)
+pub fn gone(editor: &mut Editor, choices: &mut Choices) -> Option<()> {
+    let path = editor.one(choices, &["lrm_rsc_op", "lrm_resource", "lrm_resource"])?;
+    editor.remove(&path)
 }

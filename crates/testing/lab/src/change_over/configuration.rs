@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The CIB configuration of a change-over: the tour's web site and promotable clone, an alert, and a node attribute that both
-//! resources depend on.
+//! The CIB configuration of a change-over: the tour's web site and promotable clone, an alert, and a node attribute
+//! that both resources depend on.
 
 use super::cell::Topology;
 use crate::names;
 use crate::procedures::configuration::{
     Pairs, STICKINESS, WATCHDOG_S, connection, element, monitored, set, stonith, store,
 };
-use crate::tour::stage::ADDRESS;
+use crate::tour::testbed::ADDRESS;
 use std::net::Ipv4Addr;
 use xml::Element;
 

@@ -5,9 +5,9 @@ use super::cluster::Cluster;
 use super::configuration::{MONITOR_INTERVAL_S, STICKINESS};
 use super::topology::{HOST, Topology};
 use crate::names;
+use crate::tour::checker::Checker;
 use crate::tour::event::{self, Event};
-use crate::tour::judge::Judge;
-use crate::tour::stage::REST_LIMIT;
+use crate::tour::testbed::SETTLE_TIMEOUT;
 use anyhow::{Context, Result, bail, ensure};
 use std::time::{Duration, Instant};
 use xml::Element;
@@ -49,7 +49,7 @@ impl Cluster {
     fn activity(&self) -> Result<usize> {
         let is_monitor = |event: &Event| matches!(event, Event::Done { action, .. } if action == "monitor");
         Ok(self
-            .stage
+            .testbed
             .history()?
             .lines()
             .filter_map(event::parse)
@@ -58,7 +58,7 @@ impl Cluster {
     }
 
     fn settle_for(&self, quiet: Duration) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
+        let end = Instant::now() + SETTLE_TIMEOUT;
         loop {
             let settled = self.check_idle().and_then(|()| {
                 let before = self.activity()?;
@@ -70,7 +70,7 @@ impl Cluster {
             match settled {
                 Ok(()) => return Ok(()),
                 Err(error) if Instant::now() > end => {
-                    bail!("the cluster did not settle within {} s: {error:#}", REST_LIMIT.as_secs())
+                    bail!("the cluster did not settle within {} s: {error:#}", SETTLE_TIMEOUT.as_secs())
                 }
                 Err(_) => std::thread::sleep(POLL_INTERVAL),
             }
@@ -83,17 +83,17 @@ impl Cluster {
     }
 
     /// Returns a test for whether the service, and an instance of the clone on every node, are running.
-    fn is_complete(&self) -> impl Fn(&Judge) -> bool + use<> {
+    fn is_complete(&self) -> impl Fn(&Checker) -> bool + use<> {
         let nodes = self.machines().len();
-        move |judge| {
-            judge.runs("data").len() == 1
-                && judge.runs("store").len() == nodes
-                && judge.promoted("store").len() == 1
+        move |checker| {
+            checker.runs("data").len() == 1
+                && checker.runs("store").len() == nodes
+                && checker.promoted("store").len() == 1
         }
     }
 
-    /// Waits until all resources run and the cluster has settled. Resources that stay stopped are no error here: they show in the
-    /// outcome, since Pacemaker may leave them stopped too.
+    /// Waits until all resources run and the cluster has settled. Resources that stay stopped are no error here: they
+    /// show in the outcome, since Pacemaker may leave them stopped too.
     pub fn recover(&mut self) -> Result<()> {
         self.recover_for(STEP_QUIET)
     }
@@ -106,18 +106,18 @@ impl Cluster {
     fn recover_for(&mut self, quiet: Duration) -> Result<()> {
         let is_complete = self.is_complete();
         // Reading the trace is much cheaper than querying the cluster, so it comes first.
-        let _ = self.stage.until("all resources run", RECOVERY_TIMEOUT, &is_complete);
+        let _ = self.testbed.until("all resources run", RECOVERY_TIMEOUT, &is_complete);
         self.settle_for(quiet)?;
-        if !is_complete(self.stage.look()?)
-            && self.stage.until("all resources run", RECOVERY_TIMEOUT, &is_complete).is_ok()
+        if !is_complete(self.testbed.read_trace()?)
+            && self.testbed.until("all resources run", RECOVERY_TIMEOUT, &is_complete).is_ok()
         {
             self.settle_for(quiet)?;
         }
         Ok(())
     }
 
-    /// Moves the resources to their preferred nodes, and verifies the state in which every procedure begins: all resources
-    /// running there, all nodes online, no failure recorded.
+    /// Moves the resources to their preferred nodes, and verifies the state in which every procedure begins: all
+    /// resources running there, all nodes online, no failure recorded.
     pub fn reset(&mut self) -> Result<()> {
         if self.check_initial_state().is_ok() {
             return Ok(());
@@ -140,10 +140,10 @@ impl Cluster {
 
     fn check_initial_state(&mut self) -> Result<()> {
         let (is_complete, active) = (self.is_complete(), names::node(self.topology.active()));
-        let judge = self.stage.look()?;
-        ensure!(is_complete(judge), "not all resources are running");
+        let checker = self.testbed.read_trace()?;
+        ensure!(is_complete(checker), "not all resources are running");
         ensure!(
-            judge.runs("data") == [active.as_str()] && judge.promoted("store") == [active.as_str()],
+            checker.runs("data") == [active.as_str()] && checker.promoted("store") == [active.as_str()],
             "the service is not on {active}"
         );
         self.check_idle()?;

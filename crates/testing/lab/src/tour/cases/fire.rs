@@ -1,33 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Ten thousand changes of the configuration, by users on all machines at once, while one machine after the other is lost. Decides
-//! what happens meanwhile, and that all nodes must have the same configuration afterwards. Leaves to others: how users write
-//! (`writers.sh`), what must have been kept (`ledger`).
+//! A CIB stress test: clients on all machines (`writers.sh`) make 10,000 configuration changes while one machine after
+//! another fails. Afterwards all nodes must have the same CIB, with every change that the `ledger` requires.
 
 mod ledger;
 
 use super::Case;
 use crate::request::Request;
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use crate::trace;
 use anyhow::{Result, ensure};
-use ledger::{Alone, Ledger};
+use ledger::{Isolation, Ledger};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use xml::Element;
 
-/// How many changes have to be acknowledged.
+/// The number of changes that must be acknowledged.
 const CHANGES: usize = 10_000;
-/// They take a few minutes; a cluster that refuses them would never come to an end.
-const LIMIT: Duration = Duration::from_secs(1800);
-/// For all nodes to write, before the next one is lost.
+/// The timeout of the test, in case the cluster rejects the changes. They normally take a few minutes.
+const TIMEOUT: Duration = Duration::from_secs(1800);
+/// The pause between faults, in which all nodes write.
 const PAUSE: Duration = Duration::from_secs(5);
-/// Nodes compare what they have five seconds after the last change.
-const COMPARED: Duration = Duration::from_secs(20);
-/// For nodes to get into the cluster while users write.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Within this, users have an answer.
-const ANSWERED: Duration = Duration::from_secs(10);
-/// What a node's CIB comes to.
+/// The timeout for the CIBs to converge. Nodes compare them five seconds after the last change.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(20);
+/// The timeout for nodes to join while clients write.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The longest time that a client waits for a reply.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
+/// Prints the digests of a node's CIB.
 const DIGESTS: &str = "
 cibadmin --query > /run/fire.xml
 cibadmin --md5-sum --xml-file /run/fire.xml
@@ -35,101 +34,102 @@ cibadmin --md5-sum-versioned --xml-file /run/fire.xml
 rm /run/fire.xml
 ";
 
-/// What happens to a machine.
 #[derive(Clone, Copy)]
-enum Blow {
-    /// Its power is gone.
+enum Fault {
+    /// A power cut.
     Power,
-    /// It is cut off the network, and healed when it has been fenced.
+    /// A network cut, which lasts until the node is fenced.
     Cut,
-    /// A program is killed, and started again.
+    /// A daemon is killed, and is respawned.
     Program(&'static str),
     /// Corosync is killed, for which the node is fenced.
     Corosync,
 }
 
-/// What happens, one after the other and again from the beginning: to the DC, or to another node.
-const BLOWS: [(Blow, bool); 8] = [
-    (Blow::Program("pacemaker-based"), false),
-    (Blow::Power, true),
-    (Blow::Cut, false),
-    (Blow::Program("pacemaker-based"), true),
-    (Blow::Corosync, false),
-    (Blow::Cut, true),
-    (Blow::Power, false),
-    (Blow::Corosync, true),
+/// The cycle of faults, each with whether it hits the DC.
+const FAULTS: [(Fault, bool); 8] = [
+    (Fault::Program("pacemaker-based"), false),
+    (Fault::Power, true),
+    (Fault::Cut, false),
+    (Fault::Program("pacemaker-based"), true),
+    (Fault::Corosync, false),
+    (Fault::Cut, true),
+    (Fault::Power, false),
+    (Fault::Corosync, true),
 ];
 
 pub fn cases() -> Vec<Case> {
-    let about = "10,000 changes of the configuration from three machines, which are lost one after the other";
+    let about = "10,000 configuration changes from three machines, which fail in turn";
     vec![Case::new("cib-fire", about, fire)]
 }
 
-/// Users at work, and what is known of it.
-struct Fire {
-    /// What tells them to pause, or to end.
+/// The state of a running test.
+struct StressTest {
+    /// The directory with the files that pause or stop the writers.
     folder: PathBuf,
     begin: Duration,
-    alone: Vec<Alone>,
-    /// What was acknowledged in sets before this one has been looked at, and is cleared away: a small CIB is a fast one.
-    judged: u64,
-    mistakes: Vec<String>,
+    isolation: Vec<Isolation>,
+    /// The first property set that is still unchecked. Earlier ones are deleted, to keep the CIB small and fast.
+    checked: u64,
+    failures: Vec<String>,
 }
 
-fn fire(stage: &mut Stage) -> Result<()> {
-    let members = stage.members().to_vec();
-    let folder = stage.shared.join("fire");
+fn fire(testbed: &mut Testbed) -> Result<()> {
+    let members = testbed.members().to_vec();
+    let folder = testbed.shared.join("fire");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("writers"), include_str!("fire/writers.sh"))?;
     let begin = trace::now();
-    let mut fire = Fire { folder, begin, alone: Vec::new(), judged: 0, mistakes: Vec::new() };
+    let mut fire = StressTest { folder, begin, isolation: Vec::new(), checked: 0, failures: Vec::new() };
     for node in &members {
-        stage.run(node, include_str!("fire/service.sh"))?;
+        testbed.run(node, include_str!("fire/service.sh"))?;
     }
-    fire.burn(stage)?;
+    fire.inject_faults(testbed)?;
     std::fs::write(fire.folder.join("out"), "")?;
     for node in &members {
         let ended = "while systemctl --quiet is-active fire; do sleep 0.1; done";
-        stage.run(node, &format!("{ended}; systemctl disable fire; rm /etc/systemd/system/fire.service"))?;
+        testbed
+            .run(node, &format!("{ended}; systemctl disable fire; rm /etc/systemd/system/fire.service"))?;
     }
-    stage.come_to_rest()?;
-    fire.mistakes.extend(same_everywhere(stage)?);
-    fire.judge(stage, u64::MAX)?;
-    ensure!(fire.mistakes.is_empty(), "{}", fire.mistakes.join("\n    "));
+    testbed.settle()?;
+    fire.failures.extend(cib_divergence(testbed)?);
+    fire.check_changes(testbed, u64::MAX)?;
+    ensure!(fire.failures.is_empty(), "{}", fire.failures.join("\n    "));
     Ok(std::fs::remove_dir_all(fire.folder)?)
 }
 
-impl Fire {
-    /// Loses one machine after the other until there are enough changes.
-    fn burn(&mut self, stage: &mut Stage) -> Result<()> {
-        let end = Instant::now() + LIMIT;
-        for (count, (blow, dc)) in BLOWS.into_iter().cycle().enumerate() {
+impl StressTest {
+    /// Injects faults until each has occurred and enough changes are acknowledged.
+    fn inject_faults(&mut self, testbed: &mut Testbed) -> Result<()> {
+        let end = Instant::now() + TIMEOUT;
+        for (count, (fault, dc)) in FAULTS.into_iter().cycle().enumerate() {
             std::thread::sleep(PAUSE);
-            self.gather(stage)?;
-            // Who asked before that has his answer.
-            self.judge(stage, ledger::set_at(trace::now().saturating_sub(ANSWERED)))?;
-            let acknowledged = Ledger::read(&stage.history()?, self.begin).len();
-            if acknowledged >= CHANGES && count >= BLOWS.len() {
+            self.wait_for_rejoin(testbed)?;
+            // All earlier requests have been answered.
+            self.check_changes(testbed, ledger::set_at(trace::now().saturating_sub(REPLY_TIMEOUT)))?;
+            let acknowledged = Ledger::read(&testbed.history()?, self.begin).len();
+            if acknowledged >= CHANGES && count >= FAULTS.len() {
                 break;
             }
-            ensure!(Instant::now() < end, "{acknowledged} changes within {} s", LIMIT.as_secs());
-            let controller = stage.dc()?;
-            let node = if dc { controller } else { stage.other(&[&controller])? };
-            self.alone.extend(strike(stage, blow, node)?);
+            ensure!(Instant::now() < end, "only {acknowledged} changes within {} s", TIMEOUT.as_secs());
+            let controller = testbed.dc()?;
+            let node = if dc { controller } else { testbed.other(&[&controller])? };
+            self.isolation.extend(inject(testbed, fault, node)?);
         }
         Ok(())
     }
 
-    /// Waits until all nodes are in the cluster again. That must be possible while users write; if it is not, they pause.
-    fn gather(&mut self, stage: &Stage) -> Result<()> {
+    /// Waits until all nodes have rejoined. If they cannot while clients write, records a failure and pauses the
+    /// writers.
+    fn wait_for_rejoin(&mut self, testbed: &Testbed) -> Result<()> {
         let begin = Instant::now();
-        while !stage.is_online() {
-            if begin.elapsed() > PATIENCE {
+        while !testbed.is_online() {
+            if begin.elapsed() > JOIN_TIMEOUT {
                 let at = trace::now().as_secs_f64();
-                let text = format!("at {at:.2}: nodes do not get into a cluster whose configuration changes");
-                self.mistakes.push(text);
+                let text = format!("at {at:.2}: nodes cannot join while the configuration changes");
+                self.failures.push(text);
                 std::fs::write(self.folder.join("pause"), "")?;
-                stage.until_online()?;
+                testbed.until_online()?;
                 return Ok(std::fs::remove_file(self.folder.join("pause"))?);
             }
             std::thread::sleep(Duration::from_millis(500));
@@ -137,17 +137,17 @@ impl Fire {
         Ok(())
     }
 
-    /// Looks whether the DC has all that was acknowledged, up to a set, and clears it away.
-    fn judge(&mut self, stage: &Stage, end: u64) -> Result<()> {
-        let dc = stage.dc()?;
-        let history = stage.history()?;
-        let kept = xml::parse(&stage.run(&dc, "cibadmin --query --scope crm_config")?)?;
+    /// Checks that the DC has all acknowledged changes in the sets before `end`, then deletes those sets.
+    fn check_changes(&mut self, testbed: &Testbed, end: u64) -> Result<()> {
+        let dc = testbed.dc()?;
+        let history = testbed.history()?;
+        let kept = xml::parse(&testbed.run(&dc, "cibadmin --query --scope crm_config")?)?;
         let ledger = Ledger::read(&history, self.begin);
-        let missing = ledger.missing(self.judged..end, &self.alone, &kept);
+        let missing = ledger.missing(self.checked..end, &self.isolation, &kept);
         if !missing.is_empty() {
-            self.mistakes.push(ledger::shown(&missing));
+            self.failures.push(ledger::shown(&missing));
         }
-        self.judged = end;
+        self.checked = end;
         let old = kept
             .elements()
             .filter_map(Element::id)
@@ -155,40 +155,41 @@ impl Fire {
         let old: Vec<String> = old.map(|id| format!("@id='{id}'")).collect();
         for some in old.chunks(100) {
             let path = format!("//cluster_property_set[{}]", some.join(" or "));
-            stage.run(&dc, &format!("cibadmin --force --delete-all --xpath \"{path}\""))?;
+            testbed.run(&dc, &format!("cibadmin --force --delete-all --xpath \"{path}\""))?;
         }
         Ok(())
     }
 }
 
-/// Does it, and waits until the machine is back; says if and when it was alone, and what it accepted then is lost.
-fn strike(stage: &mut Stage, blow: Blow, node: String) -> Result<Option<Alone>> {
-    let losses = stage.look()?.losses(&node);
+/// Injects a fault, and waits for any fencing. Returns the period in which the node was isolated, if any: changes that
+/// it accepted then may be lost.
+fn inject(testbed: &mut Testbed, fault: Fault, node: String) -> Result<Option<Isolation>> {
+    let losses = testbed.read_trace()?.losses(&node);
     let from = trace::now();
-    match blow {
-        Blow::Power => {
-            super::power::lose(stage, &node)?;
+    match fault {
+        Fault::Power => {
+            super::power::lose(testbed, &node)?;
             return Ok(None);
         }
-        Blow::Program(program) => {
-            stage.signal(&node, "KILL", program)?;
+        Fault::Program(program) => {
+            testbed.signal(&node, "KILL", program)?;
             return Ok(None);
         }
-        Blow::Cut => stage.ask(&Request::Cut(node.clone())).map(|_| ())?,
-        Blow::Corosync => stage.signal(&node, "KILL", "corosync")?,
+        Fault::Cut => testbed.ask(&Request::Cut(node.clone())).map(|_| ())?,
+        Fault::Corosync => testbed.signal(&node, "KILL", "corosync")?,
     }
-    stage.until_fenced(&node, losses)?;
-    stage.ask(&Request::Heal)?;
-    Ok(Some(Alone { node, from, to: trace::now() }))
+    testbed.until_fenced(&node, losses)?;
+    testbed.ask(&Request::Heal)?;
+    Ok(Some(Isolation { node, from, to: trace::now() }))
 }
 
-/// Whether all nodes have the same configuration and status, to the byte; what they have if not.
-fn same_everywhere(stage: &Stage) -> Result<Option<String>> {
-    let end = Instant::now() + COMPARED;
+/// Waits until all nodes have identical CIBs, status included. On timeout, returns a message with their digests.
+fn cib_divergence(testbed: &Testbed) -> Result<Option<String>> {
+    let end = Instant::now() + CONVERGENCE_TIMEOUT;
     loop {
         let mut digests = Vec::new();
-        for node in stage.members() {
-            let text = stage.run(node, DIGESTS)?;
+        for node in testbed.members() {
+            let text = testbed.run(node, DIGESTS)?;
             digests.push(text.split_whitespace().collect::<Vec<_>>().join(" "));
         }
         if digests.iter().all(|digest| *digest == digests[0]) {

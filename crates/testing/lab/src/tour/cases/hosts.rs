@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine is not as it should be: its disk is full, its clock is wrong. It is the DC's that counts most.
+//! A full disk or a wrong clock on the DC, where they matter most.
 
 use super::{Case, power};
-use crate::tour::stage::Stage;
+use crate::tour::testbed::Testbed;
 use anyhow::{Result, bail};
 
-/// Gives the cluster's files a small disk of their own, and fills that.
+/// Moves the cluster's files to a small file system, and fills it.
 const FILL: &str = "
 mkdir -p /run/small
 mount -t tmpfs -o size=4m,mode=755 tmpfs /run/small
@@ -14,14 +14,14 @@ chown --reference=/var/lib/pacemaker /run/small
 mount --bind /run/small /var/lib/pacemaker
 dd if=/dev/zero of=/run/small/filler bs=64k 2> /dev/null || true
 ";
-/// Takes it away again.
+/// Undoes [`FILL`].
 const EMPTY: &str = "
 systemctl stop pacemaker
 umount -l /var/lib/pacemaker
 umount -l /run/small
 systemctl start pacemaker
 ";
-/// The daemons of one machine live an hour later, but for how long things take.
+/// Sets the daemons' wall clock an hour ahead. The monotonic clock is unchanged.
 const LATE: &str = "
 mkdir -p /run/systemd/system/pacemaker.service.d
 cat > /run/systemd/system/pacemaker.service.d/clock.conf << END
@@ -42,44 +42,44 @@ pub fn cases() -> Vec<Case> {
     vec![
         Case::new(
             "disk-full",
-            "the DC has no room left in /var/lib/pacemaker when the site's machine loses its power",
-            |stage| {
-                stage.arrange(false)?;
-                let (dc, owner) = (stage.dc()?, stage.owner()?);
-                stage.run(&dc, FILL)?;
-                power::lose(stage, &owner)?;
-                stage.come_to_rest()?;
-                stage.run(&dc, EMPTY).map(|_| ())
+            "the DC has no space left in /var/lib/pacemaker when the site's machine loses its power",
+            |testbed| {
+                testbed.arrange(false)?;
+                let (dc, owner) = (testbed.dc()?, testbed.owner()?);
+                testbed.run(&dc, FILL)?;
+                power::lose(testbed, &owner)?;
+                testbed.settle()?;
+                testbed.run(&dc, EMPTY).map(|_| ())
             },
         ),
         Case::new(
             "clock-wrong",
             "the DC's clock is an hour ahead when the site's machine loses its power",
-            |stage| {
-                let owner = stage.owner()?;
-                let node = stage.other(&[&owner])?;
-                stage.run(&node, LATE)?;
-                stage.come_to_rest()?;
-                make_dc(stage, &node)?;
-                stage.arrange(false)?;
-                let owner = stage.owner()?;
-                power::lose(stage, &owner)?;
-                stage.come_to_rest()?;
-                stage.run(&node, IN_TIME).map(|_| ())
+            |testbed| {
+                let owner = testbed.owner()?;
+                let node = testbed.other(&[&owner])?;
+                testbed.run(&node, LATE)?;
+                testbed.settle()?;
+                make_dc(testbed, &node)?;
+                testbed.arrange(false)?;
+                let owner = testbed.owner()?;
+                power::lose(testbed, &owner)?;
+                testbed.settle()?;
+                testbed.run(&node, IN_TIME).map(|_| ())
             },
         ),
     ]
 }
 
-/// Restarts Pacemaker on whoever else is the DC.
-fn make_dc(stage: &mut Stage, node: &str) -> Result<()> {
-    for _ in stage.members().to_vec() {
-        let dc = stage.dc()?;
+/// Restarts Pacemaker on the current DC until `node` is elected.
+fn make_dc(testbed: &mut Testbed, node: &str) -> Result<()> {
+    for _ in testbed.members().to_vec() {
+        let dc = testbed.dc()?;
         if dc == node {
             return Ok(());
         }
-        stage.run(&dc, "systemctl restart pacemaker")?;
-        stage.come_to_rest()?;
+        testbed.run(&dc, "systemctl restart pacemaker")?;
+        testbed.settle()?;
     }
     bail!("{node} does not become the DC")
 }

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What users were told is changed, and which of it a configuration must still have: all that a node with quorum has accepted.
-//! What one accepts that has not met the others yet, or not noticed that it is cut off, they go on without.
+//! The record of acknowledged changes. The CIB must keep every change that a node with quorum accepted. Changes may be
+//! lost if the node had not joined yet, or had not yet detected its isolation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 use xml::Element;
 
-/// Changes whose numbers differ in what is below this have a set together.
+/// The number of consecutive change numbers that share a property set.
 const SET: u64 = 1000;
-/// On a busy host, it takes a while until it is written down that quorum was lost.
-const LATE: Duration = Duration::from_secs(1);
-/// So many are named.
+/// The delay with which a loaded host may record a loss of quorum.
+const QUORUM_LOG_DELAY: Duration = Duration::from_secs(1);
+/// The maximum number of lost changes in a report.
 const SHOWN: usize = 10;
 
-/// A time in which a node was alone.
-pub struct Alone {
+/// A period in which a node was isolated.
+pub struct Isolation {
     pub node: String,
     pub from: Duration,
     pub to: Duration,
@@ -26,18 +26,18 @@ struct Change<'a> {
     at: Duration,
     node: &'a str,
     writer: &'a str,
-    /// When it was asked for, in hundredths of a second; of one writer, they grow.
+    /// The time of the request, in hundredths of a second. Increases for each writer.
     number: u64,
 }
 
 #[derive(Default)]
 pub struct Ledger<'a> {
     changes: Vec<Change<'a>>,
-    alone: Vec<Alone>,
+    isolation: Vec<Isolation>,
 }
 
 impl<'a> Ledger<'a> {
-    /// Reads a trace, from a time on.
+    /// Parses a trace, ignoring lines before `since`.
     pub fn read(trace: &'a str, since: Duration) -> Ledger<'a> {
         let mut ledger = Ledger::default();
         for line in trace.lines() {
@@ -57,41 +57,45 @@ impl<'a> Ledger<'a> {
     }
 
     fn quorum(&mut self, at: Duration, node: &str, has: bool) {
-        let open = self.alone.iter_mut().find(|alone| alone.node == node && alone.to == Duration::MAX);
+        let open = self
+            .isolation
+            .iter_mut()
+            .find(|isolation| isolation.node == node && isolation.to == Duration::MAX);
         match open {
-            Some(alone) if has => alone.to = at,
+            Some(isolation) if has => isolation.to = at,
             None if !has => {
-                let from = at.saturating_sub(LATE);
-                self.alone.push(Alone { node: node.to_owned(), from, to: Duration::MAX });
+                let from = at.saturating_sub(QUORUM_LOG_DELAY);
+                self.isolation.push(Isolation { node: node.to_owned(), from, to: Duration::MAX });
             }
             _ => {}
         }
     }
 
-    /// How many changes were acknowledged.
+    /// The number of acknowledged changes.
     pub fn len(&self) -> usize {
         self.changes.len()
     }
 
-    /// Whether a node was alone between asking and being told.
-    fn is_lost(&self, change: &Change<'_>, alone: &[Alone]) -> bool {
+    /// Whether the node was isolated at any time between request and reply.
+    fn is_lost(&self, change: &Change<'_>, isolation: &[Isolation]) -> bool {
         let asked = Duration::from_millis(change.number.saturating_mul(10));
-        let mut times = self.alone.iter().chain(alone).filter(|alone| alone.node == change.node);
-        times.any(|alone| alone.from <= change.at && asked <= alone.to)
+        let mut times =
+            self.isolation.iter().chain(isolation).filter(|isolation| isolation.node == change.node);
+        times.any(|isolation| isolation.from <= change.at && asked <= isolation.to)
     }
 
-    /// What is not among the properties as it was acknowledged, of some sets; nodes are known to have been alone at these times,
-    /// too.
-    pub fn missing(&self, sets: Range<u64>, alone: &[Alone], properties: &Element) -> Vec<String> {
+    /// Describes the acknowledged changes in `sets` that `properties` lacks. `isolation` adds to the periods of isolation
+    /// found in the trace.
+    pub fn missing(&self, sets: Range<u64>, isolation: &[Isolation], properties: &Element) -> Vec<String> {
         let entries = properties.elements().flat_map(Element::elements);
         let entries: BTreeMap<&str, &str> =
             entries.filter_map(|entry| Some((entry.id()?, entry.attr("value")?))).collect();
         let has = |change: &str| entries.contains_key(change);
-        let is_promised =
-            |change: &&Change<'_>| sets.contains(&(change.number / SET)) && !self.is_lost(change, alone);
+        let is_required =
+            |change: &&Change<'_>| sets.contains(&(change.number / SET)) && !self.is_lost(change, isolation);
         let mut missing = Vec::new();
         let mut last = BTreeMap::new();
-        for change in self.changes.iter().filter(is_promised) {
+        for change in self.changes.iter().filter(is_required) {
             let Change { at, node, writer, number } = change;
             let name = format!("{node}-{writer}-{number}");
             if !has(&name) {
@@ -101,7 +105,7 @@ impl<'a> Ledger<'a> {
         }
         for (name, Change { at, node, writer, number }) in last {
             let found = entries.get(name.as_str()).copied().unwrap_or("nothing");
-            // A later one may be in without anybody having been told so; then it is there as a whole.
+            // A later change may have been applied without acknowledgement, but only atomically.
             let is_later = found.parse().is_ok_and(|found: u64| found > *number)
                 && has(&format!("{node}-{writer}-{found}"));
             if found != number.to_string() && !is_later {
@@ -113,17 +117,17 @@ impl<'a> Ledger<'a> {
     }
 }
 
-/// The set for what is asked for at that time.
+/// Returns the number of the set for changes requested at this time.
 pub fn set_at(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX) / 10 / SET
 }
 
-/// Which set has this id; none if it is not one of ours.
+/// Returns the set number in an ID; `None` if the set does not belong to this test.
 pub fn set_of(id: &str) -> Option<u64> {
     id.strip_prefix("fire-")?.rsplit('-').next()?.parse().ok()
 }
 
-/// What is missing, for people.
+/// Formats the report of lost changes.
 pub fn shown(missing: &[String]) -> String {
     let first = missing.iter().take(SHOWN).cloned().collect::<Vec<_>>().join("; ");
     let rest = if missing.len() > SHOWN { "; ..." } else { "" };
@@ -136,7 +140,7 @@ mod tests {
 
     const TRACE: &str = "10.00 node1 changed 1 950\n21.10 node1 changed 1 2100\n21.20 node2 agent web start\n\
                          25.60 node1 changed 1 2550\n26.20 node2 changed 1 2610\n";
-    /// All that has to be there of it, from the twentieth second on.
+    /// The properties that the trace requires from second 20 on.
     const ALL: [(&str, &str); 5] = [
         ("last-node1-1-2", "2550"),
         ("node1-1-2100", "1"),
@@ -145,13 +149,13 @@ mod tests {
         ("node2-1-2610", "1"),
     ];
 
-    fn missing(trace: &str, alone: &[Alone], entries: &[(&str, &str)]) -> Vec<String> {
+    fn missing(trace: &str, isolation: &[Isolation], entries: &[(&str, &str)]) -> Vec<String> {
         let entry = |(id, value): &(&str, &str)| {
             Element::new("nvpair").with_attr("id", *id).with_attr("value", *value)
         };
         let set = Element::new("cluster_property_set").with_children(entries.iter().map(entry));
         let properties = Element::new("crm_config").with_child(set);
-        Ledger::read(trace, Duration::from_secs(20)).missing(0..u64::MAX, alone, &properties)
+        Ledger::read(trace, Duration::from_secs(20)).missing(0..u64::MAX, isolation, &properties)
     }
 
     #[test]
@@ -196,12 +200,12 @@ mod tests {
         let mut entries = ALL.to_vec();
         entries.remove(2);
         entries[0].1 = "2100";
-        let alone = |node: &str| {
-            [Alone { node: node.to_owned(), from: Duration::from_secs(25), to: Duration::from_secs(26) }]
+        let isolation = |node: &str| {
+            [Isolation { node: node.to_owned(), from: Duration::from_secs(25), to: Duration::from_secs(26) }]
         };
-        assert!(missing(TRACE, &alone("node1"), &entries).is_empty());
-        assert_eq!(missing(TRACE, &alone("node2"), &entries).len(), 2);
-        // Or it says so itself: until it has quorum, and from a moment before it has lost it.
+        assert!(missing(TRACE, &isolation("node1"), &entries).is_empty());
+        assert_eq!(missing(TRACE, &isolation("node2"), &entries).len(), 2);
+        // The node's own quorum reports count too: from shortly before it loses quorum until it regains it.
         for (lost, found, kept) in [("25.55", "25.58", 0), ("26.50", "27.00", 0), ("26.70", "27.00", 2)] {
             let quorum = format!("{TRACE}{lost} node1 quorum No\n{found} node1 quorum Yes\n");
             assert_eq!(missing(&quorum, &[], &entries).len(), kept, "{lost}");

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process that a lab lives in: the first one of its own process, mount and network namespaces. Machines are its children,
-//! so that when it ends, however it does, the kernel ends them, their mounts and their network as well.
+//! The supervisor process, which sets up and tears down a lab's machines, network, shared disk and watchdogs, and
+//! serves requests.
 //!
-//! Decides: what belongs to a lab, and the order in which it comes and goes. Leaves to others: what it is asked (`answers`),
-//! machines and their power, the network between them, their disk and watchdogs, and watching them.
+//! It is process 1 of its own PID, mount and network namespaces. However it exits, the kernel removes the machines,
+//! their mounts and their network.
 
-mod answers;
+mod cgroup;
 mod client;
 mod disk;
-mod groups;
-mod holders;
 mod machine;
+mod mounts;
 mod network;
+mod requests;
 mod switch;
 mod watchdog;
 
-use super::place::{INSIDE, Place};
+use super::paths::{INSIDE, LabPaths};
 use super::setup::Setup;
 use super::trace::Trace;
-use super::{base, image, leash, names, root};
+use super::{base, image, names, root, subprocess};
 use anyhow::{Context, Result, bail};
+use cgroup::Cgroup;
 use disk::Disk;
-use groups::Group;
 use machine::{Hardware, Machine};
 use network::Network;
 use std::os::unix::net::UnixListener;
@@ -30,57 +30,57 @@ use std::sync::Arc;
 use std::time::Duration;
 use switch::Switch;
 
-/// What is said when everything runs.
+/// The line printed on stdout once the lab has started.
 pub const READY: &str = "ready";
 
-struct Keeper {
-    place: Place,
+struct Supervisor {
+    paths: LabPaths,
     machines: Vec<Arc<Machine>>,
     network: Network,
     switch: Switch,
-    group: Group,
+    group: Cgroup,
     trace: Arc<Trace>,
     _disk: Option<Disk>,
     _images: image::InUse,
 }
 
-/// Starts everything, says so, and answers until the end.
-pub fn run(place: &Place, setup: &Setup) -> Result<()> {
-    let keeper = Arc::new(Keeper::start(place, setup)?);
-    let listener = UnixListener::bind(place.socket())?;
-    let last = Arc::clone(&keeper);
-    leash::hold(move || last.end())?;
+/// Starts the lab, prints [`READY`], and serves requests until shutdown.
+pub fn run(paths: &LabPaths, setup: &Setup) -> Result<()> {
+    let supervisor = Arc::new(Supervisor::start(paths, setup)?);
+    let listener = UnixListener::bind(paths.socket())?;
+    let last = Arc::clone(&supervisor);
+    subprocess::on_parent_exit(move || last.end())?;
     println!("{READY}");
     for stream in listener.incoming().flatten() {
-        // Fencing takes its time, and must not keep others from theirs.
-        let keeper = Arc::clone(&keeper);
-        std::thread::Builder::new().name("request".into()).spawn(move || keeper.answer(stream))?;
+        // Fencing is slow, and must not block other requests.
+        let supervisor = Arc::clone(&supervisor);
+        std::thread::Builder::new().name("request".into()).spawn(move || supervisor.answer(stream))?;
     }
     Ok(())
 }
 
-impl Keeper {
-    fn start(place: &Place, setup: &Setup) -> Result<Keeper> {
+impl Supervisor {
+    fn start(paths: &LabPaths, setup: &Setup) -> Result<Supervisor> {
         setup.verify()?;
-        let images = image::use_all(place, &setup.images)?;
-        std::fs::create_dir_all(place.shared())?;
-        let trace = Arc::new(Trace::open(&place.trace())?);
-        // Of what programs keep below /run, nothing is to meet the host's.
+        let images = image::use_all(paths, &setup.images)?;
+        std::fs::create_dir_all(paths.shared())?;
+        let trace = Arc::new(Trace::open(&paths.trace())?);
+        // Keep run-time files apart from the host's.
         dev_support::check(Command::new("mount").args(["-t", "tmpfs", "tmpfs", "/run"]))?;
-        let group = Group::make(&place.control_group()?)?;
+        let group = Cgroup::make(&paths.control_group()?)?;
         let network = Network::make()?;
         let disk =
-            setup.disk.map(|megabytes| Disk::make(&place.lab().join("disk"), megabytes)).transpose()?;
-        let machines = install(place, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
+            setup.disk.map(|megabytes| Disk::make(&paths.lab().join("disk"), megabytes)).transpose()?;
+        let machines = install(paths, setup, &group, disk.as_ref().map(Disk::number), &trace)?;
         if let Some(disk) = &disk {
-            holders::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
+            mounts::watch(disk.number().to_owned(), machines.clone(), Arc::clone(&trace))?;
         }
         for machine in &machines {
             machine.boot()?;
             watchdog::watch(machine, Duration::from_secs(setup.watchdog.into()))?;
         }
-        let (place, switch) = (place.clone(), Switch::default());
-        Ok(Keeper { place, machines, network, switch, group, trace, _disk: disk, _images: images })
+        let (paths, switch) = (paths.clone(), Switch::default());
+        Ok(Supervisor { paths, machines, network, switch, group, trace, _disk: disk, _images: images })
     }
 
     fn machine(&self, node: &str) -> Result<&Arc<Machine>> {
@@ -90,14 +90,14 @@ impl Keeper {
         Ok(machine)
     }
 
-    /// Ends everything, removes the lab's files, and then ourselves.
+    /// Stops all machines, removes the lab's files, and exits.
     fn end(&self) -> ! {
         std::thread::scope(|scope| {
             for machine in &self.machines {
                 scope.spawn(|| machine.retire());
             }
         });
-        let removed = self.group.remove().and_then(|()| root::remove(&self.place.lab()));
+        let removed = self.group.remove().and_then(|()| root::remove(&self.paths.lab()));
         if let Err(error) = removed {
             eprintln!("{error:#}");
         }
@@ -105,11 +105,11 @@ impl Keeper {
     }
 }
 
-/// The machines of a setup, still without power.
+/// Creates the machines of a setup, powered off.
 fn install(
-    place: &Place,
+    paths: &LabPaths,
     setup: &Setup,
-    group: &Group,
+    group: &Cgroup,
     disk: Option<&str>,
     trace: &Arc<Trace>,
 ) -> Result<Vec<Arc<Machine>>> {
@@ -121,13 +121,13 @@ fn install(
     };
     let install = |(number, image): (usize, &String)| {
         let name = names::node(number);
-        let files = place.machine(&name);
+        let files = paths.machine(&name);
         std::fs::create_dir_all(&files)?;
         let dog = watchdog::make(&files.join("watchdog"))?;
-        let shared = place.shared();
+        let shared = paths.shared();
         let binds = [(&shared, INSIDE), (&dog, "/dev/watchdog")];
         let binds = binds.iter().map(|(from, to)| format!("{}:{to}", from.display())).collect();
-        let layers = vec![image::layer(place, image), image::layer(place, base::NAME)];
+        let layers = vec![image::layer(paths, image), image::layer(paths, base::NAME)];
         let hardware = Hardware { layers, binds, group: group.below(&name), files, name };
         hardware.install(&setup.hosts(), (number <= setup.members()).then_some(&corosync), disk)?;
         Ok(Arc::new(Machine::new(hardware, Arc::clone(trace))))

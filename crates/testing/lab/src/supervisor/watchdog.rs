@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A machine's /dev/watchdog: a pipe that behaves like one. Opening arms it, writing feeds it; if it is left alone for too long,
-//! or closed without a 'V' just before, the machine is reset. It knows no ioctl.
+//! Emulates a machine's /dev/watchdog with a FIFO. Opening arms it and writing feeds it. The machine is reset on a
+//! timeout, or on a close without the magic 'V'. There is no ioctl support.
 
 use super::machine::Machine;
 use anyhow::{Context, Result};
@@ -12,22 +12,22 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Makes the pipe.
+/// Creates the FIFO.
 pub fn make(path: &Path) -> Result<PathBuf> {
     let mode = nix::sys::stat::Mode::S_IRUSR | nix::sys::stat::Mode::S_IWUSR;
-    nix::unistd::mkfifo(path, mode).with_context(|| format!("cannot make {}", path.display()))?;
+    nix::unistd::mkfifo(path, mode).with_context(|| format!("cannot create {}", path.display()))?;
     Ok(path.to_owned())
 }
 
-/// Watches a machine as long as the lab lives.
-pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
+/// Starts the machine's watchdog thread, for the lifetime of the lab.
+pub fn watch(machine: &Arc<Machine>, timeout: Duration) -> Result<()> {
     let machine = Arc::clone(machine);
     let watch = move || {
-        // Opening waits until the machine opens it, too.
+        // Opening blocks until the machine opens the other end.
         while let Ok(pipe) = File::open(machine.watchdog()) {
             let armed_in = machine.boots();
             if let Some(boots) = armed_in
-                && !was_disarmed(pipe, patience)
+                && !was_disarmed(pipe, timeout)
                 && let Err(error) = machine.reset("watchdog", boots)
             {
                 eprintln!("{}: {error:#}", machine.name());
@@ -38,13 +38,13 @@ pub fn watch(machine: &Arc<Machine>, patience: Duration) -> Result<()> {
     Ok(())
 }
 
-/// Waits for the end of a watch: whether it was a good one.
-fn was_disarmed(mut pipe: File, patience: Duration) -> bool {
-    let timeout = PollTimeout::try_from(patience).unwrap_or(PollTimeout::MAX);
+/// Waits until the watchdog is closed or times out. Returns whether it was closed with the magic 'V'.
+fn was_disarmed(mut pipe: File, timeout: Duration) -> bool {
+    let poll_timeout = PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX);
     let mut last = None;
     let mut fed = [0; 4096];
     loop {
-        match poll(&mut [PollFd::new(pipe.as_fd(), PollFlags::POLLIN)], timeout) {
+        match poll(&mut [PollFd::new(pipe.as_fd(), PollFlags::POLLIN)], poll_timeout) {
             Err(nix::errno::Errno::EINTR) => continue,
             Ok(0) | Err(_) => return false,
             Ok(_) => {}
@@ -73,14 +73,14 @@ mod tests {
     }
 
     #[test]
-    fn only_a_v_at_last_disarms() {
+    fn only_a_magic_close_disarms() {
         assert!(fed(|dog| dog.write_all(b"1").and_then(|()| dog.write_all(b"V")).unwrap()));
         assert!(!fed(|dog| dog.write_all(b"V").and_then(|()| dog.write_all(b"1")).unwrap()));
         assert!(!fed(|_| {}));
     }
 
     #[test]
-    fn a_hungry_one_bites() {
+    fn an_unfed_watchdog_expires() {
         assert!(!fed(|dog| {
             dog.write_all(b"1").unwrap();
             std::thread::sleep(Duration::from_millis(900));

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Procedures that keep the set of nodes. Each undoes its changes to the configuration, so the next can use the same cluster.
+//! Procedures that keep the set of nodes. Each undoes its changes to the configuration, so the next can use the same
+//! cluster.
 
 use super::cluster::{Cluster, Layer};
 use super::configuration::{self, DEVICE};
 use super::topology::{HOST, Topology};
 use crate::names;
-use crate::tour::FENCED;
+use crate::tour::FENCING_TIMEOUT;
 use anyhow::{Result, ensure};
 use xml::Element;
 
@@ -40,7 +41,8 @@ impl Cluster {
     /// Stops and starts nodes, and waits until they have joined.
     pub fn restart(&mut self, machines: &[usize], layer: Layer) -> Result<()> {
         self.stop(machines, layer)?;
-        // The remaining members always get to react to the absence. Not for a remote node: the DC is busy trying to reconnect.
+        // The remaining members always get to react to the absence. Not for a remote node: the DC is busy trying to
+        // reconnect.
         if self.running_members().next().is_some() && !machines.iter().any(|machine| self.is_remote(*machine))
         {
             self.settle()?;
@@ -49,7 +51,8 @@ impl Cluster {
         self.settle()
     }
 
-    /// The name of the node on which the service runs; `None` in a bundle, whose nodes are not for administrators to change.
+    /// The name of the node on which the service runs; `None` in a bundle, whose nodes are not for administrators to
+    /// change.
     fn service_node(&self) -> Option<String> {
         match self.topology {
             Topology::Bundle => None,
@@ -88,9 +91,9 @@ pub fn maintenance(cluster: &mut Cluster, scope: Scope, machines: &[usize]) -> R
 pub fn standby(cluster: &mut Cluster) -> Result<()> {
     let node = names::node(cluster.topology.active());
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --update on"))?;
-    cluster
-        .stage
-        .until("the service moves", FENCED, |judge| judge.runs("data").iter().any(|at| *at != node))?;
+    cluster.testbed.until("the service moves", FENCING_TIMEOUT, |checker| {
+        checker.runs("data").iter().any(|at| *at != node)
+    })?;
     cluster.settle()?;
     cluster.run(HOST, &format!("crm_attribute --node {node} --name standby --delete")).map(drop)
 }
@@ -126,9 +129,11 @@ pub fn refresh(cluster: &mut Cluster) -> Result<()> {
 }
 
 pub fn cleanup(cluster: &mut Cluster) -> Result<()> {
-    let starts = cluster.stage.look()?.starts("data");
-    cluster.stage.before("data", "monitor", "rm -f \"$before\" /run/data.state")?;
-    cluster.stage.until("the service is recovered", FENCED, |judge| judge.starts("data") > starts)?;
+    let starts = cluster.testbed.read_trace()?.starts("data");
+    cluster.testbed.before("data", "monitor", "rm -f \"$before\" /run/data.state")?;
+    cluster
+        .testbed
+        .until("the service is recovered", FENCING_TIMEOUT, |checker| checker.starts("data") > starts)?;
     cluster.recover()?;
     ensure!(cluster.has_failures()?, "the failed monitor is not recorded");
     cluster.administer("crm_resource --cleanup")?;
@@ -138,7 +143,7 @@ pub fn cleanup(cluster: &mut Cluster) -> Result<()> {
 
 pub fn reload_parameter(cluster: &mut Cluster) -> Result<()> {
     let applied = |cluster: &Cluster| -> Result<usize> {
-        let trace = cluster.stage.history()?;
+        let trace = cluster.testbed.history()?;
         Ok(trace.matches("agent data reload").count() + trace.matches("agent data start").count())
     };
     for value in ["two", "one"] {
@@ -198,11 +203,12 @@ pub fn change_fence_device(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The package's scripts restart the node. Debian's image has pacemaker-remoted without its package, so it is restarted here.
+/// The package's scripts restart the node. Debian's image has pacemaker-remoted without its package, so it is restarted
+/// here.
 pub fn reinstall(cluster: &mut Cluster) -> Result<()> {
     let machine = cluster.topology.active();
-    // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each link
-    // would copy that file up again, so it is copied up once beforehand.
+    // Systole's programs are hard links to one large file. On the machine's overlay file system, dpkg's backup of each
+    // link would copy that file up again, so it is copied up once beforehand.
     cluster.run(
         machine,
         "links=$(find /usr/bin /usr/sbin /usr/lib/pacemaker -samefile /usr/sbin/pacemakerd)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A client in the lab's network that asks an address for a web page again and again, and tells the trace when another machine
-//! answers than before, or none.
+//! An HTTP client in the lab's network. It polls an address, and writes to the trace whenever the serving machine
+//! changes or none responds.
 
 use crate::trace::Trace;
 use anyhow::Result;
@@ -9,32 +9,32 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The pause between an answer and the next question.
-const PAUSE: Duration = Duration::from_millis(5);
-/// Who takes longer to answer does not.
-const PATIENCE: Duration = Duration::from_millis(150);
+/// The pause between a response and the next request.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// A slower response counts as an outage.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// Asks as long as the lab lives. The page has to say who serves it, in its header.
+/// Starts polling in a thread, for the lifetime of the lab. Responses must have a `Served-By` header.
 pub fn watch(address: SocketAddr, trace: Arc<Trace>) -> Result<()> {
     let watch = move || {
         let mut known = None;
         loop {
-            let served_by = ask(address);
+            let served_by = fetch(address);
             if served_by != known {
                 trace.line(&["client", "served", served_by.as_deref().unwrap_or_default()]);
                 known = served_by;
             }
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     };
     std::thread::Builder::new().name("client".into()).spawn(watch)?;
     Ok(())
 }
 
-/// Who answers; nobody if that is no good answer.
-fn ask(address: SocketAddr) -> Option<String> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE).ok()?;
-    stream.set_read_timeout(Some(PATIENCE)).ok()?;
+/// Returns the machine that serves the page; `None` if the request fails.
+fn fetch(address: SocketAddr) -> Option<String> {
+    let mut stream = TcpStream::connect_timeout(&address, RESPONSE_TIMEOUT).ok()?;
+    stream.set_read_timeout(Some(RESPONSE_TIMEOUT)).ok()?;
     stream.write_all(b"GET / HTTP/1.0\r\n\r\n").ok()?;
     let mut answer = String::new();
     stream.take(4096).read_to_string(&mut answer).ok()?;

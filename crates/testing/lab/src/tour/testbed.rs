@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A cluster in a lab, as cases find it: everything runs, once. Decides how a cluster is set up, watched and waited for. Leaves
-//! to others: what is wrong with one (`judge`), what is missing (`rest`), what cases do to one (`acts`).
+//! A test cluster in a lab: boots and configures it, runs commands on it, follows its trace and waits for its state.
 
+use super::checker::Checker;
 use super::event;
-use super::judge::Judge;
-use super::rest;
-use super::scene::{SITE, Scene};
-use crate::BOOT_LIMIT;
-use crate::handle::{Held, Lab};
+use super::steady_state;
+use super::workload::{SITE, Workload};
+use crate::BOOT_TIMEOUT;
+use crate::handle::{Lab, LabGuard};
 use crate::names;
-use crate::place::{INSIDE, Place};
+use crate::paths::{INSIDE, LabPaths};
 use crate::request::Request;
 use crate::setup::Setup;
 use anyhow::{Context, Result, anyhow, bail, ensure};
@@ -20,114 +19,114 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-/// Where the site is found.
+/// The IP address and port of the web site.
 pub const ADDRESS: ([u8; 4], u16) = ([10, 99, 0, 100], 80);
 
-/// How long a command on a machine may take.
-const COMMAND_LIMIT: Duration = Duration::from_secs(60);
-/// How long a cluster may take to come to rest; starting one that knows nothing takes twenty seconds alone.
-pub const REST_LIMIT: Duration = Duration::from_secs(120);
-/// It has to be at rest for so long, since what is to come may not be seen yet.
-const REST: Duration = Duration::from_millis(1500);
-const PAUSE: Duration = Duration::from_millis(100);
+/// The default timeout of a command on a machine.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for a cluster to settle. A first start alone takes twenty seconds.
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
+/// The time for which a cluster must stay idle, since pending work may not be visible yet.
+const QUIET_PERIOD: Duration = Duration::from_millis(1500);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub struct Stage {
-    lab: Held,
+pub struct Testbed {
+    lab: LabGuard,
     members: Vec<String>,
-    /// What all machines see as /lab.
+    /// The host directory that all machines mount at /lab.
     pub shared: PathBuf,
     trace: File,
-    /// Of the trace, a line that is not complete yet.
-    rest: String,
-    judge: Judge,
+    /// The incomplete last line of the trace.
+    partial_line: String,
+    checker: Checker,
     configured: bool,
-    /// Those that are only on the network.
+    /// The machines without Corosync.
     remotes: Vec<String>,
-    scene: &'static Scene,
+    workload: &'static Workload,
 }
 
-impl Stage {
-    /// Boots so many machines, for the tour's usual cluster.
-    pub fn up(place: &Place, image: &str, members: usize) -> Result<Stage> {
-        Stage::up_with(place, image, &SITE, members, 0)
+impl Testbed {
+    /// Boots the machines for the default workload.
+    pub fn up(paths: &LabPaths, image: &str, members: usize) -> Result<Testbed> {
+        Testbed::up_with(paths, image, &SITE, members, 0)
     }
 
-    /// The same, and some that are only on the network.
+    /// Boots `members` cluster nodes and `others` machines without Corosync.
     pub fn up_with(
-        place: &Place,
+        paths: &LabPaths,
         image: &str,
-        scene: &'static Scene,
+        workload: &'static Workload,
         members: usize,
         others: usize,
-    ) -> Result<Stage> {
+    ) -> Result<Testbed> {
         let images = vec![image.to_owned(); members + others];
         let setup = Setup {
             images,
             members: Some(members),
             token: 1000,
             corosync: None,
-            disk: Some(scene.disk_mb),
+            disk: Some(workload.disk_mb),
             watchdog: 5,
         };
-        Stage::boot(place, &setup, scene)
+        Testbed::boot(paths, &setup, workload)
     }
 
     /// Boots the machines of a setup, and configures nothing.
-    pub fn boot(place: &Place, setup: &Setup, scene: &'static Scene) -> Result<Stage> {
+    pub fn boot(paths: &LabPaths, setup: &Setup, workload: &'static Workload) -> Result<Testbed> {
         let (members, machines) = (setup.members(), setup.images.len());
-        let lab = Lab::new(place.clone()).up(setup)?;
-        lab.wait_until_booted(BOOT_LIMIT)?;
+        let lab = Lab::new(paths.clone()).up(setup)?;
+        lab.wait_until_booted(BOOT_TIMEOUT)?;
         let remotes = (members + 1..=machines).map(names::node).collect();
         let members: Vec<String> = (1..=members).map(names::node).collect();
-        let trace = File::open(place.trace()).context("the lab writes no trace")?;
-        let shared = place.shared();
-        Ok(Stage {
+        let trace = File::open(paths.trace()).context("cannot open the lab's trace")?;
+        let shared = paths.shared();
+        Ok(Testbed {
             lab,
             members,
             trace,
-            rest: String::new(),
-            judge: Judge::new(scene),
+            partial_line: String::new(),
+            checker: Checker::new(workload),
             shared,
             configured: false,
             remotes,
-            scene,
+            workload,
         })
     }
 
-    /// Configures the cluster, and waits until all runs.
+    /// Configures the cluster, and waits until it has settled.
     pub fn configure(&mut self) -> Result<()> {
-        let configuration = self.scene.configuration.replace("NODES", &self.members.join(" "));
+        let configuration = self.workload.configuration.replace("NODES", &self.members.join(" "));
         std::fs::write(self.shared.join("site.crm"), configuration)?;
         for node in self.members.iter().chain(&self.remotes) {
-            self.run(node, self.scene.on_each)?;
+            self.run(node, self.workload.on_each)?;
         }
-        self.run("node1", self.scene.on_first)?;
+        self.run("node1", self.workload.on_first)?;
         self.until_online()?;
         self.run("node1", &format!("crm configure load update {INSIDE}/site.crm"))?;
-        if !self.scene.addition.is_empty() {
-            std::fs::write(self.shared.join("addition.xml"), self.scene.addition)?;
+        if !self.workload.addition.is_empty() {
+            std::fs::write(self.shared.join("addition.xml"), self.workload.addition)?;
             let add = "cibadmin --modify --allow-create --scope configuration --xml-file";
             self.run("node1", &format!("{add} {INSIDE}/addition.xml"))?;
         }
         self.ask(&Request::Watch(SocketAddr::from(ADDRESS)))?;
-        self.come_to_rest()?;
+        self.settle()?;
         self.configured = true;
-        self.judge.take_outage();
+        self.checker.take_outage();
         Ok(())
     }
 
-    /// Whether it has come to rest once.
+    /// Whether the cluster has been configured and has settled once.
     pub fn is_configured(&self) -> bool {
         self.configured
     }
 
-    /// The machines that are only on the network.
+    /// The machines without Corosync.
     pub fn remotes(&self) -> &[String] {
         &self.remotes
     }
 
-    pub fn scene(&self) -> &'static Scene {
-        self.scene
+    pub fn workload(&self) -> &'static Workload {
+        self.workload
     }
 
     pub fn members(&self) -> &[String] {
@@ -138,12 +137,12 @@ impl Stage {
         self.lab.ask(request)
     }
 
-    /// Runs a shell script on a machine; gives what it prints.
+    /// Runs a shell script on a machine, and returns its stdout. Fails on a non-zero exit status or a timeout.
     pub fn run(&self, node: &str, script: &str) -> Result<String> {
-        self.run_within(COMMAND_LIMIT, node, script)
+        self.run_within(COMMAND_TIMEOUT, node, script)
     }
 
-    /// Like [`Stage::run`], with another time limit.
+    /// Like [`Testbed::run`], with another time limit.
     pub fn run_within(&self, limit: Duration, node: &str, script: &str) -> Result<String> {
         let mut command = self.lab.inside(node)?;
         command
@@ -169,8 +168,8 @@ impl Stage {
         })
     }
 
-    /// Sends a signal to all that is called that. One of them may end by itself before its turn comes: an agent asks `nginx`
-    /// for its version at each monitor, and a daemon's child has the daemon's name until it is an agent.
+    /// Sends a signal to all processes with this name, and fails if none received it. Some may exit first: each monitor
+    /// runs `nginx` for its version, and a daemon's child has the daemon's name until it executes an agent.
     pub fn signal(&self, node: &str, signal: &str, program: &str) -> Result<()> {
         let each = format!(
             "for one in $(pidof {program}); do kill -{signal} $one && hit=1 || :; done; [ \"$hit\" ]"
@@ -178,54 +177,54 @@ impl Stage {
         self.run(node, &each).map(|_| ())
     }
 
-    /// Reads what has happened since the last time.
-    pub fn look(&mut self) -> Result<&mut Judge> {
-        self.trace.read_to_string(&mut self.rest)?;
-        let complete = self.rest.rfind('\n').map_or(0, |end| end + 1);
-        let rest = self.rest.split_off(complete);
-        for line in std::mem::replace(&mut self.rest, rest).lines() {
+    /// Feeds new trace lines to the checker, and returns it.
+    pub fn read_trace(&mut self) -> Result<&mut Checker> {
+        self.trace.read_to_string(&mut self.partial_line)?;
+        let complete = self.partial_line.rfind('\n').map_or(0, |end| end + 1);
+        let partial_line = self.partial_line.split_off(complete);
+        for line in std::mem::replace(&mut self.partial_line, partial_line).lines() {
             if let Some(entry) = event::parse(line) {
-                self.judge.hear(&entry);
+                self.checker.observe(&entry);
             }
         }
-        Ok(&mut self.judge)
+        Ok(&mut self.checker)
     }
 
-    /// Waits until something has happened.
+    /// Waits until `happened` returns true. `what` describes the condition in the timeout error.
     pub fn until(
         &mut self,
         what: &str,
         limit: Duration,
-        mut happened: impl FnMut(&Judge) -> bool,
+        mut happened: impl FnMut(&Checker) -> bool,
     ) -> Result<()> {
         let end = Instant::now() + limit;
-        while !happened(self.look()?) {
+        while !happened(self.read_trace()?) {
             ensure!(Instant::now() < end, "{what}: not within {} s", limit.as_secs());
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// Waits until a command on a machine says something.
-    pub fn until_run(&self, node: &str, script: &str, said: impl Fn(&str) -> bool) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
-        while !self.run(node, script).is_ok_and(|answer| said(&answer)) {
+    /// Repeats a script on a machine until it succeeds and its output satisfies the predicate.
+    pub fn until_run(&self, node: &str, script: &str, is_expected: impl Fn(&str) -> bool) -> Result<()> {
+        let end = Instant::now() + SETTLE_TIMEOUT;
+        while !self.run(node, script).is_ok_and(|answer| is_expected(&answer)) {
             ensure!(
                 Instant::now() < end,
-                "{node}: {script}: not as it should be within {} s",
-                REST_LIMIT.as_secs()
+                "{node}: {script}: no expected output within {} s",
+                SETTLE_TIMEOUT.as_secs()
             );
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// Waits until the cluster says that all its nodes are online.
+    /// Waits until `crm_mon` lists all members as online.
     pub fn until_online(&self) -> Result<()> {
         self.until_run(&self.members[0], "crm_mon -1", |answer| self.names_all(answer))
     }
 
-    /// Whether the cluster says so now.
+    /// Whether `crm_mon` lists all members as online.
     pub fn is_online(&self) -> bool {
         self.run(&self.members[0], "crm_mon -1").is_ok_and(|answer| self.names_all(&answer))
     }
@@ -234,36 +233,40 @@ impl Stage {
         answer.contains(&format!("Online: [ {} ]", self.members.join(" ")))
     }
 
-    /// All that has happened.
+    /// Returns the whole trace.
     pub fn history(&self) -> Result<String> {
         Ok(std::fs::read_to_string(self.shared.join("trace"))?)
     }
 
-    /// Waits until all machines have power, all that can run does, and the cluster has nothing to do.
-    pub fn come_to_rest(&mut self) -> Result<()> {
-        let end = Instant::now() + REST_LIMIT;
+    /// Waits until all members are powered on, all resources run, and the DC is idle.
+    pub fn settle(&mut self) -> Result<()> {
+        let end = Instant::now() + SETTLE_TIMEOUT;
         let mut since = None;
         loop {
-            let restless = self.restless()?;
-            match (&restless, since) {
+            let unsettled = self.unsettled()?;
+            match (&unsettled, since) {
                 (Some(_), _) => since = None,
                 (None, None) => since = Some(Instant::now()),
-                (None, Some(since)) if Instant::now() - since >= REST => return Ok(()),
+                (None, Some(since)) if Instant::now() - since >= QUIET_PERIOD => return Ok(()),
                 (None, Some(_)) => {}
             }
             if Instant::now() > end {
-                bail!("not at rest within {} s: {}", REST_LIMIT.as_secs(), restless.unwrap_or_default());
+                bail!(
+                    "the cluster did not settle within {} s: {}",
+                    SETTLE_TIMEOUT.as_secs(),
+                    unsettled.unwrap_or_default()
+                );
             }
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
 
-    /// What there is still to wait for.
-    fn restless(&mut self) -> Result<Option<String>> {
-        self.look()?;
-        let missing = rest::missing(self.scene, &self.judge, &self.members);
+    /// Returns the reason why the cluster has not settled, if any.
+    fn unsettled(&mut self) -> Result<Option<String>> {
+        self.read_trace()?;
+        let missing = steady_state::missing(self.workload, &self.checker, &self.members);
         Ok(missing.or_else(|| match self.controller() {
-            Some(node) => (!self.is_idle(&node)).then(|| format!("{node} has something to do")),
+            Some(node) => (!self.is_idle(&node)).then(|| format!("the DC {node} is not idle")),
             None => Some("no node is the DC".to_owned()),
         }))
     }
@@ -271,7 +274,7 @@ impl Stage {
     /// The DC, if there is one.
     pub fn controller(&self) -> Option<String> {
         let asked = |node: &String| self.run(node, "crmadmin -D 2>&1").ok();
-        let answer = self.members.iter().filter(|node| self.judge.has_power(node)).find_map(asked)?;
+        let answer = self.members.iter().filter(|node| self.checker.has_power(node)).find_map(asked)?;
         self.members.iter().find(|node| answer.split_whitespace().any(|word| word == node.as_str())).cloned()
     }
 
@@ -280,9 +283,9 @@ impl Stage {
             .is_ok_and(|answer| answer.contains("S_IDLE"))
     }
 
-    /// Everything that happened, and what the cluster and its machines say of it, as files of a folder.
+    /// Saves the trace, the journals and the CIB in a directory.
     pub fn keep_evidence(&self, folder: &Path) -> Result<()> {
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
         std::fs::write(folder.join("trace"), self.history()?)?;
         for node in self.members.iter().chain(&self.remotes) {
             let journal = File::create(folder.join(format!("{node}.journal")))?;
@@ -290,7 +293,7 @@ impl Stage {
             command.args(["--no-pager", "--output=short-precise"]).stdout(journal).stderr(Stdio::null());
             command.status()?;
         }
-        // Whoever can say it; the others are off or not in the cluster.
+        // Some members may be off or outside the cluster.
         let cib = self.members.iter().find_map(|node| self.run(node, "cibadmin -Q").ok());
         Ok(std::fs::write(folder.join("cib.xml"), cib.unwrap_or_default())?)
     }

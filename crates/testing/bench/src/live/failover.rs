@@ -1,43 +1,44 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! An outage, in parts: Corosync notices that a machine is gone, the cluster has it fenced, and starts its services elsewhere.
+//! Measures the phases of a failover: failure detection by Corosync, fencing, and recovery.
 
 use anyhow::{Context, Result};
 use lab::request::Request;
 use lab::tour::event::{Entry, Event, parse};
-use lab::tour::stage::Stage;
+use lab::tour::testbed::Testbed;
 use std::time::Duration;
 
-/// In seconds.
+/// The duration of each phase, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Parts {
+pub struct Phases {
     noticed: f64,
     fenced: f64,
     started: f64,
 }
 
-type Part = fn(&Parts) -> f64;
+type Part = fn(&Phases) -> f64;
 
-pub const PARTS: [(&str, Part); 4] = [
-    ("not served", |parts| parts.noticed + parts.fenced + parts.started),
-    ("  until Corosync notices", |parts| parts.noticed),
-    ("  until it is fenced", |parts| parts.fenced),
-    ("  until it is served again", |parts| parts.started),
+pub const PHASES: [(&str, Part); 4] = [
+    ("not served", |phases| phases.noticed + phases.fenced + phases.started),
+    ("  until Corosync notices", |phases| phases.noticed),
+    ("  until it is fenced", |phases| phases.fenced),
+    ("  until it is served again", |phases| phases.started),
 ];
 
-/// Cuts the power of the machine that serves.
-pub fn measure(stage: &mut Stage) -> Result<Parts> {
-    let node = stage.owner()?;
-    let witness = stage.other(&[&node])?;
-    stage.ask(&Request::Crash(node.clone()))?;
-    stage.until_fenced_again(&node)?;
-    stage.come_to_rest()?;
+/// Cuts the power of the active node, and measures the failover.
+pub fn measure(testbed: &mut Testbed) -> Result<Phases> {
+    let node = testbed.owner()?;
+    let witness = testbed.other(&[&node])?;
+    testbed.ask(&Request::Crash(node.clone()))?;
+    testbed.until_fenced_again(&node)?;
+    testbed.settle()?;
     let memberships =
-        stage.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
-    split(&stage.history()?, &node, &memberships).context("the trace does not tell how the outage went")
+        testbed.run(&witness, "journalctl --unit=corosync --output=short-monotonic --no-pager")?;
+    split(&testbed.history()?, &node, &memberships)
+        .context("cannot find all failover phases in the trace and Corosync's log")
 }
 
-/// The parts of a node's last outage, by the trace, and by what Corosync has said on another one.
-fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
+/// Splits a node's last outage into phases, using the trace and a peer's Corosync log.
+fn split(trace: &str, node: &str, corosync: &str) -> Option<Phases> {
     let entries: Vec<Entry> = trace.lines().filter_map(parse).collect();
     let lost = entries.iter().rposition(
         |entry| matches!(&entry.event, Event::Off { node: lost, fenced: false } if lost == node),
@@ -52,14 +53,14 @@ fn split(trace: &str, node: &str, corosync: &str) -> Option<Parts> {
         first(&|event| matches!(event, Event::Switched { node: fenced, done: true, .. } if fenced == node))?;
     let served_at = first(&|event| matches!(event, Event::Served(Some(by)) if by != node))?;
     let between = |from: Duration, to: Duration| to.saturating_sub(from).as_secs_f64();
-    Some(Parts {
+    Some(Phases {
         noticed: between(lost_at, noticed_at),
         fenced: between(noticed_at, fenced_at),
         started: between(fenced_at, served_at),
     })
 }
 
-/// When a line of Corosync's says that there is a new membership.
+/// Returns the timestamp of a Corosync log line that announces a new membership.
 fn membership(line: &str) -> Option<Duration> {
     let (at, text) = line.strip_prefix('[')?.split_once(']')?;
     text.contains("A new membership").then(|| Duration::try_from_secs_f64(at.trim().parse().ok()?).ok())?
@@ -78,8 +79,8 @@ mod tests {
         let corosync = "[   12.000000] node2 corosync[5]: [TOTEM ] A new membership (1.2) was formed.\n\
                         [   24.000000] node2 corosync[5]: [TOTEM ] A new membership (1.3) was formed.\n\
                         [   24.100000] node2 corosync[5]: [QUORUM] Members[2]: 2 3\n";
-        let parts = split(trace, "node1", corosync);
-        assert_eq!(parts, Some(Parts { noticed: 4.0, fenced: 2.0, started: 0.5 }));
+        let phases = split(trace, "node1", corosync);
+        assert_eq!(phases, Some(Phases { noticed: 4.0, fenced: 2.0, started: 0.5 }));
         assert_eq!(split(trace, "node2", corosync), None);
     }
 }
