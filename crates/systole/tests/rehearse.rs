@@ -41,5 +41,8 @@ fn fencing_is_rehearsed() {
         Ok((code == Some(2)).then_some(said))
     });
     let said = broken.unwrap();
-    assert!(said.contains("danger n2: power does not answer n1") && said.contains("not for n2"), "{said}");
+    assert!(
+        said.contains("danger n2: power failed when tested from n1") && said.contains("not for n2"),
+        "{said}"
+    );
 }

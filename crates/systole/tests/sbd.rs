@@ -129,7 +129,7 @@ fn wrong_disks_are_named_and_left_alone() {
     };
     let blank = complaint("dump");
     assert!(
-        blank.contains("no header (prepare it: sbd -d DEVICE create)") && blank.contains("NOT dumped"),
+        blank.contains("no SBD header: the device is not initialized, or initialization was interrupted (run: sbd -d DEVICE create)") && blank.contains("NOT dumped"),
         "{blank}"
     );
     fs::write(&disk, "hsqs, a file system").unwrap();
@@ -142,21 +142,21 @@ fn wrong_disks_are_named_and_left_alone() {
     let mut file = OpenOptions::new().write(true).open(&disk).unwrap();
     file.seek(SeekFrom::Start(512 * 5)).unwrap();
     file.write_all(b"some log of somebody else's").unwrap();
-    assert!(complaint("list").contains("sector 5 holds what sbd does not write"));
-    assert!(complaint("message n1 reset").contains("sector 5 holds"));
+    assert!(complaint("list").contains("sector 5 is corrupt: the device was overwritten"));
+    assert!(complaint("message n1 reset").contains("sector 5 is corrupt"));
     file.set_len(4096).unwrap();
     assert!(complaint("create").contains("has 4096 bytes, expected 261632 at least"));
     fs::remove_file(&disk).unwrap();
     assert!(complaint("dump").contains("No such file"));
-    assert!(complaint("message n1 dance").contains("'dance' is not a word: reset, off"));
+    assert!(complaint("message n1 dance").contains("'dance' is not a message type: reset, off"));
 
     let nothing = ours("list").env("SYSTOLE_ROOT", folder.path()).output().unwrap();
-    assert!(text(&nothing.stderr).contains("option -d, or SBD_DEVICE in /etc/default/sbd"));
+    assert!(text(&nothing.stderr).contains("option -d, or set SBD_DEVICE in /etc/default/sbd"));
     // What is only written in a file is not enough to lose a disk.
     fs::create_dir_all(folder.path().join("etc/default")).unwrap();
     fs::write(folder.path().join("etc/default/sbd"), format!("SBD_DEVICE={}\n", disk.display())).unwrap();
     let refused = ours("create").env("SYSTOLE_ROOT", folder.path()).output().unwrap();
-    assert!(text(&refused.stderr).contains("expected option -d"), "{}", text(&refused.stderr));
+    assert!(text(&refused.stderr).contains("option -d is required"), "{}", text(&refused.stderr));
 }
 
 /// A node that watches disks.
@@ -296,7 +296,7 @@ fn the_fence_agent_needs_most_disks() {
         let output = child.wait_with_output().unwrap();
         (output.status.code(), text(&output.stdout) + &text(&output.stderr))
     };
-    assert!(agent("status").1.contains("SBD has not watched there yet"));
+    assert!(agent("status").1.contains("SBD has not run on that node yet"));
     assert!(node.watch("").status.success(), "{}", node.log());
     assert_eq!(agent("list"), (Some(0), "n1,\n".to_owned()));
     assert_eq!(agent("status").0, Some(0));
@@ -308,7 +308,7 @@ fn the_fence_agent_needs_most_disks() {
     assert_eq!(agent("status").0, Some(2), "it is off until it watches again");
     lose(1);
     let (code, said) = agent("off");
-    assert!(code == Some(1) && said.contains("done on 1 of 3 disks: expected more than half"), "{said}");
+    assert!(code == Some(1) && said.contains("succeeded on 1 of 3 disks: expected more than half"), "{said}");
     assert!(agent("metadata").1.contains("<action name=\"reboot\"/>"));
 }
 

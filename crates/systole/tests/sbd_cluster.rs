@@ -48,7 +48,7 @@ fn pacemaker_and_sbd_live_and_die_together() {
 
     cluster.stop("n1").unwrap();
     says("Shutdown-complete-state passed to SBD");
-    says("Pacemaker has stopped in an orderly way");
+    says("Pacemaker has shut down cleanly");
     // Longer than its watchdog waits.
     std::thread::sleep(Duration::from_secs(7));
     let end = state.join("sysrq-trigger");

@@ -92,7 +92,7 @@ async fn to_executor(
     let stream = match timeout(CONNECT, TcpStream::connect(to)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return Err((format!("cannot connect to {where_to}: {error}"), false)),
-        Err(_) => return Err((format!("{where_to} does not answer"), false)),
+        Err(_) => return Err((format!("connection to {where_to} timed out"), false)),
     };
     let agreed = Connection::agree(stream, TlsSide::Client, &credentials, settings, INTRODUCE).await;
     let mut connection = agreed.map_err(|error| (explain(&where_to, &error), false))?;

@@ -117,13 +117,13 @@ async fn dummy_lives_a_life() {
 async fn dummy_fails_when_told_to() {
     let lab = Lab::new();
     let verdict = lab.act(DUMMY, "start", &[("fail_start_on", "n1")]).await;
-    assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "told to fail to start on n1"));
+    assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "simulated start failure on n1 (fail_start_on)"));
     assert_eq!(lab.act(DUMMY, "monitor", &[("fail_start_on", "n1")]).await, done(OcfCode::OK));
     let verdict = lab.act(DUMMY, "monitor", &[("OCF_CHECK_LEVEL", "30")]).await;
     assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "check level 30 always fails"));
     std::fs::write(lab.path("state"), "5").unwrap();
     let verdict = lab.act(DUMMY, "monitor", &[("OCF_CHECK_LEVEL", "40")]).await;
-    assert_eq!(verdict, failed(OcfCode::NOT_INSTALLED, "the state file says 5"));
+    assert_eq!(verdict, failed(OcfCode::NOT_INSTALLED, "the state file requests exit code 5"));
     let verdict = lab.act(DUMMY, "validate-all", &[("op_sleep", "long")]).await;
     assert_eq!(verdict.rc, OcfCode::NOT_CONFIGURED);
     let verdict = lab.act(DUMMY, "start", &[("state", "/proc/no/such")]).await;
@@ -383,7 +383,7 @@ async fn process_really_runs_and_really_ends() {
     kill(first).unwrap();
     tokio::time::sleep(Duration::from_millis(100)).await;
     let verdict = lab.act(PROCESS, "monitor", &watched).await;
-    let reason = format!("process {first} of r:0 has ended by itself");
+    let reason = format!("process {first} of r:0 exited unexpectedly");
     assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, &reason));
     assert_eq!(lab.act(PROCESS, "monitor", &command).await, done(OcfCode::NOT_RUNNING));
 
@@ -440,7 +440,7 @@ async fn a_pid_file_from_before_the_machine_was_started_says_nothing() {
 async fn process_says_why_it_cannot() {
     let lab = Lab::new();
     let verdict = lab.act(PROCESS, "start", &[("command", "/no/such/program")]).await;
-    assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "command ended at once: /no/such/program"));
+    assert_eq!(verdict, failed(OcfCode::UNKNOWN_ERROR, "command exited immediately: /no/such/program"));
     let verdict = lab.act(PROCESS, "start", &[]).await;
     assert_eq!(verdict, failed(OcfCode::NOT_CONFIGURED, "parameter 'command' is not set"));
 }

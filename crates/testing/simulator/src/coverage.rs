@@ -160,7 +160,7 @@ mod tests {
         assert_eq!(both.reached.of(MachineState::Welcomed), 2);
         let text = both.to_string();
         for line in
-            ["- node in a join, welcomed: never with any fault", "- fencing, a device is at work: never"]
+            ["- node in a join, welcomed: never with any fault", "- fencing, executes on a device: never"]
         {
             assert!(text.lines().any(|told| told == line), "{line}\n{text}");
         }

@@ -11,7 +11,7 @@ const CASES: [(usize, &str, &str, &str); 13] = [
     (4, "node-list", "20 remove-node n4\n60 heal", "is no longer in the node list"),
     (3, "node-list", "20 rename-node n3\n60 heal", "Node n3-new state is now member"),
     (3, "watchdog", "20 split n3\n90 heal", "Self-fencing (reboot) by n3"),
-    (3, "sbd-disk", "20 fence n1 n3\n90 heal", "/dev/shared requested this machine to end"),
+    (3, "sbd-disk", "20 fence n1 n3\n90 heal", "/dev/shared requested self-fencing"),
     (3, "levels", "10 stuck-switch n3 50\n20 crash n3\n90 heal", "strip-b"),
     (3, "unfencing", "20 add-fabric\n60 heal", "start operation for data"),
     (3, "migration", "20 move vm n1\n40 move vm n2\n60 heal", "Result of migrate_from operation for vm"),

@@ -73,7 +73,7 @@ fn what_never_succeeds_is_not_tried_at_full_speed() {
     world.boot_all();
     world.run_for(Duration::from_secs(60));
     assert!((50..80).contains(&world.plans), "{} plans in a minute", world.plans);
-    assert!(world.has_logged("from now on there are pauses between transitions"));
+    assert!(world.has_logged("backing off between transitions"));
     // A lost node is another matter.
     let dc = world.dc().unwrap();
     let other = (0..3).find(|index| *index != dc && *index != 0).unwrap();

@@ -373,7 +373,7 @@ fn what_an_attribute_manager_was_told_before_it_died_is_told_again() {
 fn a_dc_whose_attribute_manager_says_nothing_lets_another_node_lead() {
     let mut world = asking_for_leave_in_vain();
     world.run_for(Duration::from_secs(60));
-    assert!(world.has_logged("Letting another node be DC, as there is no attribute manager here"));
+    assert!(world.has_logged("Yielding the DC role because the local attribute manager is down"));
     assert_eq!(world.nodes[2].exit, Some(ExitCode::OK), "{:#?}", world.tail());
 
     // The node may be back by the time the manager is: the request was another life's.

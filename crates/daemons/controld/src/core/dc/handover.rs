@@ -188,7 +188,7 @@ impl Controld {
 
     fn resign(&mut self, daemon: &str) {
         self.set_eligible(false);
-        self.cx.io.log(Level::Error, format!("Letting another node be DC, as there is no {daemon} here"));
+        self.cx.io.log(Level::Error, format!("Yielding the DC role because the local {daemon} is down"));
         self.cx.io.raise(Signal::Election);
     }
 

@@ -199,7 +199,7 @@ impl Dc {
         let operation = event.attr("operation_key").unwrap_or("unknown action").to_owned();
         let by = format!("operation {operation} on {}", event.attr("on_node").unwrap_or("unknown node"));
         let Ok(key) = key.parse::<TransitionKey>() else {
-            let text = format!("Can't process action {operation} result: '{key}' is no transition key");
+            let text = format!("Can't process action {operation} result: invalid transition key '{key}'");
             cx.io.log(Level::Error, text);
             self.restart(&mut cx.io, "Bad event", Some(&by));
             return;
@@ -307,7 +307,7 @@ impl Dc {
         }
         self.backoff.count_failure();
         let Some(key) = seen.op_key() else {
-            cx.io.log(Level::Error, format!("'{}' is no operation key", seen.operation));
+            cx.io.log(Level::Error, format!("Invalid operation key '{}'", seen.operation));
             return true;
         };
         let Some(node) = cx.view.name_of(seen.node) else { return true };

@@ -120,7 +120,7 @@ impl Dc {
         };
         if !sent {
             let key = &action.identity.operation_key;
-            cx.io.log(Level::Error, format!("Action {id} ({key}) cannot be sent: it does not say where to"));
+            cx.io.log(Level::Error, format!("Action {id} ({key}) cannot be sent: it has no target node"));
             if let Some(walk) = &mut self.walk {
                 walk.refuse(id);
             }
@@ -280,7 +280,7 @@ impl Dc {
             self.backoff.count_failure();
         }
         if self.backoff.end(cx.io.now.instant) {
-            let text = "Actions keep failing: from now on there are pauses between transitions";
+            let text = "Actions keep failing: backing off between transitions";
             cx.io.log(Level::Warning, text);
         }
         match (next, &self.phase) {

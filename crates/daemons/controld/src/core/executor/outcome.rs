@@ -47,7 +47,10 @@ impl Operations<'_> {
                 self.io.log(Level::Info, "Connection to the local executor established");
             }
             Call::Register => {
-                self.io.raise(Signal::Error(format!("The executor refuses this controller: {}", rc.text())));
+                self.io.raise(Signal::Error(format!(
+                    "The executor rejected the controller's registration: {}",
+                    rc.text()
+                )));
             }
             Call::Resource { resource } if !rc.is_ok() && rc != LegacyRc::EEXIST => {
                 self.executor.registered.remove(&resource);

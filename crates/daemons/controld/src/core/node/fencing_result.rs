@@ -52,7 +52,7 @@ impl Context {
         let is_back = |peer: &Peer| peer.has_controller() && peer.has_started_since(requested_at);
         let is_back = self.view.peers.by_name(target).is_some_and(is_back);
         if is_back {
-            self.io.log(Level::Notice, format!("Node {target} was fenced, and is back already"));
+            self.io.log(Level::Notice, format!("Node {target} was fenced and has already rejoined"));
         }
         is_back
     }
@@ -64,7 +64,7 @@ impl Context {
         let was_back = |peer: &Peer| !peer.has_controller() && peer.has_started_since(requested_at);
         let was_back = self.view.peers.by_name(target).is_some_and(was_back);
         if was_back {
-            self.io.log(Level::Notice, format!("Node {target} was fenced, but may have been back since"));
+            self.io.log(Level::Notice, format!("Node {target} was fenced, but may have rejoined since"));
         }
         was_back
     }
@@ -151,7 +151,7 @@ impl Context {
         let local = view.peers.by_name(&view.local_name());
         let has_started_since = local.is_some_and(|peer| peer.has_started_since(self.requested_at(notice)));
         if (!view.has_joined || has_started_since) && !view.config.respawned {
-            let text = format!("This node was fenced by {by} for {origin} before it started: going on");
+            let text = format!("Ignoring fencing of this node by {by} for {origin}: it predates this start");
             return self.io.log(Level::Notice, text);
         }
         self.io.log(Level::Critical, format!("We were allegedly just fenced by {by} for {origin}!"));

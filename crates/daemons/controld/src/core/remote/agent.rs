@@ -310,7 +310,7 @@ impl Connections<'_> {
             refusal => {
                 let rc = refusal.map_or(LegacyRc::EPROTO, |reply| LegacyRc::new(reply.rc));
                 self.close(name);
-                self.start_failed(name, &format!("it refuses this cluster: {}", rc.text()), false);
+                self.start_failed(name, &format!("registration was rejected: {}", rc.text()), false);
             }
         }
         true

@@ -91,7 +91,7 @@ impl Proxy<'_> {
             ProxiedWhat::ShutdownRequest => self.shutdown_requested(node, by),
             other => self.io.log(
                 Level::Warning,
-                format!("Ignoring unexpected message of a program on {node}: {other:?}"),
+                format!("Ignoring unexpected message from an IPC client on {node}: {other:?}"),
             ),
         }
     }
@@ -101,10 +101,8 @@ impl Proxy<'_> {
         let with_us = server == "crmd";
         let is_known = with_us || DAEMONS.iter().any(|(name, _)| *name == server);
         if !is_known || self.remotes.sessions.all.len() >= SESSIONS_MAX {
-            self.io.log(
-                Level::Warning,
-                format!("Refused a program on {node} that wants to connect to {server}"),
-            );
+            self.io
+                .log(Level::Warning, format!("Refusing to proxy an IPC connection from {node} to {server}"));
             return self.send_to_program(by, &session, ProxiedWhat::Destroy);
         }
         let link = if with_us {
@@ -272,10 +270,7 @@ impl Proxy<'_> {
             output => return output,
         };
         let Some(proxied) = self.remotes.sessions.all.get(&EffectId(client.0)) else {
-            return Output::Log {
-                level: Level::Debug,
-                text: "A program on a remote node is gone".to_owned(),
-            };
+            return Output::Log { level: Level::Debug, text: "Proxied IPC client disconnected".to_owned() };
         };
         let (by, session, call) = (proxied.by, proxied.session.clone(), self.io.next_call());
         let effect = super::request(by, call, Proxied::new(&session, what).to_request());

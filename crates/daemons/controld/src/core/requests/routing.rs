@@ -63,7 +63,7 @@ impl Controld {
         let was_unresponsive = cx.view.peers.by_name(name).is_some_and(Peer::is_unresponsive);
         cx.view.peers.apply(name, Event::Responded(cx.io.now.wall));
         if was_unresponsive {
-            cx.io.log(Level::Notice, format!("Node {name} answers again"));
+            cx.io.log(Level::Notice, format!("Node {name} is responsive again"));
             cx.io.raise(Signal::NodeJoin(Some(name.to_owned())));
             self.update_voters();
         }
