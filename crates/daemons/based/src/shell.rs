@@ -2,7 +2,7 @@
 //! Runs the CIB manager: command line, environment, reading and writing the store, and the loop that drives the core.
 
 use crate::core::{Based, Config, Effect, Event};
-use crate::doors::Doors;
+use crate::listeners::RemoteListeners;
 use agents::option_list;
 use cib::acl::{self, Groups};
 use cib::store::{Loaded, Notes, Source, Store};
@@ -19,24 +19,24 @@ use xml::Element;
 
 type Job = (EffectId, Effect, Outcomes<Event>);
 
-/// Writes one CIB after the other, beside the loop, and lets clients in from other machines where the CIB says so.
+/// Writes CIBs in order on a background thread, and runs the remote listeners.
 struct Writer {
     store: Store,
     jobs: Option<mpsc::UnboundedSender<Job>>,
-    doors: Doors,
+    listeners: RemoteListeners,
 }
 
 impl Effects<Based> for Writer {
     fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         let effect = match effect {
-            // Beside the loop as well: a directory service may take its time.
+            // Off the event loop, because a directory service may be slow.
             Effect::LookUpGroups(names) => {
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Groups(members(names))));
                 return;
             }
             Effect::Persist { ref cib, .. } => {
-                self.doors.follow(cib);
+                self.listeners.follow(cib);
                 effect
             }
         };
@@ -48,24 +48,24 @@ impl Effects<Based> for Writer {
             sender
         });
         if let Err(mpsc::error::SendError((id, _, outcomes))) = jobs.send((id, effect, outcomes.clone())) {
-            outcomes.send(id, Event::Persisted(Err("the writing of CIBs has ended".to_owned())));
+            outcomes.send(id, Event::Persisted(Err("the writer thread has exited".to_owned())));
         }
     }
 
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
-        self.doors.begin(guests);
+        self.listeners.begin(guests);
     }
 
     fn tell_guest(&mut self, guest: ClientId, message: Element) {
-        self.doors.tell(guest, message);
+        self.listeners.send_to(guest, message);
     }
 
     fn dismiss_guest(&mut self, guest: ClientId) {
-        self.doors.dismiss(guest);
+        self.listeners.disconnect(guest);
     }
 }
 
-/// Of several that wait, the last holds what the others hold: one write does for all.
+/// Writes the queued CIBs. The newest includes all earlier changes, so one write completes them all.
 fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
     while let Some(first) = jobs.blocking_recv() {
         let mut waiting = vec![first];
@@ -80,7 +80,7 @@ fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
     }
 }
 
-/// Whom the system's group database names as members of groups. A group that does not exist has none.
+/// Looks up the members of groups in the system's database. An unknown group has none.
 fn members(groups: Vec<String>) -> Vec<(String, Vec<String>)> {
     let looked_up = groups.into_iter().map(|name| {
         let found = nix::unistd::Group::from_name(&name).ok().flatten();
@@ -95,7 +95,7 @@ struct Options {
     cib_root: Option<PathBuf>,
 }
 
-/// The program; `args[0]` is the name it was called by.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     let mut environment = Environment::load("pacemaker-based");
     let metadata = || option_list::of_daemon(Reader::Manager, environment.level.release());
@@ -106,7 +106,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let own = [
         flag('s', "stand-alone", "Run without other nodes"),
         flag('w', "disk-writes", "Write changes to disk even when stand-alone"),
-        folder.value_parser(clap::value_parser!(PathBuf)).help("Keep the CIB in this folder"),
+        folder.value_parser(clap::value_parser!(PathBuf)).help("Store the CIB in this directory"),
     ];
     let about = "Daemon for managing the configuration of a Pacemaker cluster";
     let options = match command_line(Service::Based, about, own, args, &mut environment) {
@@ -147,7 +147,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
     for (name, members) in members(acl::group_names(&loaded.cib).into_iter().map(str::to_owned).collect()) {
         groups.insert(name, members);
     }
-    let doors = Doors::new(&loaded.cib, &environment.paths.root);
+    let listeners = RemoteListeners::new(&loaded.cib, &environment.paths.root);
     let writes = !options.stand_alone || options.disk_writes;
     let config = Config {
         compat: environment.compat(),
@@ -165,7 +165,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         digest: xml::digest_v2,
     };
     let daemon = Daemon { cluster: !options.stand_alone, ..Daemon::of(Service::Based) };
-    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, doors })
+    runtime::run(daemon, environment, Based::new(config), Writer { store, jobs: None, listeners })
 }
 
 fn host_name() -> Option<String> {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process of a remote node's executor, `pacemaker-remoted`: gives the core agents and the network.
+//! Runs `pacemaker-remoted`: parses the command line, and connects the core to agents and the network.
 
 use crate::agents::Agents;
 use crate::core::remoted::{Config, Effect, Event, Remoted};
-use crate::first_process;
 use crate::links::Links;
+use crate::pid1;
 use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
@@ -18,9 +18,9 @@ const GUISE: Guise = Guise {
     ipc_names: &["lrmd", "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd", "pacemakerd"],
 };
 
-/// Runs it to its end.
+/// Runs the daemon until it exits. `args[0]` is the program name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    if let Some(code) = first_process::stand_in(&args) {
+    if let Some(code) = pid1::run_as_init(&args) {
         return code;
     }
     let mut environment = Environment::load(GUISE.program);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which devices a fencer knows, from where, and what it answers about them.
+//! Device registration, host checks and queries.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -145,7 +145,7 @@ fn a_query_waits_for_agents_that_have_not_described_themselves() {
     world.kill("n2");
     let call = world.fence("n1", client, "n2", "reboot");
     world.pass(2_900);
-    assert!(world.deeds().is_empty());
+    assert!(world.agent_actions().is_empty());
     world.pass(1_100);
     assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
 }
@@ -165,7 +165,7 @@ fn an_agent_that_cannot_describe_itself_is_told_and_used_all_the_same() {
     let call = world.fence("n1", client, "n2", "reboot");
     world.pass(30_000);
     assert_eq!(world.answer("n1", client, call), Some(missing));
-    assert_eq!(world.deeds()[0], "n1 off n2 fence_a", "nothing says that it can reboot");
+    assert_eq!(world.agent_actions()[0], "n1 off n2 fence_a", "nothing says that it can reboot");
 }
 
 #[test]
@@ -184,13 +184,13 @@ fn devices_that_list_their_targets_are_asked_and_believed_for_a_minute() {
     assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
     world.fence("n1", client, "n2", "reboot");
     world.pass(1_000);
-    assert_eq!(world.deeds(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 reboot n2 fence_a"]);
+    assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 reboot n2 fence_a"]);
     let call = world.fence("n1", client, "n9", "off");
     world.pass(1_000);
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// Power is lost in a whole rack, and the device has to be asked where its nodes are.
+/// A whole rack loses power, and the device uses a dynamic list.
 #[test]
 fn one_list_is_enough_for_all_who_wait_for_it() {
     let mut world = World::new(3, configuration(&device("a", &[]), ""));
@@ -206,10 +206,10 @@ fn one_list_is_enough_for_all_who_wait_for_it() {
     let calls = ["n2", "n3"].map(|node| world.fence("n1", client, node, "off"));
     world.pass(5_000);
     assert_eq!(calls.map(|call| world.answer("n1", client, call)), [const { Some(ActionResult::ok()) }; 2]);
-    assert_eq!(world.deeds(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
+    assert_eq!(world.agent_actions(), ["n1 list - fence_a", "n1 off n2 fence_a", "n1 off n3 fence_a"]);
 }
 
-/// What an agent offers and what its device can are two things.
+/// An agent may advertise an action that its device does not support.
 #[test]
 fn devices_that_cannot_list_after_all_are_asked_for_a_status() {
     let mut world = World::new(2, configuration(&device("a", &[]), ""));
@@ -227,7 +227,7 @@ fn devices_that_cannot_list_after_all_are_asked_for_a_status() {
         assert_eq!(world.answer("n1", client, call), Some(ActionResult::ok()));
         world.change_cib(configuration(&device("a", &[]), ""));
     }
-    let lists = world.deeds().iter().filter(|deed| deed.contains("list")).count();
+    let lists = world.agent_actions().iter().filter(|agent_action| agent_action.contains("list")).count();
     assert_eq!(lists, 2, "two tries, and never again");
 }
 
@@ -249,7 +249,7 @@ fn devices_that_know_a_status_are_asked_for_it() {
     assert_eq!(world.answer("n1", client, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// Each node can be asked whether it could use a device, without anybody being fenced.
+/// A rehearsal tests a device on any node without fencing.
 #[test]
 fn a_device_can_be_tried_on_every_node() {
     let mut world = World::new(3, configuration(&device("a", &[("pcmk_host_map", "n3:7")]), "")).start();
@@ -300,7 +300,7 @@ fn history_is_shared_with_who_joins_and_can_be_erased() {
     assert!(world.history("n1", client).is_empty() && world.history("n3", newcomer).is_empty());
 }
 
-/// Who does not see a node takes what it has begun for failed. The node itself knows better.
+/// A peer that loses the owner marks the operation as failed. The owner's state wins.
 #[test]
 fn a_fencing_goes_on_though_others_have_missed_who_asked() {
     let mut world = World::new(3, configuration(&device("a", &[("pcmk_host_check", "none")]), "")).start();
@@ -317,7 +317,7 @@ fn a_fencing_goes_on_though_others_have_missed_who_asked() {
 }
 
 #[test]
-fn nonsense_is_answered_and_harms_nobody() {
+fn invalid_requests_are_answered() {
     let mut world = World::new(1, configuration("", "")).start();
     let client = world.connect("n1", 1, true);
     for text in
@@ -338,7 +338,10 @@ fn nonsense_is_answered_and_harms_nobody() {
     assert_eq!(world.response(8).unwrap().attr("rc-code"), Some("2"), "an invalid parameter");
     let dance = messages::fencer::Fence { target: "n1".into(), action: "dance".into(), ..Default::default() };
     let refused = world.ask("n1", client, Request::Fence(dance)).result;
-    assert_eq!(refused.reason.as_deref(), Some("'dance' is no fencing action (expected off, reboot or on)"));
+    assert_eq!(
+        refused.reason.as_deref(),
+        Some("Invalid fencing action 'dance' (expected off, reboot or on)")
+    );
 }
 
 #[test]

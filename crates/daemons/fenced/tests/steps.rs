@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is asked for a fencing, for how long, and who next: what the fencers do between a wish and its end.
+//! The steps of a fencing operation: choice of peers, timeouts and fallback.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -27,14 +27,14 @@ fn with(devices: &str, more: &str) -> World {
     world
 }
 
-/// When what was done, and with which agent: `5 off fence_a`.
+/// Returns time, action and agent of each run: `5 off fence_a`.
 fn times(world: &World) -> Vec<String> {
     world.runs.iter().map(|(ms, _, run)| format!("{} {} {}", ms / 1_000, run.action, run.agent)).collect()
 }
 
-/// The first who could do it has failed, and the others still ask their devices.
+/// The first capable peer has failed while the others' host checks are pending.
 #[test]
-fn who_answers_late_is_asked_if_the_first_has_failed() {
+fn a_late_peer_is_tried_after_the_first_fails() {
     let mut world = World::new(3, configuration(&device("a", &[]), ""));
     world.capabilities = Ok(all_and(SupportFlags::LIST));
     world.agents = Box::new(|node, run| match (run.action.as_str(), node) {
@@ -53,7 +53,7 @@ fn who_answers_late_is_asked_if_the_first_has_failed() {
     assert_eq!(world.answer("n1", asker, call), None);
     world.pass(3_000);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
-    assert_eq!(world.deeds().last().unwrap(), "n2 off n3 fence_a");
+    assert_eq!(world.agent_actions().last().unwrap(), "n2 off n3 fence_a");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_success_that_comes_late_is_one() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
     world.pass(29_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "n1 had 24 seconds");
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "n1 had 24 seconds");
     world.pass(2_000);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
 }
@@ -87,7 +87,7 @@ fn the_requested_delay_is_for_the_first_device_only() {
 }
 
 #[test]
-fn who_turns_off_instead_of_rebooting_does_so_by_the_rules_of_off() {
+fn a_remapped_reboot_uses_the_settings_of_off() {
     let rules = [
         ("pcmk_host_list", "n3"),
         ("pcmk_reboot_retries", "5"),
@@ -103,13 +103,13 @@ fn who_turns_off_instead_of_rebooting_does_so_by_the_rules_of_off() {
     let asker = world.connect("n1", 1, true);
     world.fence("n1", asker, "n3", "reboot");
     world.pass(20_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "each node tries once");
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n2 off n3 fence_a"], "each node tries once");
     assert_eq!(world.runs[0].2.timeout_s, 7);
     let gives_up = "Attempted to execute agent fence_a (off) the maximum number of times (1) allowed";
     assert!(world.has_logged(gives_up));
 }
 
-/// Devices that only the node itself can turn on again, which is off.
+/// Only the target can run `on` with these devices, and it is off.
 #[test]
 fn a_reboot_by_two_devices_has_the_time_of_off_and_ignores_that_on_fails() {
     let of = |id: &str, off_s: &str| {
@@ -125,7 +125,7 @@ fn a_reboot_by_two_devices_has_the_time_of_off_and_ignores_that_on_fails() {
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "reboot");
     world.pass(3_000);
-    assert_eq!(world.deeds(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
+    assert_eq!(world.agent_actions(), ["n1 off n3 fence_a", "n1 off n3 fence_b"]);
     assert_eq!(world.answer("n1", asker, call), Some(ActionResult::ok()));
     for text in [
         "Fencing device 'a' requires actions (on) to be executed on target",
@@ -154,7 +154,7 @@ fn no_time_is_too_long() {
     assert_eq!(world.answer("n1", asker, 8), Some(ActionResult::ok()), "no delay is wanted");
 }
 
-/// It may never have been seen by any fencer.
+/// No fencer may ever have seen the node.
 #[test]
 fn a_human_can_confirm_that_a_node_is_off_which_only_the_cib_knows() {
     let nodes = "<nodes><node id='1' uname='n1'/><node id='9' uname='n9'/></nodes>";
@@ -174,13 +174,13 @@ fn a_human_can_confirm_that_a_node_is_off_which_only_the_cib_knows() {
 #[test]
 fn what_makes_no_sense_in_a_device_is_told_when_it_is_read() {
     let world = with(&device("a", &[("pcmk_host_check", "guess"), ("pcmk_off_timeout", "long")]), "");
-    for text in ["pcmk_host_check is 'guess', expected", "pcmk_off_timeout is 'long', expected a time"] {
+    for text in ["pcmk_host_check is 'guess', expected", "pcmk_off_timeout is 'long', expected a duration"] {
         assert!(world.has_logged(&format!("n1: Fence device 'a': {text}")), "{text}");
     }
 }
 
 #[test]
-fn nobody_who_can_is_no_failure_of_a_device() {
+fn no_capable_peer_is_not_a_device_failure() {
     let mut world = with(&device("a", &[("pcmk_host_list", "n1")]), &levels(&["a"]));
     let asker = world.connect("n1", 1, true);
     let call = world.fence("n1", asker, "n3", "off");
@@ -188,9 +188,9 @@ fn nobody_who_can_is_no_failure_of_a_device() {
     assert_eq!(world.answer("n1", asker, call).unwrap().status, ExecStatus::NoFenceDevice);
 }
 
-/// As C's fencer tells of a reboot by two devices.
+/// Pacemaker's fencer reports a reboot with two devices in this form.
 #[test]
-fn an_outcome_without_who_did_it_is_that_of_who_tells() {
+fn the_delegate_defaults_to_the_sender() {
     let mut world = with("", "");
     let asker = world.connect("n1", 1, true);
     for (id, status) in [("op-1", ExecStatus::Done), ("op-2", ExecStatus::NoFenceDevice)] {
@@ -214,6 +214,6 @@ fn an_outcome_without_who_did_it_is_that_of_who_tells() {
     let notices = world.notices("n1", asker);
     let delegates = notices.iter().map(|notice| notice.delegate.as_deref());
     assert_eq!(delegates.collect::<Vec<_>>(), [Some("n2"), None]);
-    // This fencer has not heard of it before.
+    // The operation was unknown to this fencer.
     assert_eq!(notices[0].lasted_ms, Some(7_000));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes that are let back to what they were cut off from: by all devices that demand it, wherever they stand.
+//! Unfencing uses all devices that require it, whether or not they are in a level.
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 mod world;
@@ -11,7 +11,7 @@ use world::{World, all_and, all_but, configuration, device, failed};
 
 const LOCAL: &[(&str, &str)] = &[("pcmk_host_list", "n1")];
 
-/// One node. Agents unfence by themselves; those whose names begin with `bad` fail.
+/// Creates one node whose agents unfence automatically. Those whose names begin with `bad` fail.
 fn world(devices: &[&str], levels: &[&str]) -> World {
     let devices: String = devices.iter().map(|id| device(id, LOCAL)).collect();
     let level = |(index, devices): (usize, &&str)| {
@@ -60,9 +60,9 @@ fn levels_hold_no_device_back_that_demands_it() {
     assert!(two_levels.has_logged("Total timeout set to 10s for peer's fencing targeting n1"));
 }
 
-/// Such as one that gives a node its keys to a shared disk.
+/// An example is a device that registers a node's keys on a shared disk.
 #[test]
-fn what_only_the_node_itself_can_do_nobody_does_for_it() {
+fn on_target_actions_run_only_on_the_target() {
     let mut world = World::new(2, configuration(&device("a", &[("pcmk_host_list", "n1 n2 n9")]), ""));
     let mut can = all_but(&[]);
     can.on_target = vec!["on".into()];
@@ -72,7 +72,7 @@ fn what_only_the_node_itself_can_do_nobody_does_for_it() {
     let mut unfence = |target: &str| {
         let call = world.fence("n1", asker, target, "on");
         world.pass(30_000);
-        (world.answer("n1", asker, call).unwrap().status, world.deeds().join(", "))
+        (world.answer("n1", asker, call).unwrap().status, world.agent_actions().join(", "))
     };
     assert_eq!(unfence("n9"), (ExecStatus::NoFenceDevice, String::new()));
     assert_eq!(unfence("n2"), (ExecStatus::Done, "n2 on n2 fence_a".to_owned()));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `fence_disks`: the fence agent for nodes that SBD watches over.
+//! `fence_disks`: the fence agent for nodes that run SBD with shared disks.
 //!
-//! `fence_sbd` of ClusterLabs' fence-agents does as much, but refuses to fence as soon as one of its disks is dead. Here more than
-//! half of them are enough, as they are for the nodes.
+//! `fence_sbd` of ClusterLabs' fence-agents refuses to fence as soon as one of its disks has failed. This agent needs
+//! only a majority of the disks, as the nodes do.
 
 use crate::configured_disks;
-use crate::core::disk::Word;
+use crate::core::disk::MessageType;
 use crate::core::settings::disks;
 use model::ExitCode;
 use std::collections::BTreeMap;
@@ -14,9 +14,9 @@ use std::io::{Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Output, Stdio};
 
-/// What `status` exits with for a node that is off.
+/// Exit code of `status` for a node that is off.
 const STATUS_OFF: ExitCode = ExitCode::new(2);
-/// Options that are longer are none.
+/// Limit on the options read from standard input.
 const OPTIONS_BYTES_MAX: u64 = 1 << 16;
 
 /// Runs the agent: options are lines `NAME=VALUE` on the standard input, or arguments `--NAME=VALUE`.
@@ -27,7 +27,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         given.map(|argument| argument.trim_start_matches('-').to_owned() + "\n").collect()
     } else {
         let mut text = String::new();
-        // What cannot be read is not there.
+        // Unreadable options count as missing.
         let _ = std::io::stdin().take(OPTIONS_BYTES_MAX).read_to_string(&mut text);
         text
     };
@@ -48,8 +48,8 @@ struct Agent {
     disks: Vec<String>,
 }
 
-/// A node, as one disk has it.
-type Slot = (String, Option<Word>);
+/// A slot's node name and message; `None` for an undefined message.
+type Slot = (String, Option<MessageType>);
 
 impl Agent {
     fn new(options: BTreeMap<String, String>) -> Result<Agent, String> {
@@ -64,7 +64,7 @@ impl Agent {
         };
         if agent.disks.is_empty() && !matches!(agent.action.as_str(), "metadata" | "meta-data") {
             return Err(
-                "which disks? Expected parameter 'devices', or SBD_DEVICE in /etc/default/sbd".to_owned()
+                "no device given: set parameter 'devices', or SBD_DEVICE in /etc/default/sbd".to_owned()
             );
         }
         Ok(agent)
@@ -72,20 +72,21 @@ impl Agent {
 
     fn perform(&self) -> Result<ExitCode, String> {
         match self.action.as_str() {
-            "off" => self.tell(Word::Off),
-            "reboot" => self.tell(Word::Reset),
-            "on" => self.tell(Word::Clear),
+            "off" => self.send_message(MessageType::Off),
+            "reboot" => self.send_message(MessageType::Reset),
+            "on" => self.send_message(MessageType::Clear),
             "status" => {
                 let node = self.node()?;
                 let slots = self.slots()?;
                 let own: Vec<&Slot> =
                     slots.iter().filter(|(name, _)| name.eq_ignore_ascii_case(node)).collect();
                 if own.is_empty() {
-                    return Err(format!("{node} has no slot: SBD has not watched there yet"));
+                    return Err(format!("{node} has no slot: SBD has not run on that node yet"));
                 }
-                // Who comes back clears it.
-                let ends =
-                    |word: &Option<Word>| matches!(word, Some(Word::Off | Word::Reset | Word::Crashdump));
+                // A node clears its slot when it restarts.
+                let ends = |word: &Option<MessageType>| {
+                    matches!(word, Some(MessageType::Off | MessageType::Reset | MessageType::Crashdump))
+                };
                 Ok(if own.iter().any(|(_, word)| ends(word)) { STATUS_OFF } else { ExitCode::OK })
             }
             "monitor" | "validate-all" => self.slots().map(|_| ExitCode::OK),
@@ -101,16 +102,16 @@ impl Agent {
                 Ok(ExitCode::OK)
             }
             other => Err(format!(
-                "'{other}' is no action (expected off, reboot, on, status, monitor, list or metadata)"
+                "unknown action '{other}' (expected off, reboot, on, status, monitor, list or metadata)"
             )),
         }
     }
 
     fn node(&self) -> Result<&str, String> {
-        self.node.as_deref().ok_or_else(|| "which node? Expected parameter 'plug'".to_owned())
+        self.node.as_deref().ok_or_else(|| "no target node given: set parameter 'plug'".to_owned())
     }
 
-    fn tell(&self, word: Word) -> Result<ExitCode, String> {
+    fn send_message(&self, word: MessageType) -> Result<ExitCode, String> {
         let output = sbd(&self.disks, &["message", self.node()?, word.as_str()])?;
         if output.status.success() {
             return Ok(ExitCode::OK);
@@ -118,7 +119,7 @@ impl Agent {
         Err(String::from_utf8_lossy(&output.stderr).trim().replace('\n', "; "))
     }
 
-    /// The slots of all disks that can be read, if those are more than half.
+    /// Returns the slots of all readable disks. Fails unless those are a majority.
     fn slots(&self) -> Result<Vec<Slot>, String> {
         let (mut slots, mut good, mut problems) = (Vec::new(), 0, String::new());
         for disk in &self.disks {
@@ -131,7 +132,7 @@ impl Agent {
             for line in String::from_utf8_lossy(&output.stdout).lines() {
                 let mut fields = line.split('\t').skip(1);
                 if let (Some(name), Some(word)) = (fields.next(), fields.next()) {
-                    slots.push((name.to_owned(), Word::parse(word)));
+                    slots.push((name.to_owned(), MessageType::parse(word)));
                 }
             }
         }
@@ -152,32 +153,33 @@ fn sbd(disks: &[String], command: &[&str]) -> Result<Output, String> {
     sbd.stdin(Stdio::null()).output().map_err(|error| format!("cannot run sbd: {error}"))
 }
 
-/// Whoever reads it may have gone, which changes nothing of what was done.
+/// Prints to standard output. A closed pipe does not change the action's result.
 fn print(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }
 
 const METADATA: &str = r#"<?xml version="1.0"?>
-<resource-agent name="fence_disks" shortdesc="Fences nodes by disks that all share (SBD)">
+<resource-agent name="fence_disks" shortdesc="Fence agent for shared disks (SBD)">
 <longdesc>
-Writes into a node's slot on each disk that it is to restart or to power off, and waits until it has, or its watchdog has seen to it.
-More than half of the disks have to take that. SBD has to run on every node. fencing-timeout has to be longer than the disks' msgwait.
+Writes a reset or power-off message to the target's slot on each disk, and waits for msgwait, by which time
+the target has acted on it or its watchdog has fired. The write must succeed on a majority of the disks.
+SBD must run on every node, and fencing-timeout must be longer than the disks' msgwait.
 </longdesc>
 <parameters>
 <parameter name="action" required="1">
 <getopt mixed="--action=[action]"/>
 <content type="string" default="reboot"/>
-<shortdesc lang="en">What to do</shortdesc>
+<shortdesc lang="en">Fencing action</shortdesc>
 </parameter>
 <parameter name="devices" required="0">
 <getopt mixed="--devices=[devices]"/>
 <content type="string"/>
-<shortdesc lang="en">The disks, separated by commas; else SBD_DEVICE of /etc/default/sbd</shortdesc>
+<shortdesc lang="en">Comma-separated disks (default: SBD_DEVICE in /etc/default/sbd)</shortdesc>
 </parameter>
 <parameter name="plug" required="1">
 <getopt mixed="--plug=[node]"/>
 <content type="string"/>
-<shortdesc lang="en">The node</shortdesc>
+<shortdesc lang="en">Name of the target node</shortdesc>
 </parameter>
 </parameters>
 <actions>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Every rule, with a configuration that breaks it and one like it that does not.
+//! Tests every lint rule with a configuration that violates it and a similar one that does not.
 //!
-//! `tests/lint/cases` holds them: a rule's id, `bad` or `good`, and edits of a sound configuration (`tests/lint/sound.xml`),
-//! each a line `- TEXT` that must be there once, and a line `+ TEXT` to stand in its place.
+//! Each case in `tests/lint/cases` has a rule ID, `bad` or `good`, and edits of `tests/lint/sound.xml`. An edit is a
+//! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
 use advice::lint::{self, Advice, Advised, lint};
@@ -10,14 +10,14 @@ use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// What the configurations are looked at: 2026-01-01.
+/// 2026-01-01.
 const NOW: WallTime = WallTime::from_secs(1_767_225_600);
 
 fn read(name: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lint").join(name)).unwrap()
 }
 
-/// What the agent of most resources advises.
+/// Returns recommendations for `ocf:pacemaker:Dummy`, which most test resources use.
 fn advice() -> Advice {
     let advised = |action: &str, timeout_ms, interval_ms| Advised {
         action: action.to_owned(),
@@ -72,7 +72,7 @@ fn a_sound_configuration_breaks_no_rule() {
 }
 
 #[test]
-fn every_rule_finds_what_it_is_for_and_nothing_else() {
+fn every_rule_flags_its_bad_cases_and_passes_its_good_ones() {
     let sound = read("sound.xml");
     let mut seen: BTreeMap<(String, bool), usize> = BTreeMap::new();
     for case in cases() {
@@ -102,7 +102,7 @@ fn every_rule_finds_what_it_is_for_and_nothing_else() {
 }
 
 #[test]
-fn ids_and_names_are_there_once_and_rules_can_be_ignored() {
+fn ids_and_names_are_unique_and_rules_can_be_ignored() {
     let rules: Vec<_> = lint::rules().collect();
     assert!(rules.windows(2).all(|pair| pair[0].id < pair[1].id), "ids are in order");
     let names: BTreeSet<&str> = rules.iter().map(|rule| rule.name).collect();

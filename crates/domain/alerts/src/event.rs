@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What can be told, and the variables in which agents are told it.
+//! Alert events, and the `CRM_alert_*` variables that describe them.
 
 use crate::LocalTime;
 use crate::configured::Recipient;
@@ -8,41 +8,38 @@ use messages::execd::{OpResult, Parameters};
 use messages::fencer::FenceNotice;
 use model::{CompatLevel, ExecStatus, OcfCode, WallTime};
 
-/// Something that has happened to a node.
+/// An event on a node that may trigger alerts.
 #[derive(Clone, Copy, Debug)]
 pub struct Event<'a> {
     /// The node's name.
     pub node: &'a str,
-    /// What.
     pub what: What<'a>,
 }
 
-/// What has happened.
+/// The type and details of an [`Event`].
 #[derive(Clone, Copy, Debug)]
 pub enum What<'a> {
-    /// It has come, or gone.
+    /// The node joined or left the cluster.
     Node {
-        /// Its number in the cluster layer; 0 if it has none.
+        /// The cluster-layer node ID; 0 if the node has none.
         id: u32,
         /// Whether it is a member of the cluster now.
         is_member: bool,
     },
-    /// It was fenced or unfenced, or could not be.
+    /// Fencing or unfencing of the node succeeded or failed.
     Fencing(&'a FenceNotice),
-    /// An operation has ended there.
+    /// A resource operation completed on the node.
     Resource {
-        /// How.
         result: &'a OpResult,
-        /// How it should have.
+        /// The expected exit code.
         target_rc: OcfCode,
     },
-    /// One of its attributes has another value.
+    /// A node attribute changed.
     Attribute {
-        /// Its number in the cluster layer; 0 if it has none.
+        /// The cluster-layer node ID; 0 if the node has none.
         id: u32,
-        /// The attribute.
         name: &'a str,
-        /// Its value; `None` if it has none any more.
+        /// The new value; `None` if the attribute was deleted.
         value: Option<&'a str>,
     },
 }
@@ -59,7 +56,7 @@ impl What<'_> {
 }
 
 impl Event<'_> {
-    /// Whether anybody should hear of it: probes that find what they should are no news.
+    /// Whether the event triggers alerts. Probes with the expected result do not.
     pub fn is_news(&self) -> bool {
         let What::Resource { result, target_rc } = &self.what else { return true };
         !(result.action == "monitor" && result.interval.is_zero() && result.rc == *target_rc)
@@ -72,19 +69,19 @@ impl Event<'_> {
         local: &LocalTime,
         compat: CompatLevel,
     ) -> Parameters {
-        let mut told = self.own(compat);
+        let mut pairs = self.own(compat);
         let micros = now.nanos / 1000;
-        told.push(("kind", self.what.kind().to_owned()));
-        told.push(("version", compat.release().to_owned()));
-        told.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
+        pairs.push(("kind", self.what.kind().to_owned()));
+        pairs.push(("version", compat.release().to_owned()));
+        pairs.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
         let timestamp = timestamp::format(&recipient.timestamp_format, &local.date_time(now), micros);
-        told.extend(timestamp.map(|text| ("timestamp", text)));
-        told.push(("timestamp_epoch", now.secs.to_string()));
-        told.push(("timestamp_usec", format!("{micros:06}")));
+        pairs.extend(timestamp.map(|text| ("timestamp", text)));
+        pairs.push(("timestamp_epoch", now.secs.to_string()));
+        pairs.push(("timestamp_usec", format!("{micros:06}")));
         let mut variables = Parameters::new();
-        for (name, value) in told {
+        for (name, value) in pairs {
             if compat.has_legacy_alert_variables() {
-                // For agents from before Pacemaker 1.1.15; the names went with Pacemaker 3.
+                // For agents older than Pacemaker 1.1.15; Pacemaker 3 dropped these names.
                 variables.insert(format!("CRM_notify_{name}"), value.clone());
             }
             variables.insert(format!("CRM_alert_{name}"), value);
@@ -93,18 +90,18 @@ impl Event<'_> {
         variables
     }
 
-    /// What is told of that kind of event only.
+    /// The variables specific to this event type.
     fn own(&self, compat: CompatLevel) -> Vec<(&'static str, String)> {
-        let mut told = vec![("node", self.node.to_owned())];
+        let mut pairs = vec![("node", self.node.to_owned())];
         match &self.what {
             What::Node { id, is_member } => {
-                told.push(("nodeid", id.to_string()));
-                told.push(("desc", if *is_member { "member" } else { "lost" }.to_owned()));
+                pairs.push(("nodeid", id.to_string()));
+                pairs.push(("desc", if *is_member { "member" } else { "lost" }.to_owned()));
             }
             What::Fencing(notice) => {
-                told.push(("task", "st_notify_fence".to_owned()));
-                told.push(("desc", description(notice)));
-                told.push(("rc", notice.result.legacy().value().to_string()));
+                pairs.push(("task", "st_notify_fence".to_owned()));
+                pairs.push(("desc", description(notice)));
+                pairs.push(("rc", notice.result.legacy().value().to_string()));
             }
             What::Resource { result, target_rc } => {
                 let timed_out = result.status == ExecStatus::Timeout && result.exec_time_ms == 0;
@@ -113,26 +110,26 @@ impl Event<'_> {
                     ExecStatus::Done => code_text(result.rc, compat),
                     status => status_text(status, compat),
                 };
-                told.push(("rsc", result.resource.clone()));
-                told.push(("task", result.action.clone()));
-                told.push(("interval", result.interval.as_ms().to_string()));
-                told.push(("target_rc", target_rc.value().to_string()));
-                told.push(("status", result.status.value().to_string()));
-                told.push(("rc", result.rc.value().to_string()));
-                told.push(("exec_time", exec_time_ms.to_string()));
-                told.push(("desc", desc.to_owned()));
+                pairs.push(("rsc", result.resource.clone()));
+                pairs.push(("task", result.action.clone()));
+                pairs.push(("interval", result.interval.as_ms().to_string()));
+                pairs.push(("target_rc", target_rc.value().to_string()));
+                pairs.push(("status", result.status.value().to_string()));
+                pairs.push(("rc", result.rc.value().to_string()));
+                pairs.push(("exec_time", exec_time_ms.to_string()));
+                pairs.push(("desc", desc.to_owned()));
             }
             What::Attribute { id, name, value } => {
-                told.push(("nodeid", id.to_string()));
-                told.push(("attribute_name", (*name).to_owned()));
-                told.push(("attribute_value", value.unwrap_or_default().to_owned()));
+                pairs.push(("nodeid", id.to_string()));
+                pairs.push(("attribute_name", (*name).to_owned()));
+                pairs.push(("attribute_value", value.unwrap_or_default().to_owned()));
             }
         }
-        told
+        pairs
     }
 }
 
-/// A fencing in one sentence.
+/// The `CRM_alert_desc` of a fencing event.
 fn description(notice: &FenceNotice) -> String {
     let FenceNotice { action, target, origin, remote_op, result, .. } = notice;
     let by = notice.delegate.as_deref().unwrap_or("the cluster");
@@ -148,7 +145,7 @@ fn description(notice: &FenceNotice) -> String {
     )
 }
 
-/// What agents are told of a code. Pacemaker 2 has words of its own for those of agents.
+/// The description of an agent's exit code, which differs between Pacemaker 2 and 3.
 fn code_text(rc: OcfCode, compat: CompatLevel) -> &'static str {
     if !compat.has_legacy_alert_variables() {
         return rc.as_str();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemons this one is a client of: connected as long as they are there, connected again when they are back.
+//! Client connections to the other local daemons, with automatic reconnection.
 
 use ipc::{Client, ClientEvent, ClientOptions, ConnectError};
 use messages::core::Service;
@@ -8,29 +8,29 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use xml::Element;
 
-/// The first pause before another try to connect; doubled with every one, up to the last.
-const PAUSE_FIRST: Duration = Duration::from_millis(50);
-const PAUSE_LAST: Duration = Duration::from_secs(1);
-/// What may wait for the core before a daemon has to.
-const HAPPENINGS_MAX: usize = 64;
+/// The initial reconnect backoff, which doubles up to [`BACKOFF_MAX`].
+const BACKOFF_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// The events queued for the core before backpressure applies.
+const EVENT_QUEUE_MAX: usize = 64;
 
-/// What happens with a daemon this one is a client of.
+/// An event on the connection to another daemon.
 #[derive(Debug)]
 pub enum ServiceEvent {
-    /// It can be talked to.
+    /// The connection is established.
     Up,
-    /// It cannot be talked to any more.
+    /// The connection is lost.
     Down,
-    /// It answers a call.
+    /// The response to a call.
     Response { call: i32, message: Element },
-    /// It says something else.
+    /// A notification or an asynchronous reply.
     Event(Element),
 }
 
 #[derive(Debug)]
 enum Command {
     Call {
-        /// Which of the connections, in order, it is meant for: what was said to one is not repeated to the next.
+        /// The connection generation, so that a stale request is not sent after a reconnect.
         connection: u64,
         call: i32,
         respond: bool,
@@ -42,33 +42,33 @@ enum Command {
 #[derive(Debug)]
 struct Link {
     commands: mpsc::UnboundedSender<Command>,
-    /// The connections the core has been told of.
+    /// The last connection generation reported to the core.
     connection: u64,
     up: bool,
 }
 
-/// All of them.
+/// The connections to all daemons that this one uses.
 #[derive(Debug)]
 pub struct Services {
     links: BTreeMap<Service, Link>,
-    happenings: mpsc::Receiver<(Service, ServiceEvent)>,
+    events: mpsc::Receiver<(Service, ServiceEvent)>,
 }
 
 impl Services {
     /// Starts connecting, in the background.
     pub fn start(services: &[Service], options: &ClientOptions) -> Services {
-        let (sender, happenings) = mpsc::channel(HAPPENINGS_MAX);
+        let (sender, events) = mpsc::channel(EVENT_QUEUE_MAX);
         let link = |service: &Service| {
             let (commands, queue) = mpsc::unbounded_channel();
             tokio::spawn(keep_connected(*service, options.clone(), queue, sender.clone()));
             (*service, Link { commands, connection: 0, up: false })
         };
-        Services { links: services.iter().map(link).collect(), happenings }
+        Services { links: services.iter().map(link).collect(), events }
     }
 
-    /// Waits for what happens next; for ever if there is none. Nothing is lost if the future is dropped.
+    /// Waits for the next event; never completes if there are no services. Cancel-safe.
     pub async fn next(&mut self) -> (Service, ServiceEvent) {
-        let Some((service, event)) = self.happenings.recv().await else {
+        let Some((service, event)) = self.events.recv().await else {
             return std::future::pending().await;
         };
         if let Some(link) = self.links.get_mut(&service) {
@@ -84,14 +84,14 @@ impl Services {
         (service, event)
     }
 
-    /// Says something. Lost if the core knows that the daemon is down; or does not know it yet.
+    /// Queues a request. It is dropped if the daemon is down, even if the core does not know that yet.
     pub fn call(&mut self, service: Service, call: i32, respond: bool, message: Element) {
         if let Some(link) = self.links.get(&service).filter(|link| link.up) {
             let _ = link.commands.send(Command::Call { connection: link.connection, call, respond, message });
         }
     }
 
-    /// Waits until everything said is on its way.
+    /// Waits until all queued requests have been sent.
     pub async fn flush(&mut self) {
         for link in self.links.values().filter(|link| link.up) {
             let (done, is_done) = oneshot::channel();
@@ -106,37 +106,38 @@ async fn keep_connected(
     service: Service,
     options: ClientOptions,
     mut commands: mpsc::UnboundedReceiver<Command>,
-    happenings: mpsc::Sender<(Service, ServiceEvent)>,
+    events: mpsc::Sender<(Service, ServiceEvent)>,
 ) {
-    let mut pause = PAUSE_FIRST;
+    let mut pause = BACKOFF_MIN;
     let mut connection = 0;
-    let mut complaint = String::new();
+    let mut last_error = String::new();
     loop {
         match Client::connect(service.ipc_name(), &options).await {
             Ok(client) => {
-                (pause, connection) = (PAUSE_FIRST, connection + 1);
-                complaint.clear();
-                if talk(service, client, connection, &mut commands, &happenings).await.is_none() {
+                (pause, connection) = (BACKOFF_MIN, connection + 1);
+                last_error.clear();
+                if relay(service, client, connection, &mut commands, &events).await.is_none() {
                     return;
                 }
             }
-            Err(error) => complain(service, &error, &mut complaint),
+            Err(error) => log_connect_error(service, &error, &mut last_error),
         }
         let retry = tokio::time::sleep(pause);
         tokio::pin!(retry);
         loop {
             tokio::select! {
                 () = &mut retry => break,
-                // There is nobody to say it to.
+                // Requests are dropped while disconnected.
                 command = commands.recv() => if command.is_none() { return },
             }
         }
-        pause = (pause * 2).min(PAUSE_LAST);
+        pause = (pause * 2).min(BACKOFF_MAX);
     }
 }
 
-/// That a daemon is not up yet is nothing to speak of; anything else is, once.
-fn complain(service: Service, error: &ConnectError, last: &mut String) {
+/// Logs a connection error: at debug level if the daemon is not running yet, otherwise as a warning, without
+/// repeats.
+fn log_connect_error(service: Service, error: &ConnectError, last: &mut String) {
     let text = error.to_string();
     match error {
         ConnectError::NotRunning { .. } => tracing::debug!("Waiting for {}: {text}", service.program()),
@@ -146,15 +147,15 @@ fn complain(service: Service, error: &ConnectError, last: &mut String) {
     *last = text;
 }
 
-/// Talks until the daemon is gone; `None` if nobody listens to us any more.
-async fn talk(
+/// Relays messages until the connection closes. Returns `None` if the event loop has exited.
+async fn relay(
     service: Service,
     mut client: Client,
     connection: u64,
     commands: &mut mpsc::UnboundedReceiver<Command>,
-    happenings: &mpsc::Sender<(Service, ServiceEvent)>,
+    events: &mpsc::Sender<(Service, ServiceEvent)>,
 ) -> Option<()> {
-    happenings.send((service, ServiceEvent::Up)).await.ok()?;
+    events.send((service, ServiceEvent::Up)).await.ok()?;
     loop {
         tokio::select! {
             command = commands.recv() => match command? {
@@ -163,14 +164,14 @@ async fn talk(
                         continue;
                     }
                     if let Err(error) = client.send_numbered(call, respond, &message).await {
-                        tracing::warn!("Could not talk to {}: {error}", service.program());
+                        tracing::warn!("Could not send a request to {}: {error}", service.program());
                         break;
                     }
                 }
                 Command::Flush(done) => drop(done.send(())),
             },
-            said = client.next() => {
-                let event = match said {
+            received = client.next() => {
+                let event = match received {
                     Ok(ClientEvent::Response { request, message }) => {
                         ServiceEvent::Response { call: request, message }
                     }
@@ -180,9 +181,9 @@ async fn talk(
                         break;
                     }
                 };
-                happenings.send((service, event)).await.ok()?;
+                events.send((service, event)).await.ok()?;
             }
         }
     }
-    happenings.send((service, ServiceEvent::Down)).await.ok()
+    events.send((service, ServiceEvent::Down)).await.ok()
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a lab node is: the processes that carry its mark. Powering off kills them all, and says so only when none is left.
+//! Finds a node's processes by their marker variable, and simulates power-off by killing them.
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -9,27 +9,26 @@ use std::time::{Duration, Instant};
 /// The environment variable every process of a lab node has inherited. Its value is the node's state folder.
 pub const MARK: &str = "SYSTOLE_LAB_NODE";
 
-/// Some process of the node would not die.
+/// Processes survived SIGKILL until the timeout.
 #[derive(Debug, thiserror::Error)]
-#[error("processes {pids:?} of {} are still there {waited_ms} ms after SIGKILL", root.display())]
+#[error("processes {pids:?} of {} are still running {waited_ms} ms after SIGKILL", root.display())]
 pub struct StillAlive {
     root: PathBuf,
     pids: Vec<i32>,
     waited_ms: u128,
 }
 
-/// The processes that carry the mark of the node with this state folder. Zombies do not count: nothing runs in them.
+/// Returns the PIDs of the node with this state directory, excluding zombies.
 pub fn processes(root: &Path) -> Vec<i32> {
     marked(|mark| mark == root.as_os_str().as_encoded_bytes())
 }
 
-/// Takes the node's power away: kills all its processes at once, again and again until none is left (a process may fork
-/// while we look). Returns only when that is so.
+/// Kills the node's processes until none is left, since one may fork during a scan. Fails after 10 s.
 pub fn power_off(root: &Path) -> Result<(), StillAlive> {
     kill_all(root, || processes(root))
 }
 
-/// The same for every node of the lab below `root`, and for whatever else of it has a mark.
+/// Kills all marked processes of the cluster below `root`, including the hub.
 pub fn power_off_all(root: &Path) -> Result<(), StillAlive> {
     let mut prefix = root.as_os_str().as_encoded_bytes().to_vec();
     prefix.push(b'/');
@@ -50,9 +49,9 @@ fn marked(wanted: impl Fn(&[u8]) -> bool) -> Vec<i32> {
     found
 }
 
-/// The environment of a process. None for a zombie, and for what we may not read: another user's is none of ours.
+/// Reads a process's environment; empty for a zombie or another user's process.
 fn environment(pid: i32) -> Vec<u8> {
-    const PATIENCE: Duration = Duration::from_secs(1);
+    const TIMEOUT: Duration = Duration::from_secs(1);
     let since = Instant::now();
     let read = || std::fs::read(format!("/proc/{pid}/environ"));
     loop {
@@ -60,19 +59,19 @@ fn environment(pid: i32) -> Vec<u8> {
         if !environ.is_empty() {
             return environ;
         }
-        if !is_beginning(pid) || since.elapsed() > PATIENCE {
-            // It may have got one between the two looks.
+        if !is_in_execve(pid) || since.elapsed() > TIMEOUT {
+            // The exec may have completed between the two reads.
             return read().unwrap_or_default();
         }
         std::thread::sleep(Duration::from_micros(100));
     }
 }
 
-/// Whether a process has left its old program in execve(2) and not got the environment of its new one yet. Then the
-/// kernel shows an empty one (`environ_read` in fs/proc/base.c), and the mark would be overlooked.
-fn is_beginning(pid: i32) -> bool {
-    /// `PF_KTHREAD` of include/linux/sched.h: a thread of the kernel never has an environment.
-    const OF_THE_KERNEL: u64 = 0x0020_0000;
+/// Whether a process is inside execve(2) and has no environment yet. The kernel then reports an empty one
+/// (`environ_read` in fs/proc/base.c), which would hide the marker.
+fn is_in_execve(pid: i32) -> bool {
+    /// From include/linux/sched.h. Kernel threads have no environment.
+    const PF_KTHREAD: u64 = 0x0020_0000;
     let Ok(stat) = std::fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
     // proc(5). After the name, which may hold anything, the first field is the third, the state.
     let Some((_, fields)) = stat.rsplit_once(')') else { return false };
@@ -80,12 +79,12 @@ fn is_beginning(pid: i32) -> bool {
     let number = |field: usize| fields.get(field - 3).and_then(|text| text.parse::<u64>().ok());
     let (flags, environment_ends) = (number(9), number(51));
     !matches!(fields.first(), Some(&("Z" | "X")))
-        && flags.is_some_and(|flags| flags & OF_THE_KERNEL == 0)
+        && flags.is_some_and(|flags| flags & PF_KTHREAD == 0)
         && environment_ends == Some(0)
 }
 
 fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> {
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const TIMEOUT: Duration = Duration::from_secs(10);
     let since = Instant::now();
     loop {
         let pids = look();
@@ -93,10 +92,10 @@ fn kill_all(root: &Path, look: impl Fn() -> Vec<i32>) -> Result<(), StillAlive> 
             return Ok(());
         }
         for &pid in &pids {
-            // It may have ended in the meantime; the next look tells.
+            // The process may have exited already; the next scan decides.
             let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
         }
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > TIMEOUT {
             return Err(StillAlive { root: root.to_owned(), pids, waited_ms: since.elapsed().as_millis() });
         }
         std::thread::sleep(Duration::from_millis(2));
@@ -109,7 +108,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn powering_off_kills_what_carries_the_mark_and_nothing_else() {
+    fn power_off_kills_only_marked_processes() {
         let folder = tempfile::tempdir().unwrap();
         let (mine, other) = (folder.path().join("n1"), folder.path().join("n2"));
         let start = |root: &Path| Command::new("sleep").arg("60").env(MARK, root).spawn().unwrap();
@@ -124,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_has_only_begun_its_program_is_seen() {
+    fn a_process_inside_execve_is_found() {
         let folder = tempfile::tempdir().unwrap();
         for _ in 0..300 {
             let mut child = Command::new("sleep").arg("60").env(MARK, folder.path()).spawn().unwrap();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A node without a CIB manager is ineligible as the writer (rule E4).
 //!
-//! Pacemaker's attribute manager exits with its CIB manager. This one keeps its values and waits for the respawn. But if it
-//! stayed the writer for good, no node's failures would be counted, and no node could request shutdown.
+//! Pacemaker's attribute manager exits with its CIB manager. This one keeps its values and waits for the respawn. But
+//! if it stayed the writer for good, no node's failures would be counted, and no node could request shutdown.
 
 use super::Attrd;
 use election::ElectionState;
@@ -38,7 +38,7 @@ impl Attrd {
         if self.is_writer() {
             self.log(
                 Level::Warning,
-                "Letting another node write attributes, as there is no CIB manager here".into(),
+                "Yielding the attribute writer role because the local CIB manager is down".into(),
             );
         }
         self.set_ineligible(now, true);

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts: agents that tell people of events. They have nothing to do with resources and wait for none.
-//!
-//! Decides: how many run at a time, their numbers, how long the executor's end waits for them. Leaves to others: which events
-//! are told, and to whom (who asks).
+//! Runs alert agents, independently of resource operations: limits their concurrency, numbers them, and delays the
+//! executor's exit for them. Clients choose the events and recipients.
 
 use super::{Effect, Event, Executor};
 use messages::core::{ClientId, EffectId, Level, Output};
@@ -11,47 +9,45 @@ use model::{ExecStatus, ExitCode, Instant, Now, OcfCode};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// When many resources fail at once there is an alert for each. More than so many would hold up the recovery.
-const AT_ONCE: usize = 100;
+/// Limit on concurrent alert agents. Mass failures cause an alert each, which must not slow recovery.
+const CONCURRENT_MAX: usize = 100;
 
-/// So much longer than its time limit an agent may take to be gone.
+/// Extra time for an agent to exit after its timeout.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// By this agents put alerts in order that overtake each other.
+/// The variable by which agents order alerts that overtake each other.
 const SEQUENCE: &str = "CRM_alert_node_sequence";
 /// The same for agents from before Pacemaker 1.1.15, whose names only older controllers send.
 const OLD_SEQUENCE: &str = "CRM_notify_node_sequence";
 
-/// An alert, and the name of who wants it sent.
+/// An alert, and the name of the requesting client.
 #[derive(Debug)]
-struct Wanted {
+struct PendingAlert {
     alert: Alert,
     client: String,
 }
 
-/// All alerts that are not done with.
+/// The queued and running alerts.
 #[derive(Debug, Default)]
 pub(super) struct Alerts {
     last_sequence: u64,
-    waiting: VecDeque<Wanted>,
-    running: BTreeMap<EffectId, Wanted>,
-    pub end: End,
+    waiting: VecDeque<PendingAlert>,
+    running: BTreeMap<EffectId, PendingAlert>,
+    pub end: ShutdownPhase,
 }
 
-/// Whether the executor ends.
+/// The progress of the executor's shutdown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum End {
-    /// No.
+pub(super) enum ShutdownPhase {
     #[default]
-    Far,
-    /// When all alerts are sent, but not later than this.
-    Near(Instant),
-    /// It has.
-    Reached,
+    NotRequested,
+    /// Waiting for pending alerts until this deadline.
+    Draining(Instant),
+    Complete,
 }
 
 impl Alerts {
-    fn all(&self) -> impl Iterator<Item = &Wanted> {
+    fn all(&self) -> impl Iterator<Item = &PendingAlert> {
         self.running.values().chain(&self.waiting)
     }
 }
@@ -66,12 +62,12 @@ impl Executor {
             alert.variables.insert(OLD_SEQUENCE.to_owned(), sequence.clone());
         }
         alert.variables.insert(SEQUENCE.to_owned(), sequence);
-        self.alerts.waiting.push_back(Wanted { alert, client });
+        self.alerts.waiting.push_back(PendingAlert { alert, client });
         self.run_alerts();
     }
 
     fn run_alerts(&mut self) {
-        while self.alerts.running.len() < AT_ONCE
+        while self.alerts.running.len() < CONCURRENT_MAX
             && let Some(wanted) = self.alerts.waiting.pop_front()
         {
             let id = self.next_effect();
@@ -80,10 +76,10 @@ impl Executor {
         }
     }
 
-    /// Takes the end of an effect, if it was an alert.
+    /// Handles an effect's result if the effect was an alert.
     pub(super) fn alert_ended(&mut self, effect: EffectId, event: &Event) {
         let Event::Exited { pid, rc, status, reason, .. } = event else { return };
-        let Some(Wanted { alert, client }) = self.alerts.running.remove(&effect) else { return };
+        let Some(PendingAlert { alert, client }) = self.alerts.running.remove(&effect) else { return };
         self.log_output(&alert.id, event);
         let which = format!(" | alert={} client={client}", alert.id);
         let pid = pid.unwrap_or_default();
@@ -102,14 +98,15 @@ impl Executor {
         self.run_alerts();
     }
 
-    /// Ends the executor as soon as all alerts are sent: the last ones tell of the end of this node's resources.
+    /// Exits once all alerts are sent. The last ones report the stops of this node's resources.
     pub(super) fn shut_down(&mut self, now: Now) {
         let (clients, running) = (self.clients.len(), self.occupied.len());
         let text = format!("Terminating with {clients} clients and {running} operations running");
         self.log(Level::Info, text);
         if let Some(longest_ms) = self.alerts.all().map(|wanted| wanted.alert.timeout_ms).max() {
-            self.alerts.end = End::Near(now.instant + Duration::from_millis(longest_ms) + GRACE);
-            // Nobody is served any more.
+            self.alerts.end =
+                ShutdownPhase::Draining(now.instant + Duration::from_millis(longest_ms) + GRACE);
+            // No more requests are accepted.
             for client in std::mem::take(&mut self.clients).into_keys() {
                 self.outputs.push_back(Output::Disconnect { client });
             }
@@ -119,13 +116,13 @@ impl Executor {
     }
 
     fn exit(&mut self) {
-        self.alerts.end = End::Reached;
+        self.alerts.end = ShutdownPhase::Complete;
         self.outputs.push_back(Output::Exit { code: ExitCode::OK });
     }
 
-    /// Ends the executor if it need not wait for alerts any longer.
+    /// Exits if no alert is pending or the deadline has passed.
     pub(super) fn end_after_alerts(&mut self, now: Now) {
-        let End::Near(end) = self.alerts.end else { return };
+        let ShutdownPhase::Draining(end) = self.alerts.end else { return };
         let (left, is_late) = (self.alerts.all().count(), end <= now.instant);
         if left > 0 && is_late {
             self.log(Level::Warning, format!("Terminating though {left} alerts have not been sent"));

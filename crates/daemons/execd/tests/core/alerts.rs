@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Alerts: they wait for no resource, and the executor's end waits for them.
+//! Alerts run independently of resources, and delay the executor's exit.
 
 use crate::world::{OK, World};
 use execd::core::Event;
@@ -84,7 +84,7 @@ fn the_last_alerts_are_sent_before_the_end() {
 }
 
 #[test]
-fn an_alert_needs_an_agent_and_somebody_who_may() {
+fn an_alert_needs_an_agent_and_a_privileged_client() {
     let mut world = World::new();
     let nameless = Request::Alert(Alert {
         id: "mail".into(),

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What other fencers say, and that they come and go.
+//! Messages from other fencers, and membership changes.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use messages::core::{ClusterNode, Level, Membership};
 use messages::fencer::{Command, FenceReply, QueryReply, Request};
 use model::Now;
@@ -20,35 +20,35 @@ impl Fencer {
             } else if let Some(reply) = FenceReply::from_xml(message) {
                 self.fence_answered(&from.name, &reply, message, now);
             } else {
-                self.log(Level::Warning, format!("Ignoring an answer of {} that makes no sense", from.name));
+                self.log(Level::Warning, format!("Ignoring malformed reply from {}", from.name));
             }
             return;
         }
         let mut command = match Command::from_xml(message) {
             Ok(command) => command,
             Err(error) => {
-                self.log(Level::Warning, format!("Ignoring a message of {}: {error}", from.name));
+                self.log(Level::Warning, format!("Ignoring invalid message from {}: {error}", from.name));
                 return;
             }
         };
-        let asker = Asker::Peer(from.name.to_string());
+        let reply_to = ReplyTo::Peer(from.name.to_string());
         match command.request.clone() {
             Request::Query { .. } => {
                 self.record_query(&command, &from.name, now);
-                self.admit(asker, None, command, now);
+                self.admit(reply_to, None, command, now);
             }
             Request::Fence(fence) => {
                 command.origin.get_or_insert_with(|| from.name.to_string());
-                self.fence_here(asker, command, fence, now);
+                self.fence_here(reply_to, command, fence, now);
             }
-            Request::Relay(_) => self.admit(asker, None, command, now),
+            Request::Relay(_) => self.admit(reply_to, None, command, now),
             Request::Watchdogs(bulletin) => self.bulletin_received(&from.name, bulletin, now),
             Request::History { target, known } => {
                 let is_self = self.is_local(&from.name);
                 self.history_from_peer(is_self, &command, target.as_deref(), known.as_ref(), now);
             }
             Request::TimeoutUpdate => self.pass_on_timeout(&command),
-            // Others ask only so that they are heard.
+            // Other requests, such as a poke, only announce their sender.
             _ => {}
         }
     }

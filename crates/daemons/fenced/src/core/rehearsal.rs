@@ -1,36 +1,43 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether the fencer of a certain node can use a device: a client wants to know before it matters.
+//! Rehearsals: tests of whether a given node's fencer can use a device.
 //!
-//! That fencer is asked as if it was to fence, only for something that does not, so C's fencers answer, too.
+//! The peer receives an ordinary fencing request with a read-only action, so Pacemaker's fencers answer too.
 
 use super::Fencer;
-use super::job::Asker;
+use super::job::ReplyTo;
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{ActionResult, Command, Fence, Request};
 use model::{ExecStatus, Now};
 use std::time::Duration;
 
-/// What only looks.
-pub(super) const HARMLESS: [&str; 3] = ["status", "monitor", "list"];
-/// How long a client waits that does not say, in seconds.
+/// The read-only actions.
+pub(super) const READ_ONLY_ACTIONS: [&str; 3] = ["status", "monitor", "list"];
+/// The timeout for requests that specify none.
 const TIMEOUT_S: u32 = 60;
-/// The answer has to travel.
+/// Added to the timeout for message delivery.
 const SLACK: Duration = Duration::from_secs(5);
 
-/// Somebody who waits.
+/// A request that awaits the peer's result.
 #[derive(Debug)]
 pub(super) struct Rehearsal {
-    asker: Asker,
+    reply_to: ReplyTo,
     command: Command,
 }
 
 impl Fencer {
-    /// A client wants the fencer of a node to try a device.
-    pub(super) fn rehearse(&mut self, asker: Asker, command: Command, host: &str, fence: Fence, now: Now) {
+    /// Handles a client's request to test a device on `host`.
+    pub(super) fn rehearse(
+        &mut self,
+        reply_to: ReplyTo,
+        command: Command,
+        host: &str,
+        fence: Fence,
+        now: Now,
+    ) {
         let problem = if self.local.is_none() {
             Some(super::not_joined())
-        } else if !HARMLESS.contains(&fence.action.as_str()) {
+        } else if !READ_ONLY_ACTIONS.contains(&fence.action.as_str()) {
             let reason = format!("'{}' cannot be rehearsed (expected status, monitor or list)", fence.action);
             Some(ActionResult::bad_request(reason))
         } else if !self.is_active(host) {
@@ -40,7 +47,7 @@ impl Fencer {
             None
         };
         if let Some(problem) = problem {
-            return self.reply(&asker, &command, problem);
+            return self.reply(&reply_to, &command, problem);
         }
         let id = self.ids.next(now.wall);
         let timeout_s = if command.timeout_s == 0 { TIMEOUT_S } else { command.timeout_s };
@@ -48,22 +55,22 @@ impl Fencer {
         asked.client = command.client.clone();
         asked.remote_op = Some(id.clone());
         asked.origin = Some(self.local_name().to_owned());
-        self.rehearsals.insert(id.clone(), Rehearsal { asker, command });
+        self.rehearsals.insert(id.clone(), Rehearsal { reply_to, command });
         self.timers.set(Timer::Rehearsal(id), now.instant, Duration::from_secs(timeout_s.into()) + SLACK);
         self.send(Some(host), asked.to_peer_xml());
     }
 
-    /// A fencer has answered: whether it was about something that was only tried.
+    /// Forwards a result to the client. Returns false if the ID is not that of a rehearsal.
     pub(super) fn rehearsed(&mut self, id: &str, result: &ActionResult) -> bool {
-        let Some(Rehearsal { asker, command }) = self.rehearsals.remove(id) else { return false };
+        let Some(Rehearsal { reply_to, command }) = self.rehearsals.remove(id) else { return false };
         self.timers.clear(&Timer::Rehearsal(id.to_owned()));
-        self.reply(&asker, &command, result.clone());
+        self.reply(&reply_to, &command, result.clone());
         true
     }
 
     pub(super) fn rehearsal_timed_out(&mut self, id: &str) {
-        self.log(Level::Notice, format!("Nobody has answered to rehearsal {id}"));
-        let reason = "The fencer that was asked has not answered in time";
+        self.log(Level::Notice, format!("Rehearsal {id} timed out"));
+        let reason = "Peer fencer did not reply within timeout";
         self.rehearsed(id, &ActionResult::not_done(ExecStatus::Timeout, reason));
     }
 }

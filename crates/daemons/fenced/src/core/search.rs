@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which devices of this node can do something to somebody. Some have to be asked first, so an answer may take a while.
+//! Searches for the local devices that can run an action on a target. A search is asynchronous, because it may run
+//! agents.
 
 use super::Fencer;
-use super::job::{Asker, Job};
+use super::job::{Job, ReplyTo};
 use super::timers::Timer;
 use messages::core::Level;
 use messages::fencer::{Command, QueryReply, options};
@@ -10,15 +11,15 @@ use model::Now;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// How long a search takes at most if nobody says, in seconds.
+/// The timeout for requests that specify none.
 pub(super) const TIMEOUT_S: u32 = 60;
 
-/// What is done with the result.
+/// The use of a search's result.
 #[derive(Debug)]
 pub(super) enum Wanted {
-    /// It is told.
-    Answer { asker: Asker, command: Box<Command> },
-    /// The first is used, the others if that fails.
+    /// Reply to a query.
+    Answer { reply_to: ReplyTo, command: Box<Command> },
+    /// Fence with the first device, and fall back to the others.
     Fence(Box<Job>),
 }
 
@@ -29,36 +30,36 @@ pub(super) struct Search {
     pub action: String,
     pub allow_self: bool,
     pub timeout_s: u32,
-    /// The devices, and what is known of them: whether they can, or that they have not been heard yet.
+    /// The state of each device's host check.
     pub devices: BTreeMap<String, Finding>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
-    /// Its agent has not described itself yet.
+    /// Waiting for the agent's metadata.
     AgentUnknown,
-    /// It is asked for its targets.
+    /// Waiting for `list`.
     AwaitsList,
-    /// It is asked for the target's status.
+    /// Waiting for `status`.
     AwaitsStatus,
-    /// It has not answered others just now, and is asked only if no other device can.
-    Spared,
+    /// The device timed out recently, and is checked only if no other is capable.
+    Deferred,
     Can,
     Cannot,
 }
 
 impl Finding {
-    /// It may still turn out otherwise.
+    /// Whether the check is pending.
     fn is_open(self) -> bool {
         matches!(self, Finding::AgentUnknown | Finding::AwaitsList | Finding::AwaitsStatus)
     }
 }
 
 impl Fencer {
-    /// A client or a peer wants to know.
+    /// Handles a device query from a client or a peer.
     pub(super) fn query(
         &mut self,
-        asker: Asker,
+        reply_to: ReplyTo,
         command: Command,
         target: Option<String>,
         action: Option<String>,
@@ -66,7 +67,7 @@ impl Fencer {
     ) {
         let allow_self = command.options & options::ALLOW_SELF_FENCING != 0;
         let action = action.unwrap_or_else(|| "off".to_owned());
-        self.search(Wanted::Answer { asker, command: Box::new(command) }, target, action, allow_self, now);
+        self.search(Wanted::Answer { reply_to, command: Box::new(command) }, target, action, allow_self, now);
     }
 
     pub(super) fn search(
@@ -89,7 +90,7 @@ impl Fencer {
         self.continue_search(number, now);
     }
 
-    /// One device that hangs must not keep the others from being used.
+    /// Treats pending devices as incapable, so that a hung device does not block the others.
     pub(super) fn search_timed_out(&mut self, number: u64, now: Now) {
         let Some(search) = self.searches.get_mut(&number) else { return };
         let is_open = |(_, finding): &(&String, &mut Finding)| finding.is_open();
@@ -103,8 +104,7 @@ impl Fencer {
             if let Some(device) = self.devices.get_mut(&id) {
                 device.hung = Some(now.instant);
             }
-            let text =
-                format!("Assuming {id} cannot fence {target} because it did not say in time whether it can");
+            let text = format!("Assuming {id} cannot fence {target} because the host check timed out");
             self.log(Level::Warning, text);
         }
         self.conclude_if_complete(number, now);
@@ -138,7 +138,7 @@ impl Fencer {
         }
     }
 
-    fn ask_after_all(&mut self, number: u64, devices: Vec<String>, now: Now) {
+    fn check_deferred_devices(&mut self, number: u64, devices: Vec<String>, now: Now) {
         for id in devices {
             if let Some(device) = self.devices.get_mut(&id) {
                 device.hung = None;
@@ -155,11 +155,11 @@ impl Fencer {
             return;
         }
         if !search.devices.values().any(|finding| *finding == Finding::Can) {
-            let is_spared = |(_, finding): &(&String, &Finding)| **finding == Finding::Spared;
+            let is_spared = |(_, finding): &(&String, &Finding)| **finding == Finding::Deferred;
             let spared: Vec<String> =
                 search.devices.iter().filter(is_spared).map(|(id, _)| id.clone()).collect();
             if !spared.is_empty() {
-                self.ask_after_all(number, spared, now);
+                self.check_deferred_devices(number, spared, now);
                 return;
             }
         }
@@ -182,7 +182,7 @@ impl Fencer {
         );
         match search.wanted {
             Wanted::Fence(job) => self.fence_with(*job, capable, now),
-            Wanted::Answer { asker, command } => {
+            Wanted::Answer { reply_to, command } => {
                 let local = self.local_name().to_owned();
                 let describe = |id: &String| {
                     let device = self.devices.get(id)?;
@@ -191,7 +191,7 @@ impl Fencer {
                 let devices = capable.iter().filter_map(describe).collect();
                 let reply =
                     QueryReply { remote_op: command.remote_op.clone(), target: search.target, devices };
-                self.answer(&asker, &command, reply.to_xml(&command));
+                self.answer(&reply_to, &command, reply.to_xml(&command));
             }
         }
     }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Feeds what happens, drains what is wanted.
+//! Tests of pacemakerd's state machine on a mock host.
 
 use super::*;
 use messages::controller::Envelope;
 use std::sync::Arc;
 use xml::Element;
 
-/// A machine on which what pacemakerd wants happens at once, unless a test says otherwise.
+/// A mock host that completes effects at once by default.
 struct Machine {
     core: Pacemakerd,
     /// The effect by which the cluster layer is watched.
@@ -15,13 +15,13 @@ struct Machine {
     next_pid: u32,
     /// The daemons that run: process, and the effect that started it.
     running: BTreeMap<Service, (u32, Option<EffectId>)>,
-    /// Those that run but do not answer.
+    /// Subdaemons that are unresponsive to IPC.
     deaf: Vec<Service>,
-    /// Those that do not end when they are told to.
+    /// Subdaemons that ignore `SIGTERM`.
     stubborn: Vec<Service>,
-    /// Those whose start takes longer than any test.
+    /// Subdaemons whose start never completes.
     slow: Vec<Service>,
-    /// Lines of the log and what was done, in order.
+    /// Log lines and effects, in order.
     story: Vec<String>,
     said: Vec<(String, Element)>,
     exit: Option<ExitCode>,
@@ -202,7 +202,7 @@ fn what_runs_already_is_adopted_watched_and_stopped() {
     machine.settle();
     assert_eq!(machine.did("start").len(), 5);
     assert!(machine.has_said("Tracking existing pacemaker-execd process (pid=77)"));
-    // Nobody tells of its end, so it has to be noticed.
+    // Only polling detects the exit of an adopted process.
     machine.running.remove(&Service::Execd);
     machine.story.clear();
     machine.wait(7);
@@ -241,7 +241,7 @@ fn a_daemon_that_ends_is_started_again_a_hundred_times() {
     machine.end(Service::Attrd, Ending::Killed { signal: 9, dumped: false });
     assert!(machine.has_said("terminated with signal 9"));
     assert_eq!(machine.did("start"), ["start pacemaker-attrd again"]);
-    // The cluster hears of each: after some that have not lived a moment there is a pause.
+    // Each respawn affects the whole cluster, so a crash loop causes a backoff.
     for _ in 0..3 {
         machine.end(Service::Attrd, Ending::Exited(ExitCode::ERROR));
     }
@@ -258,7 +258,7 @@ fn a_daemon_that_ends_is_started_again_a_hundred_times() {
 }
 
 #[test]
-fn who_took_its_place_is_not_started_twice() {
+fn a_replaced_subdaemon_is_not_respawned() {
     let mut machine = Machine::booted();
     let (_, by) = machine.running[&Service::Based];
     machine.running.insert(Service::Based, (500, None));
@@ -322,12 +322,12 @@ fn one_that_cannot_be_started_is_fatal() {
 }
 
 #[test]
-fn a_stranger_at_a_daemons_name_is_fatal() {
+fn an_unauthorized_ipc_server_is_fatal() {
     let mut core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::ClusterUp });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
-    let look = Look { endpoint: Endpoint::Stranger { pid: 9, uid: 1234 }, is_alive: false };
+    let look = Look { endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 }, is_alive: false };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::Looked(look) });
     assert!(matches!(core.poll(), Some(Output::Log { level: Level::Critical, .. })));
     assert!(matches!(core.poll(), Some(Output::Exit { code: ExitCode::FATAL })));
@@ -376,7 +376,7 @@ fn one_that_is_being_started_while_all_stop_is_waited_for() {
 }
 
 #[test]
-fn clients_are_told_how_it_is() {
+fn clients_receive_the_state() {
     let mut machine = Machine::booted();
     machine.wait(1);
     let said = machine.ask("ping", false);
@@ -444,7 +444,7 @@ fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
 }
 
 #[test]
-fn with_sbd_nothing_starts_before_it_pings_and_it_hears_of_the_end() {
+fn startup_and_shutdown_are_synchronized_with_sbd() {
     let mut machine = Machine::off();
     let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
     machine.core = core.in_step_with_sbd();

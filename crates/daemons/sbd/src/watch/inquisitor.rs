@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The process that feeds the watchdog: does what its core wants, and tells it what servants say.
+//! The inquisitor's process: passes the servants' reports to the state machine, and performs its actions.
 
 use super::pid_file::{self, PidFile};
-use super::{DOWN, UP, voice};
+use super::{DOWN, UP, reporter};
 use crate::core::disk::Timeouts;
 use crate::core::inquisitor::{Event, Fate, Inquisitor, Order, Subject, Terms};
 use crate::role::Role;
@@ -20,13 +20,13 @@ use std::process::Stdio;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
-/// How long servants may take to be gone when all is over. One that waits for a disk in the kernel is left behind.
-const FAREWELL: Duration = Duration::from_secs(2);
+/// The wait for killed servants at exit. A servant in uninterruptible I/O is abandoned.
+const SERVANT_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Process {
     context: Context,
     subjects: Vec<Subject>,
-    /// Processes of servants, as far as they run.
+    /// The servants' PIDs; `None` for one that is not running.
     servants: Vec<Option<Pid>>,
     events: Sender<Event>,
     watchdog: Option<Watchdog>,
@@ -34,19 +34,19 @@ struct Process {
     is_up: bool,
 }
 
-/// Runs until it is told to stop, or the machine ends.
+/// Runs the inquisitor until it stops or self-fences. Returns whether it stopped without error.
 pub fn run(mut context: Context) -> bool {
     let mut signals = SigSet::empty();
     [Signal::SIGTERM, Signal::SIGINT, Signal::SIGUSR1].into_iter().for_each(|signal| signals.add(signal));
-    // Before there is any thread: all are to leave them to the one that waits for them.
+    // Block the signals before any thread starts, so that only the signal thread receives them.
     if signals.thread_block().is_err() {
         return false;
     }
     if !context.line.not_realtime {
-        machine::be_first(&context.settings, &context.log);
+        machine::make_realtime(&context.settings, &context.log);
     }
     context.machine.prepare();
-    let begun = find_times(&mut context).and_then(|()| {
+    let begun = load_timeouts(&mut context).and_then(|()| {
         let path = context.settings.pid_file.as_deref().map(PathBuf::from);
         path.or_else(|| context.pid_file.clone()).map(|path| PidFile::take(&path)).transpose()
     });
@@ -65,7 +65,7 @@ pub fn run(mut context: Context) -> bool {
     Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
 }
 
-/// Who has started us, and waits until we watch: what keeps servants from it is to be heard there.
+/// Returns the pipe to `sbd watch`, which prints the servants' start-up errors.
 fn starter() -> Stdio {
     std::io::stdout().as_fd().try_clone_to_owned().map_or_else(|_| Stdio::null(), Stdio::from)
 }
@@ -82,15 +82,15 @@ fn listen(signals: SigSet, events: Sender<Event>) {
     });
 }
 
-/// The first disk that can be read says what holds for all; then waits, if this node is to come up late.
-fn find_times(context: &mut Context) -> Result<(), String> {
+/// Reads the timeouts from the first readable disk, then waits for `SBD_DELAY_START`.
+fn load_timeouts(context: &mut Context) -> Result<(), String> {
     let end = Instant::now() + Duration::from_secs(context.settings.startup_s.into());
     let disks: Vec<usize> = (0..context.settings.disks.len()).collect();
     let mut found = None;
     while found.is_none() && !disks.is_empty() {
-        let mut hear = |line: &str| found = found.or_else(|| Timeouts::read(line));
+        let mut parse_line = |line: &str| found = found.or_else(|| Timeouts::read(line));
         let mut enough = |outcome: Outcome| !outcome.is_good;
-        workers::work(&context.settings, &disks, &mut hear, &mut enough);
+        workers::work(&context.settings, &disks, &mut parse_line, &mut enough);
         if found.is_none() {
             if Instant::now() > end {
                 let waited = context.settings.startup_s;
@@ -100,13 +100,17 @@ fn find_times(context: &mut Context) -> Result<(), String> {
         }
     }
     if let Some(times) = found {
-        context.know(times);
+        context.set_timeouts(times);
     }
     if let Some(delay) = context.settings.delay {
         let times = context.settings.timeouts;
         let others_wait = if disks.is_empty() { times.watchdog.saturating_mul(2) } else { times.msgwait };
         let delay = if delay.is_zero() { Duration::from_secs(others_wait.into()) } else { delay };
-        context.log.write("sbd", Level::Notice, &format!("Waiting {}s before watching", delay.as_secs()));
+        context.log.write(
+            "sbd",
+            Level::Notice,
+            &format!("Delaying start by {}s (SBD_DELAY_START)", delay.as_secs()),
+        );
         std::thread::sleep(delay);
     }
     Ok(())
@@ -130,7 +134,7 @@ impl Process {
                     }
                     Order::Feed => self.feed(),
                     Order::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
-                    Order::Panic(fate) => self.end_machine(fate),
+                    Order::Panic(fate) => self.self_fence(fate),
                     Order::End { is_good } => return self.end(is_good),
                 }
             }
@@ -154,7 +158,7 @@ impl Process {
     fn log(&self, level: Level, text: &str) {
         self.context.log.write("sbd", level, text);
         if !self.is_up && matches!(level, Level::Critical | Level::Error | Level::Warning) {
-            // For whoever has started us; nobody listens any more if that took too long.
+            // For `sbd watch`, which may have stopped waiting.
             let _ = writeln!(std::io::stdout(), "{text}");
         }
     }
@@ -190,7 +194,7 @@ impl Process {
             }
         }
         self.is_up = true;
-        // As above.
+        // For `sbd watch`, which may have stopped waiting.
         let _ = writeln!(std::io::stdout(), "{UP}").and_then(|()| std::io::stdout().flush());
         true
     }
@@ -207,8 +211,8 @@ impl Process {
             Ok(child) => child,
             Err(error) => {
                 self.log(Level::Error, &format!("Cannot start a servant for {}: {error}", subject.name()));
-                // Nobody hears this only if all is over.
-                let _ = events.send(Event::Ended(index, voice::ending(None)));
+                // The receiver is dropped only when no more results are needed.
+                let _ = events.send(Event::Ended(index, reporter::ending(None)));
                 return;
             }
         };
@@ -217,32 +221,32 @@ impl Process {
         std::thread::spawn(move || {
             for letter in child.stdout.take().into_iter().flat_map(std::io::Read::bytes) {
                 let Ok(letter) = letter else { break };
-                if voice::understand(index, letter).is_some_and(|event| events.send(event).is_err()) {
+                if reporter::decode_report(index, letter).is_some_and(|event| events.send(event).is_err()) {
                     return;
                 }
             }
-            let _ = events.send(Event::Ended(index, voice::ending(child.wait().ok())));
+            let _ = events.send(Event::Ended(index, reporter::ending(child.wait().ok())));
         });
     }
 
-    fn end_machine(&mut self, fate: Fate) -> ! {
+    fn self_fence(&mut self, fate: Fate) -> ! {
         self.context.machine.end(fate, self.watchdog.take())
     }
 
-    /// Servants first: without us, they would end the machine.
+    /// Shuts down. The servants are killed first, because they self-fence if they outlive the inquisitor.
     fn end(mut self, is_good: bool) -> bool {
         self.publish(SbdState::Stopped);
         for pid in self.servants.iter().flatten() {
-            // One that is gone is what we want.
+            // The process may have exited already.
             let _ = kill(*pid, Signal::SIGKILL);
         }
-        let until = Instant::now() + FAREWELL;
+        let until = Instant::now() + SERVANT_EXIT_TIMEOUT;
         while self.servants.iter().flatten().any(|pid| kill(*pid, None).is_ok()) && Instant::now() < until {
             std::thread::sleep(Duration::from_millis(20));
         }
         self.watchdog.take().into_iter().for_each(Watchdog::disarm);
         self.pid_file.take().into_iter().for_each(PidFile::remove);
-        self.log(Level::Notice, "Not watching any more");
+        self.log(Level::Notice, "Stopped monitoring");
         let _ = writeln!(std::io::stdout(), "{DOWN}");
         is_good
     }

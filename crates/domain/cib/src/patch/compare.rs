@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What became of an element's attributes and children.
+//! Compares the attributes and children of two versions of an element.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use xml::{Element, Ids, Node};
 
-/// One attribute of which something changed.
+/// A change to one attribute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum AttrChange<'a> {
     Set(&'a str, &'a str),
     Unset(&'a str),
 }
 
-/// What changed about attributes: new, changed or moved ones in their new order, then those that are gone. Their order
-/// counts, as digests depend on it; of those that changed places, as few as possible are said to have moved.
+/// Lists added, changed and moved attributes in their new order, then removed ones. Order matters because
+/// digests depend on it. The number of moves is minimal.
 pub(super) fn attributes<'a>(old: &'a Element, new: &'a Element) -> Vec<AttrChange<'a>> {
     if old.attributes() == new.attributes() {
         return Vec::new();
     }
     let kept: Vec<usize> =
         new.attributes().iter().filter_map(|attribute| old.attributes().position(attribute.name())).collect();
-    let mut unmoved = longest_rising(&kept).into_iter();
+    let mut unmoved = longest_increasing(&kept).into_iter();
     let mut changes = Vec::new();
     for attribute in new.attributes() {
         let (name, value) = (attribute.name().as_str(), attribute.value());
@@ -37,28 +37,27 @@ pub(super) fn attributes<'a>(old: &'a Element, new: &'a Element) -> Vec<AttrChan
     changes
 }
 
-/// What became of children, by position.
+/// The changes to an element's children, by position.
 #[derive(Debug, Default)]
 pub(super) struct Children {
-    /// Old children that are gone, rising.
+    /// The old positions of deleted children, ascending.
     pub deleted: Vec<usize>,
-    /// For every new child that may be other than before, rising: its position, the old one it was, and whether it
-    /// changed its place among those that stayed. All others are old ones, untouched.
-    pub changed: Vec<(usize, Fate)>,
+    /// The new position and origin of each child that may have changed, ascending. All others are untouched.
+    pub changed: Vec<(usize, ChildChange)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    Made,
+pub(super) enum ChildChange {
+    Created,
     Kept { old: usize },
     Moved { old: usize },
 }
 
-/// Up to so many children that differ are looked for among the others one by one.
+/// The maximum number of differing children for which a linear search is used.
 const FEW: usize = 16;
 
-/// Compares the children of two elements. Of many, only those between the first and the last that are not shared are
-/// looked at closely; if each of them is still who it was, only those that differ.
+/// Compares the children of two elements, skipping their shared prefix and suffix. If the rest keep their
+/// names and IDs, only the unshared ones are examined.
 pub(super) fn children(old: &Element, new: &Element) -> Children {
     let begin = old.children().shared_begin(new.children());
     let rest = old.children().len().min(new.children().len()) - begin;
@@ -68,14 +67,14 @@ pub(super) fn children(old: &Element, new: &Element) -> Children {
         return Children { deleted: Vec::new(), changed };
     }
     let middle = Span::of(old, new, begin..old_end, begin..new_end);
-    if middle.may_be_taken_for(old, [0..begin, old_end..old.children().len()]) {
+    if middle.is_ambiguous_with(old, [0..begin, old_end..old.children().len()]) {
         return Span::of(old, new, 0..old.children().len(), 0..new.children().len()).compared();
     }
     middle.compared()
 }
 
-/// The children that changed, if they are few, each is by name and id the one it was, and no other child goes by these.
-fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Option<Vec<(usize, Fate)>> {
+/// Fast path: returns the changed children if they are few and each keeps a unique name and ID.
+fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Option<Vec<(usize, ChildChange)>> {
     if old.children().len() != new.children().len() {
         return None;
     }
@@ -87,12 +86,12 @@ fn changed_in_place(old: &Element, new: &Element, within: Range<usize>) -> Optio
         if changed.len() == FEW || !same || others.into_iter().any(|others| may_be_at(new, others, after)) {
             return None;
         }
-        changed.push((at, Fate::Kept { old: at }));
+        changed.push((at, ChildChange::Kept { old: at }));
     }
     Some(changed)
 }
 
-/// Whether a path to the element may lead to one of these children of the parent, or the other way round.
+/// Whether a patchset path could confuse `element` with a child at one of `positions`.
 fn may_be_at(parent: &Element, positions: Range<usize>, element: &Element) -> bool {
     let there = |ids| parent.children().position(positions.clone(), element.name(), ids).is_some();
     match element.id() {
@@ -101,7 +100,7 @@ fn may_be_at(parent: &Element, positions: Range<usize>, element: &Element) -> bo
     }
 }
 
-/// The children in question, and how many are before them.
+/// The children under comparison, and their offset in the parent.
 struct Span<'a> {
     old: Vec<&'a Node>,
     new: Vec<&'a Node>,
@@ -119,8 +118,8 @@ impl<'a> Span<'a> {
         self.old.iter().chain(&self.new).filter_map(|node| node.element())
     }
 
-    /// Whether a path to one of these may lead to one of the others.
-    fn may_be_taken_for(&self, parent: &Element, others: [Range<usize>; 2]) -> bool {
+    /// Whether a path to a child in the span could match one outside it.
+    fn is_ambiguous_with(&self, parent: &Element, others: [Range<usize>; 2]) -> bool {
         if self.elements().nth(FEW).is_none() {
             return self
                 .elements()
@@ -139,21 +138,20 @@ impl<'a> Span<'a> {
     fn compared(self) -> Children {
         let families = Families::of(self);
         let first = families.matched(true);
-        let ambiguous_moved = first
-            .changed
-            .iter()
-            .zip(&families.span.new)
-            .any(|((_, fate), node)| matches!(fate, Fate::Moved { .. }) && families.is_ambiguous(node));
+        let ambiguous_moved =
+            first.changed.iter().zip(&families.span.new).any(|((_, child_change), node)| {
+                matches!(child_change, ChildChange::Moved { .. }) && families.is_ambiguous(node)
+            });
         if ambiguous_moved { families.matched(false) } else { first }
     }
 }
 
-/// Children that a path may take for each other.
+/// A class of children that a path cannot distinguish.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Family<'a> {
-    /// Of one name and id.
+    /// The same name and ID.
     Id(&'a str, &'a str),
-    /// Of one name, as one of them has no id: its path leads to the first of that name, whatever its id.
+    /// The same name, where one has no ID: its path matches the first of that name, regardless of ID.
     Name(&'a str),
     /// Comments have no names at all.
     Comments,
@@ -163,7 +161,7 @@ struct Families<'a> {
     span: Span<'a>,
     /// Names of which one child, old or new, has no id.
     without_id: BTreeSet<&'a str>,
-    /// The positions of its members, old and new.
+    /// The old and new positions of each family's members.
     members: BTreeMap<Family<'a>, (Vec<usize>, Vec<usize>)>,
 }
 
@@ -210,7 +208,8 @@ impl<'a> Families<'a> {
         }
     }
 
-    /// Ambiguous children can only stay all together, untouched and unmoved.
+    /// Pairs old and new children. An ambiguous family is kept only if all its members are unchanged and
+    /// unmoved.
     fn matched(&self, keep_ambiguous: bool) -> Children {
         let Span { old, new, begin } = &self.span;
         let mut pairs: Vec<Option<usize>> = vec![None; new.len()];
@@ -234,24 +233,26 @@ impl<'a> Families<'a> {
             }
         }
         let olds: Vec<usize> = pairs.iter().filter_map(|old| *old).collect();
-        let mut unmoved = longest_rising(&olds).into_iter();
-        let fates = pairs.iter().map(|pair| match pair {
-            None => Fate::Made,
-            Some(old) if unmoved.next() == Some(true) => Fate::Kept { old: *old },
-            Some(old) => Fate::Moved { old: *old },
+        let mut unmoved = longest_increasing(&olds).into_iter();
+        let child_changes = pairs.iter().map(|pair| match pair {
+            None => ChildChange::Created,
+            Some(old) if unmoved.next() == Some(true) => ChildChange::Kept { old: *old },
+            Some(old) => ChildChange::Moved { old: *old },
         });
-        let changed = fates.enumerate().map(|(at, fate)| (at + begin, fate)).collect();
+        let changed =
+            child_changes.enumerate().map(|(at, child_change)| (at + begin, child_change)).collect();
         let gone = kept_old.iter().enumerate().filter(|(_, kept)| !**kept);
         Children { deleted: gone.map(|(at, _)| at + begin).collect(), changed }
     }
 }
 
-/// For every number, whether it belongs to a longest rising selection (always the same one for the same numbers).
-fn longest_rising(numbers: &[usize]) -> Vec<bool> {
+/// Marks the members of a longest increasing subsequence, chosen deterministically.
+fn longest_increasing(numbers: &[usize]) -> Vec<bool> {
     if numbers.is_sorted() {
         return vec![true; numbers.len()];
     }
-    // tails[n] is where the selection of n + 1 numbers that ends lowest ends; before[i] is what precedes i in its own.
+    // tails[n] indexes the smallest tail of any subsequence of length n + 1; before[i] is the predecessor of
+    // i.
     let mut tails: Vec<usize> = Vec::new();
     let mut before: Vec<Option<usize>> = Vec::with_capacity(numbers.len());
     for (at, number) in numbers.iter().enumerate() {
@@ -279,12 +280,12 @@ mod tests {
 
     #[test]
     fn as_few_as_possible_move() {
-        let moved = |numbers: &[usize]| longest_rising(numbers).iter().filter(|stays| !**stays).count();
+        let moved = |numbers: &[usize]| longest_increasing(numbers).iter().filter(|stays| !**stays).count();
         assert_eq!(moved(&[0, 1, 2]), 0);
         assert_eq!(moved(&[1, 2, 0]), 1);
         assert_eq!(moved(&[3, 2, 1, 0]), 3);
         assert_eq!(moved(&[0, 4, 1, 2, 3]), 1);
-        assert_eq!(longest_rising(&[]), Vec::<bool>::new());
+        assert_eq!(longest_increasing(&[]), Vec::<bool>::new());
     }
 
     #[test]
@@ -301,7 +302,7 @@ mod tests {
         let old = xml::parse("<p><a id='1'/><a/></p>").unwrap();
         let new = xml::parse("<p><a id='1'/></p>").unwrap();
         let children = children(&old, &new);
-        assert_eq!((children.deleted, children.changed), (vec![0, 1], vec![(0, Fate::Made)]));
+        assert_eq!((children.deleted, children.changed), (vec![0, 1], vec![(0, ChildChange::Created)]));
     }
 
     #[test]
@@ -311,7 +312,7 @@ mod tests {
         let mut new = old.clone();
         new.child_with_id_mut("a", "50").unwrap().set_attr("x", 1);
         let seen = children(&old, &new);
-        assert_eq!(seen.changed, [(50, Fate::Kept { old: 50 })]);
+        assert_eq!(seen.changed, [(50, ChildChange::Kept { old: 50 })]);
         // A second one of that name and id far away changes that: no path can tell them apart.
         new.push(Element::new("a").with_attr("id", 50));
         let mut old = old.clone();

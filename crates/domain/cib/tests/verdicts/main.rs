@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The same verdicts as `xmllint --relaxng`: on every CIB of the corpus, under the version it claims and under others, and on
-//! damaged copies of them; with the RNG files that Debian's Pacemaker installs and with the ones we ship.
+//! Compares validation with `xmllint --relaxng`, using Debian's RNG files and ours. Covers every corpus CIB
+//! under its own and other schema versions, and mutated copies.
 //!
-//! `SYSTOLE_DAMAGED` is how many damaged copies are tried (2,000 by default), `SYSTOLE_SEED` where chance begins,
-//! `SYSTOLE_RNG` another folder with Pacemaker's RNG files, `SYSTOLE_CORPUS` where the corpus is. What is missing on a
-//! machine is said loudly and, under `CI=true`, a failure.
+//! `SYSTOLE_DAMAGED` sets the number of mutated copies (default 2,000), `SYSTOLE_SEED` the seed,
+//! `SYSTOLE_RNG` the directory of Pacemaker's RNG files, and `SYSTOLE_CORPUS` the corpus. A missing
+//! prerequisite prints a warning, or fails under `CI=true`.
 
 #![allow(clippy::unwrap_used, clippy::panic, clippy::expect_used, reason = "a test fails by panicking")]
 
-mod chance;
 mod damage;
 mod examples;
+mod prng;
 mod readers;
 mod xmllint;
 
-use chance::Chance;
 use cib::schema::{self, SchemaVersion};
 use damage::Damager;
 use examples::Example;
 use model::CompatLevel;
+use prng::Prng;
 use std::path::{Path, PathBuf};
 use xml::Element;
 use xmllint::Xmllint;
@@ -26,7 +26,7 @@ use xmllint::Xmllint;
 /// Debian's.
 const INSTALLED: &str = "/usr/share/pacemaker";
 
-/// A tree, and the version it is held against.
+/// A tree and the schema version to validate it against.
 struct Trial {
     what: String,
     tree: Element,
@@ -72,7 +72,7 @@ fn all_examples() -> Vec<Example> {
     examples
 }
 
-/// Holds trials against both, some hundreds at a time; all differences.
+/// Runs both validators in batches, and returns all disagreements.
 fn differences(
     xmllint: &Xmllint,
     compat: CompatLevel,
@@ -105,7 +105,7 @@ fn differences(
     (tried, valid, differences)
 }
 
-/// Keeps a tree about which there is no agreement, if somebody wants to look.
+/// Saves a tree on which the validators disagree, if `SYSTOLE_KEEP` is set.
 fn keep(trial: &Trial) -> String {
     let Some(folder) = std::env::var_os("SYSTOLE_KEEP") else { return String::new() };
     let path =
@@ -127,10 +127,10 @@ fn versions(xmllint: &Xmllint) -> Vec<SchemaVersion> {
 
 /// Every example under the version it claims, and a few others.
 fn undamaged<'a>(examples: &'a [Example], versions: &'a [SchemaVersion]) -> impl Iterator<Item = Trial> + 'a {
-    let mut chance = Chance::new(1);
+    let mut prng = Prng::new(1);
     examples.iter().flat_map(move |example| {
         let claimed = example.claimed.filter(|version| versions.contains(version));
-        let other = *chance.pick(versions);
+        let other = *prng.pick(versions);
         claimed.into_iter().chain([other]).map(|version| Trial {
             what: example.name.clone(),
             tree: example.tree.clone(),
@@ -139,22 +139,22 @@ fn undamaged<'a>(examples: &'a [Example], versions: &'a [SchemaVersion]) -> impl
     })
 }
 
-/// So many damaged copies.
+/// Generates `count` mutated copies.
 fn damaged<'a>(
     examples: &'a [Example],
     versions: &'a [SchemaVersion],
     seed: u64,
     count: usize,
 ) -> impl Iterator<Item = Trial> + 'a {
-    let mut chance = Chance::new(seed);
+    let mut prng = Prng::new(seed);
     let damager = Damager::new(examples);
     // Small ones show as much as large ones, and faster.
     let small: Vec<&Example> = examples.iter().filter(|example| example.size < 12_000).collect();
     (0..count).map(move |number| {
-        let example = if chance.one_in(20) { chance.pick(examples) } else { *chance.pick(&small) };
-        let claimed = example.claimed.filter(|version| versions.contains(version) && !chance.one_in(4));
-        let version = claimed.unwrap_or_else(|| *chance.pick(versions));
-        let tree = damager.damage(&example.tree, &mut chance);
+        let example = if prng.one_in(20) { prng.pick(examples) } else { *prng.pick(&small) };
+        let claimed = example.claimed.filter(|version| versions.contains(version) && !prng.one_in(4));
+        let version = claimed.unwrap_or_else(|| *prng.pick(versions));
+        let tree = damager.damage(&example.tree, &mut prng);
         Trial { what: format!("seed {seed} number {number} of {}", example.name), tree, version }
     })
 }
@@ -192,12 +192,12 @@ fn damaged_cibs_are_judged_as_xmllint_does_with_the_schemas_we_ship() {
     report("damaged, shipped RNG", differences(&xmllint, CompatLevel::NEWEST, trials));
 }
 
-/// A change is judged as the whole would be, whatever it changes.
+/// Incremental validation agrees with full validation.
 #[test]
 fn changes_are_judged_as_the_whole_is() {
     let examples = all_examples();
     let damager = Damager::new(&examples);
-    let mut chance = Chance::new(number("SYSTOLE_SEED", 22) as u64);
+    let mut prng = Prng::new(number("SYSTOLE_SEED", 22) as u64);
     let valid: Vec<&Example> = examples
         .iter()
         .filter(|example| example.size < 12_000 && example.claimed.is_some())
@@ -206,10 +206,10 @@ fn changes_are_judged_as_the_whole_is() {
     let (mut good, mut seen) = (0, 0);
     let count = number("SYSTOLE_DAMAGED", 2_000) / 2;
     for number in 0..count {
-        let mut before = chance.pick(&valid).tree.clone();
+        let mut before = prng.pick(&valid).tree.clone();
         // Several changes in a row, as long as each leaves it valid.
         for _ in 0..4 {
-            let after = damager.damage(&before, &mut chance);
+            let after = damager.damage(&before, &mut prng);
             let whole = schema::validate(&after);
             let stays = schema::stays_valid(&before, &after);
             assert!(whole.is_empty() || !stays, "number {number}: {whole:?} from {before} to {after}");

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Places in texts, for people; also those of a tree's elements, which do not know them: the text is read again when
-//! somebody has to be told.
+//! Source positions for error messages. Elements do not store theirs, so the text is rescanned on demand.
 
 use super::Limits;
-use super::scan::{InTag, Mark, Scanner};
+use super::scan::{InTag, Scanner, Token};
 use std::fmt;
 
-/// A place in a text, both from 1; the column counts characters.
+/// A line and column, both counted from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    /// The line.
     pub line: usize,
-    /// The character in the line.
+    /// Counted in characters, not bytes.
     pub column: usize,
 }
 
 impl Position {
-    /// The place of a byte offset.
+    /// Converts a byte offset.
     pub(super) fn of(text: &str, offset: usize) -> Position {
         let mut end = offset.min(text.len());
         while !text.is_char_boundary(end) {
@@ -35,15 +33,15 @@ impl fmt::Display for Position {
     }
 }
 
-/// Where an element of a tree is in the text that [`crate::parse()`] made the tree of: the place of its `<`.
+/// Returns the position of an element's `<` in the text given to [`crate::parse()`]; `None` if there is no
+/// such element.
 ///
-/// The path is that of [`crate::Element::at`]: positions among all children, comments too, from the root (the empty
-/// path) on. `None` if the text has no such element.
+/// The path is as for [`crate::Element::at`]: child positions from the root down, counting comments.
 pub fn locate(text: &str, path: &[usize]) -> Option<Position> {
     Some(Position::of(text, find(text, path)?.1))
 }
 
-/// Where an attribute of an element is: the place of the first character of its name. See [`locate`].
+/// Returns the position of an attribute's name. See [`locate`].
 pub fn locate_attribute(text: &str, path: &[usize], attribute: &str) -> Option<Position> {
     let (mut scanner, _) = find(text, path)?;
     while let InTag::Attribute { at, name, .. } = scanner.attribute().ok()? {
@@ -54,11 +52,10 @@ pub fn locate_attribute(text: &str, path: &[usize], attribute: &str) -> Option<P
     None
 }
 
-/// Where several elements are, or attributes of them, found in one go through the text. They must be in the order of the
-/// document, which is that of their paths. See [`locate`].
+/// Locates several elements or attributes in one pass. `places` must be in document order. See [`locate`].
 pub fn locate_all(text: &str, places: &[(&[usize], Option<&str>)]) -> Vec<Option<Position>> {
     let mut found = vec![None; places.len()];
-    // What cannot be read further holds no more places.
+    // After a scan error, the remaining positions stay `None`.
     let _ = locate_each(text, places, &mut found);
     found
 }
@@ -69,14 +66,15 @@ fn locate_each(
     found: &mut [Option<Position>],
 ) -> Option<()> {
     let mut scanner = Scanner::new(text, Limits::NONE).ok()?;
-    let mut ruler = Ruler { text, at: 0, here: Position { line: 1, column: 1 } };
-    // The way to the innermost open element, and how many children each open element (and the document) has had so far.
+    let mut ruler = LineCounter { text, at: 0, here: Position { line: 1, column: 1 } };
+    // The path to the innermost open element, and the child count so far of the document and each open
+    // element.
     let (mut path, mut counts) = (Vec::new(), vec![0_usize]);
     let mut next = 0;
     while next < places.len() {
         let at = scanner.at;
-        match scanner.mark().ok()? {
-            Mark::Open(_) => {
+        match scanner.token().ok()? {
+            Token::Open(_) => {
                 let count = counts.last_mut()?;
                 let index = *count;
                 *count += 1;
@@ -112,26 +110,26 @@ fn locate_each(
                     path.pop();
                 }
             }
-            Mark::Close(_) => {
+            Token::Close(_) => {
                 counts.pop();
                 path.pop();
             }
-            Mark::Comment(_) if counts.len() > 1 => *counts.last_mut()? += 1,
-            Mark::End => return None,
-            Mark::Comment(_) | Mark::Text(_) | Mark::Data(_) | Mark::Instruction => {}
+            Token::Comment(_) if counts.len() > 1 => *counts.last_mut()? += 1,
+            Token::End => return None,
+            Token::Comment(_) | Token::Text(_) | Token::Data(_) | Token::Instruction => {}
         }
     }
     Some(())
 }
 
-/// Counts lines and columns forwards, each once.
-struct Ruler<'t> {
+/// Converts ascending byte offsets to positions incrementally.
+struct LineCounter<'t> {
     text: &'t str,
     at: usize,
     here: Position,
 }
 
-impl Ruler<'_> {
+impl LineCounter<'_> {
     /// The position of a byte that is not before the last one asked for.
     fn position(&mut self, at: usize) -> Position {
         let between = self.text.get(self.at..at).unwrap_or_default();
@@ -147,7 +145,7 @@ impl Ruler<'_> {
     }
 }
 
-/// A scanner behind the name in the tag of an element, and where that tag begins.
+/// Returns a scanner positioned after an element's name, and the offset of its start tag.
 fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
     let mut scanner = Scanner::new(text, Limits::NONE).ok()?;
     // How many elements are open, how many of those are on the path, and how many children the innermost of these has
@@ -155,10 +153,10 @@ fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
     let (mut open, mut on_path, mut count) = (0_usize, 0_usize, 0_usize);
     loop {
         let at = scanner.at;
-        let mark = scanner.mark().ok()?;
+        let token = scanner.token().ok()?;
         let here = open == on_path;
-        match mark {
-            Mark::Open(_) => {
+        match token {
+            Token::Open(_) => {
                 let wanted = on_path.checked_sub(1).map_or(Some(0), |step| path.get(step).copied());
                 if here && wanted == Some(count) {
                     if on_path == path.len() {
@@ -175,15 +173,15 @@ fn find<'t>(text: &'t str, path: &[usize]) -> Option<(Scanner<'t>, usize)> {
                     return None;
                 }
             }
-            Mark::Close(_) => {
+            Token::Close(_) => {
                 if here {
                     return None;
                 }
                 open = open.checked_sub(1)?;
             }
-            Mark::Comment(_) if here && open > 0 => count += 1,
-            Mark::End => return None,
-            Mark::Comment(_) | Mark::Text(_) | Mark::Data(_) | Mark::Instruction => {}
+            Token::Comment(_) if here && open > 0 => count += 1,
+            Token::End => return None,
+            Token::Comment(_) | Token::Text(_) | Token::Data(_) | Token::Instruction => {}
         }
     }
 }

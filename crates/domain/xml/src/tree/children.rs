@@ -9,40 +9,40 @@ use std::fmt;
 use std::iter::FusedIterator;
 use std::ops::Range;
 
-/// Up to so many are a plain list.
+/// The maximum number of children stored in a plain `Vec`.
 const FEW: usize = 16;
 
 #[derive(Clone)]
-pub(super) enum Kids {
+pub(super) enum ChildList {
     Few(Vec<Node>),
     Many(Tree),
 }
 
-impl Default for Kids {
-    fn default() -> Kids {
-        Kids::Few(Vec::new())
+impl Default for ChildList {
+    fn default() -> ChildList {
+        ChildList::Few(Vec::new())
     }
 }
 
-impl From<Vec<Node>> for Kids {
-    fn from(nodes: Vec<Node>) -> Kids {
-        if nodes.len() <= FEW { Kids::Few(nodes) } else { Kids::Many(Tree::of(nodes)) }
+impl From<Vec<Node>> for ChildList {
+    fn from(nodes: Vec<Node>) -> ChildList {
+        if nodes.len() <= FEW { ChildList::Few(nodes) } else { ChildList::Many(Tree::of(nodes)) }
     }
 }
 
-impl Kids {
+impl ChildList {
     pub fn len(&self) -> usize {
         match self {
-            Kids::Few(nodes) => nodes.len(),
-            Kids::Many(tree) => tree.len(),
+            ChildList::Few(nodes) => nodes.len(),
+            ChildList::Many(tree) => tree.len(),
         }
     }
 
-    /// The children that lie next to that of a position in memory, and where they begin.
+    /// Returns the contiguous block that contains `index`, and the position of its first child.
     fn block_at(&self, index: usize) -> (&[Node], usize) {
         match self {
-            Kids::Few(nodes) => (nodes, 0),
-            Kids::Many(tree) => tree.block_at(index),
+            ChildList::Few(nodes) => (nodes, 0),
+            ChildList::Many(tree) => tree.block_at(index),
         }
     }
 
@@ -53,15 +53,15 @@ impl Kids {
 
     pub fn get_mut(&mut self, index: usize) -> Option<&mut Node> {
         match self {
-            Kids::Few(nodes) => nodes.get_mut(index),
-            Kids::Many(tree) => tree.node_mut(index),
+            ChildList::Few(nodes) => nodes.get_mut(index),
+            ChildList::Many(tree) => tree.node_mut(index),
         }
     }
 
     pub fn all_mut(&mut self) -> Vec<&mut Node> {
         match self {
-            Kids::Few(nodes) => nodes.iter_mut().collect(),
-            Kids::Many(tree) => {
+            ChildList::Few(nodes) => nodes.iter_mut().collect(),
+            ChildList::Many(tree) => {
                 let mut all = Vec::with_capacity(tree.len());
                 tree.for_each_mut(&mut all);
                 all
@@ -72,13 +72,13 @@ impl Kids {
     pub fn insert(&mut self, index: usize, node: Node) {
         let index = index.min(self.len());
         match self {
-            Kids::Few(nodes) if nodes.len() < FEW => nodes.insert(index, node),
-            Kids::Few(nodes) => {
+            ChildList::Few(nodes) if nodes.len() < FEW => nodes.insert(index, node),
+            ChildList::Few(nodes) => {
                 let mut tree = Tree::of(std::mem::take(nodes));
                 tree.insert(index, node);
-                *self = Kids::Many(tree);
+                *self = ChildList::Many(tree);
             }
-            Kids::Many(tree) => tree.insert(index, node),
+            ChildList::Many(tree) => tree.insert(index, node),
         }
     }
 
@@ -87,11 +87,11 @@ impl Kids {
             return None;
         }
         match self {
-            Kids::Few(nodes) => Some(nodes.remove(index)),
-            Kids::Many(tree) => {
+            ChildList::Few(nodes) => Some(nodes.remove(index)),
+            ChildList::Many(tree) => {
                 let node = tree.remove(index);
                 if tree.len() <= FEW / 2 {
-                    *self = Kids::Few(Children(self).iter().cloned().collect());
+                    *self = ChildList::Few(Children(self).iter().cloned().collect());
                 }
                 node
             }
@@ -101,74 +101,70 @@ impl Kids {
     /// The names of the children and of all below them, down to a depth.
     pub fn marks(&self, depth: usize) -> Marks {
         match self {
-            Kids::Few(nodes) => marks_of(nodes, depth),
-            Kids::Many(tree) => tree.marks(depth),
+            ChildList::Few(nodes) => marks_of(nodes, depth),
+            ChildList::Many(tree) => tree.marks(depth),
         }
     }
 
-    /// Moves all nodes that are nobody else's out.
+    /// Moves out all uniquely owned nodes.
     pub fn dismantle(self, into: &mut Vec<Node>) {
         match self {
-            Kids::Few(nodes) if into.is_empty() => *into = nodes,
-            Kids::Few(nodes) => into.extend(nodes),
-            Kids::Many(tree) => tree.dismantle(into),
+            ChildList::Few(nodes) if into.is_empty() => *into = nodes,
+            ChildList::Few(nodes) => into.extend(nodes),
+            ChildList::Many(tree) => tree.dismantle(into),
         }
     }
 }
 
 /// The children of an element, in order: elements, comments, text.
 #[derive(Clone, Copy)]
-pub struct Children<'a>(pub(super) &'a Kids);
+pub struct Children<'a>(pub(super) &'a ChildList);
 
 impl<'a> Children<'a> {
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// True if there are none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The one at a position.
+    /// Returns the child at `index`.
     pub fn get(&self, index: usize) -> Option<&'a Node> {
         self.0.get(index)
     }
 
-    /// The first.
     pub fn first(&self) -> Option<&'a Node> {
         self.get(0)
     }
 
-    /// The last.
     pub fn last(&self) -> Option<&'a Node> {
         self.get(self.len().checked_sub(1)?)
     }
 
-    /// All, in order.
+    /// Iterates in document order.
     pub fn iter(&self) -> ChildrenIter<'a> {
         self.range(0..self.len())
     }
 
-    /// Those at some positions, in order.
+    /// Iterates over a range of positions, clamped to the length.
     pub fn range(&self, positions: Range<usize>) -> ChildrenIter<'a> {
         let end = positions.end.min(self.len());
         let begin = positions.start.min(end);
         ChildrenIter { kids: self.0, front: [].iter(), left: begin..end, back: [].iter() }
     }
 
-    /// All, as a list of its own (which shares the elements).
+    /// Copies the list. The elements stay shared.
     pub fn to_vec(&self) -> Vec<Node> {
         self.iter().cloned().collect()
     }
 
-    /// Where the first element of a name and `id` is among the positions given. Of many children, no other is looked
-    /// at than those that are very likely it.
+    /// Returns the position of the first element in `within` with this name and ID. Long lists compare hashes
+    /// first.
     pub fn position(&self, within: Range<usize>, name: &str, ids: Ids<'_>) -> Option<usize> {
         let wanted = Wanted::new(name, ids);
         match self.0 {
-            Kids::Few(nodes) => {
+            ChildList::Few(nodes) => {
                 let begin = within.start;
                 nodes
                     .get(begin..within.end.min(nodes.len()))?
@@ -176,15 +172,15 @@ impl<'a> Children<'a> {
                     .position(|node| wanted.is(node))
                     .map(|at| at + begin)
             }
-            Kids::Many(tree) => tree.position(within, &wanted),
+            ChildList::Many(tree) => tree.position(within, &wanted),
         }
     }
 
-    /// How many children at the begin are the very same in both, in memory (comments: in their text). What both share is
-    /// not looked at one by one.
+    /// Returns the length of the common prefix, comparing elements by pointer and comments by text. Shared
+    /// blocks are skipped whole.
     pub fn shared_begin(&self, other: Children<'_>) -> usize {
         let mut count = match (self.0, other.0) {
-            (Kids::Many(a), Kids::Many(b)) => a.shared_begin(b),
+            (ChildList::Many(a), ChildList::Many(b)) => a.shared_begin(b),
             _ => 0,
         };
         let rest = self.range(count..self.len()).zip(other.range(count..other.len()));
@@ -192,10 +188,10 @@ impl<'a> Children<'a> {
         count
     }
 
-    /// The same at the end; never more than `most`.
+    /// Like [`Children::shared_begin`], for the common suffix, up to `most`.
     pub fn shared_end(&self, other: Children<'_>, most: usize) -> usize {
         let mut count = match (self.0, other.0) {
-            (Kids::Many(a), Kids::Many(b)) => a.shared_end(b),
+            (ChildList::Many(a), ChildList::Many(b)) => a.shared_end(b),
             _ => 0,
         };
         let rest = self.range(0..self.len() - count).rev().zip(other.range(0..other.len() - count).rev());
@@ -205,8 +201,7 @@ impl<'a> Children<'a> {
         count.min(most)
     }
 
-    /// The positions from `begin` to `end` at which the two differ in memory, in order. What both share is skipped as a
-    /// whole.
+    /// Iterates over the positions in `within` whose nodes are not shared. Shared blocks are skipped whole.
     pub fn unshared(&self, other: Children<'a>, within: Range<usize>) -> impl Iterator<Item = usize> {
         let (a, b) = (self.0, other.0);
         let mut next = within.start;
@@ -255,7 +250,7 @@ impl fmt::Debug for Children<'_> {
 /// Iterates over children, see [`Children::iter`].
 #[derive(Clone)]
 pub struct ChildrenIter<'a> {
-    kids: &'a Kids,
+    kids: &'a ChildList,
     front: std::slice::Iter<'a, Node>,
     /// Positions not taken into `front` or `back` yet.
     left: Range<usize>,
@@ -263,7 +258,7 @@ pub struct ChildrenIter<'a> {
 }
 
 impl<'a> ChildrenIter<'a> {
-    /// The children from the next one to the end of its block, or to the last that is left.
+    /// Loads the next block into `front`. Returns false if none remains.
     fn refill(&mut self) -> bool {
         if self.left.is_empty() {
             return false;

@@ -38,7 +38,7 @@ impl Tracker {
         if flaw::has(Flaw::NodeListIsFixed) {
             return Vec::new();
         }
-        self.view.retell();
+        self.view.force_report();
         self.names.set_list(list)
     }
 
@@ -67,7 +67,8 @@ impl Tracker {
         self.view.is_forming()
     }
 
-    /// Handles a wait for quorum that has lasted [`QUORUM_LATE`], and returns the message for the log. Quorum stays unknown (rule Q1).
+    /// Handles a wait for quorum that has lasted [`QUORUM_LATE`], and returns the message for the log. Quorum stays
+    /// unknown (rule Q1).
     pub fn quorum_is_late(&mut self) -> Option<String> {
         let ring = self.view.current_ring().filter(|_| self.waits_for_quorum())?;
         if flaw::has(Flaw::LateQuorumIsLost) {
@@ -87,7 +88,7 @@ impl Tracker {
         }
         let name = self.names.learn(id, name)?;
         if !name.is_empty() && known.as_ref() != Some(&name) {
-            self.view.retell();
+            self.view.force_report();
         }
         Ok(name)
     }
@@ -104,8 +105,8 @@ impl Tracker {
         }
         let (members, running) = self.view.present();
         if self.names.resolve(&members, &running) {
-            self.view.retell();
+            self.view.force_report();
         }
-        self.view.tell(&self.names)
+        self.view.report(&self.names)
     }
 }

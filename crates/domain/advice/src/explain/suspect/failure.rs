@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What failed where, as a possible cause.
-//!
-//! Decides: the words, and how it is forgotten. Given: the scene. Leaves to others: whether it is the cause.
+//! Failed operations as suspected causes.
 
-use super::{Class, Scene, Suspect};
+use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
-use crate::explain::words::{shell_word, times};
+use crate::explain::describe::{shell_word, times};
 use model::OcfCode;
 use scheduler::{Cause, NodeId};
 use std::collections::BTreeMap;
 use xml::Element;
 
-/// Forgets that a resource failed on a node.
+/// Proposes cleaning up a resource's failures on a node.
 pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> Candidate {
     Candidate {
         text: format!("clear the failures of {resource} on {node}"),
@@ -26,9 +24,9 @@ pub(in crate::explain) fn cleanup(cib: &Element, resource: &str, node: &str) -> 
     }
 }
 
-impl Scene<'_> {
+impl Scope<'_> {
     pub(super) fn failures(&self) -> Vec<Suspect> {
-        // By what failed where: how far away it is, and in words.
+        // Maps (resource, node) to (distance, description).
         let mut found: BTreeMap<(String, String), (usize, String)> = BTreeMap::new();
         for failed in &self.view.cluster.failed {
             let base = failed.resource.split(':').next().unwrap_or(&failed.resource);
@@ -36,7 +34,7 @@ impl Scene<'_> {
             else {
                 continue;
             };
-            let text = self.words(&failed.resource, &failed.node, &failed.operation);
+            let text = self.describe_failure(&failed.resource, &failed.node, &failed.operation);
             found.entry((base.to_owned(), failed.node.clone())).or_insert((distance, text));
         }
         for index in 0..self.view.cluster.resources.len() {
@@ -68,8 +66,8 @@ impl Scene<'_> {
         found.into_iter().map(suspect).collect()
     }
 
-    /// What failed with which result; a stop that failed leaves everything open, unless the node is fenced.
-    fn words(&self, resource: &str, node: &str, operation: &Element) -> String {
+    /// Describes a failed operation. Without fencing, a failed stop leaves the resource's state unknown.
+    fn describe_failure(&self, resource: &str, node: &str, operation: &Element) -> String {
         let task = operation.attr("operation").unwrap_or("an operation");
         let rc = operation.attr("rc-code").and_then(|rc| rc.parse().ok());
         let result = rc.map(|rc: i32| format!(" ({rc}: {})", OcfCode::new(rc))).unwrap_or_default();
@@ -78,7 +76,7 @@ impl Scene<'_> {
         let options = &self.view.cluster.options;
         match (task, options.fencing_enabled && self.view.cluster.has_fencing()) {
             ("stop", false) => format!(
-                "{text}, and without fencing nobody can make sure that it does not run there any more: enable fencing"
+                "{text}, and without fencing the cluster cannot confirm that it has stopped: enable fencing"
             ),
             _ => text,
         }

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The rules, a file for each kind. Ids are grouped by tens and never used twice.
+//! The lint rules, one file per topic. IDs are allocated in blocks of ten and never reused.
 
 mod agents;
-mod circles;
 mod cluster;
 mod constraints;
+mod cycles;
 pub(super) mod fencing;
+mod fencing_age;
 mod instances;
-mod leftovers;
 mod operations;
-mod proof;
 mod references;
 mod roles;
+mod temporary;
 
 use super::Rule;
 
-/// All of them, in the order of their ids.
+/// All rules, in ID order.
 pub(super) const ALL: &[&[Rule]] = &[
     fencing::RULES,
     cluster::RULES,
-    proof::RULES,
+    fencing_age::RULES,
     operations::RULES,
-    leftovers::RULES,
+    temporary::RULES,
     instances::RULES,
     constraints::RULES,
     references::RULES,

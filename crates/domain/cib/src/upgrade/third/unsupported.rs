@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is not supported any more: resources of two classes, a container technology, three meta-attributes. With
-//! resources go the constraints that have no resource left.
+//! Drops Nagios and Upstart resources, rkt bundles and three meta-attributes, and constraints left without
+//! resources.
 
 use super::id;
 use crate::upgrade::note::{Holder, Note};
-use crate::upgrade::walk::{self, Above, Transform, descend};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend};
 use std::collections::{HashMap, HashSet};
 use xml::{Element, Node};
 
-/// Classes of resources that are gone, in any case of letters.
+/// The unsupported resource classes, matched case-insensitively.
 const CLASSES: [&str; 2] = ["nagios", "upstart"];
 
 const INSTEAD_OF_RESTART_TYPE: &str = "the \"kind\" attribute for relevant constraints";
@@ -26,7 +26,7 @@ struct Unsupported<'a> {
 }
 
 impl Transform for Unsupported<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let note = match element.name() {
             "nvpair" => above.and_then(|above| meta_attribute(element, above)),
             _ => self.gone.resource(element),
@@ -39,8 +39,8 @@ impl Transform for Unsupported<'_> {
     }
 }
 
-/// A meta-attribute that nobody heeds any more.
-fn meta_attribute(pair: &Element, above: &Above<'_>) -> Option<Note> {
+/// Returns the message for an unsupported meta-attribute; `None` if it is kept.
+fn meta_attribute(pair: &Element, above: &Ancestors<'_>) -> Option<Note> {
     if above.parent() != "meta_attributes" {
         return None;
     }
@@ -55,11 +55,11 @@ fn meta_attribute(pair: &Element, above: &Above<'_>) -> Option<Note> {
     Some(Note::MetaAttribute { name: name.to_owned(), set: above.parent_id().to_owned(), instead })
 }
 
-/// Which resources go.
+/// The resources and templates to drop.
 struct Gone<'a> {
-    /// By id: whether all templates of it go, and the first one's class.
+    /// By ID: whether all templates with it are dropped, and the first one's class.
     templates: HashMap<&'a str, (bool, &'a str)>,
-    /// The ids of resources that go.
+    /// The IDs of dropped resources.
     resources: HashSet<&'a str>,
 }
 
@@ -77,32 +77,32 @@ impl<'a> Gone<'a> {
             }
         }
         let resources =
-            cib.descendants().filter(|element| element.name() != "template" && gone.goes(element));
+            cib.descendants().filter(|element| element.name() != "template" && gone.is_dropped(element));
         gone.resources = resources.filter_map(Element::id).collect();
         gone
     }
 
-    /// Whether a resource or template goes. (So does a primitive whose template is nowhere to be found.)
-    fn goes(&self, element: &Element) -> bool {
+    /// Whether a resource or template is dropped. That includes a primitive whose template does not exist.
+    fn is_dropped(&self, element: &Element) -> bool {
         match element.name() {
             "template" => is_of_gone_class(element),
             "primitive" => {
-                let template = |id: &str| self.templates.get(id).is_none_or(|(goes, _)| *goes);
+                let template = |id: &str| self.templates.get(id).is_none_or(|(is_dropped, _)| *is_dropped);
                 is_of_gone_class(element) || element.attr("template").is_some_and(template)
             }
-            "group" => element.elements_named("primitive").all(|member| self.goes(member)),
+            "group" => element.elements_named("primitive").all(|member| self.is_dropped(member)),
             "clone" => {
                 let mut below = element.descendants().filter(|below| below.name() == "primitive");
-                below.all(|primitive| self.goes(primitive))
+                below.all(|primitive| self.is_dropped(primitive))
             }
             "bundle" => element.child("rkt").is_some(),
             _ => false,
         }
     }
 
-    /// What is to be said of a resource or template that goes.
+    /// Returns the message for a dropped resource or template; `None` if it is kept.
     fn resource(&self, element: &Element) -> Option<Note> {
-        if !self.goes(element) {
+        if !self.is_dropped(element) {
             return None;
         }
         let id = id(element).to_owned();

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Names and values of attributes, and the order of sets of them.
+//! Upgrades attribute names and values, and sorts attribute sets.
 //!
-//! Sets of attributes take effect in the order of their scores, so they are put into that order, after everything
-//! else that is in their parent. That changes nothing by itself; later steps rely on it.
+//! Sets are moved after their siblings, in score order. That is the order in which they apply, so behaviour
+//! is unchanged; later steps rely on it.
 
 use super::{CHANGED, id, marked_changed};
 use crate::upgrade::note::Note;
-use crate::upgrade::walk::{self, Above, Transform, descend, descend_in_order};
+use crate::upgrade::walk::{self, Ancestors, Transform, descend, descend_in_order};
 use std::cmp::Ordering;
 use xml::{Element, Node};
 
-/// Cluster properties that are called otherwise now.
+/// The old and new names of cluster properties.
 const RENAMED_PROPERTIES: [(&str, &str); 3] = [
     ("crmd-finalization-timeout", "join-finalization-timeout"),
     ("crmd-integration-timeout", "join-integration-timeout"),
@@ -30,10 +30,10 @@ struct Values<'a> {
 }
 
 impl Transform for Values<'_> {
-    fn element(&mut self, element: &Element, above: Option<&Above<'_>>, out: &mut Vec<Node>) {
+    fn element(&mut self, element: &Element, above: Option<&Ancestors<'_>>, out: &mut Vec<Node>) {
         let element = match element.name() {
             "cib" => element.clone().with_attr("validate-with", "pacemaker-4.0"),
-            "nvpair" => match self.pair(element, above.map_or("", Above::parent)) {
+            "nvpair" => match self.pair(element, above.map_or("", Ancestors::parent)) {
                 Some(pair) => pair,
                 None => return,
             },
@@ -77,7 +77,7 @@ impl Values<'_> {
         new
     }
 
-    fn with_sets_in_order(&mut self, element: &Element, above: Option<&Above<'_>>) -> Element {
+    fn with_sets_in_order(&mut self, element: &Element, above: Option<&Ancestors<'_>>) -> Element {
         let is_set = |node: &Node| {
             node.element().is_some_and(|element| {
                 matches!(
@@ -100,8 +100,8 @@ impl Values<'_> {
     }
 }
 
-/// A set's place among others: the first set of cluster properties, then by score from high to low. A score that is no
-/// number to XPath (a plus in front makes it none) comes last.
+/// The sort key of a set: `cib-bootstrap-options` first, then by descending score. Scores that are NaN in
+/// XPath, such as `+9`, come last.
 struct Rank {
     bootstrap: bool,
     group: u8,
@@ -134,7 +134,8 @@ impl Rank {
     }
 }
 
-/// A number as XPath reads it: optional minus, digits, optional fraction, blanks around; anything else is none.
+/// Parses a number as XPath does: optional minus, digits, optional fraction, surrounding whitespace.
+/// Otherwise NaN.
 fn number(text: &str) -> f64 {
     let text = text.trim_matches([' ', '\t', '\n', '\r']);
     let digits = text.strip_prefix('-').unwrap_or(text);

@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The listeners for remote CIB clients, on the ports that the CIB configures (none by default).
+//!
+//! A client must log in through PAM within a timeout. It then becomes an unprivileged client of the core. Attributes
+//! that only local clients may set are removed from its messages.
+
+use ipc::ServerEvent;
+use messages::cib;
+use messages::core::{ClientId, Credentials};
+use remote::{CIB_KEYS, Connection, Guests, Host, Settings, TlsTrust, login};
+use runtime::FIRST_GUEST;
+use std::ffi::CString;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::sync::{Semaphore, mpsc};
+use tokio::time::timeout;
+use xml::Element;
+
+/// Timeout of the TLS handshake, and again of the login, as in Pacemaker.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Limit on the size of a message before login.
+const LOGIN_BYTES_MAX: usize = 16 << 10;
+/// Limit on concurrent password checks. PAM blocks a thread for each, for seconds if the password is wrong.
+const PAM_CHECKS_MAX: usize = 4;
+/// The first client ID of unencrypted connections.
+const FIRST_IN_CLEAR: u64 = FIRST_GUEST + (1 << 60);
+
+/// Authenticates a user name and password, or returns the reason for the refusal.
+type Authenticator = fn(&str, &str) -> Result<login::User, String>;
+
+/// The TLS listener and the clear-text listener.
+pub(crate) struct RemoteListeners {
+    ports: [Option<u16>; 2],
+    guests: [Guests; 2],
+    keys: PathBuf,
+    check_password: Authenticator,
+    events: Option<mpsc::Sender<ServerEvent>>,
+    pam_slots: Arc<Semaphore>,
+}
+
+/// Returns the configured TLS and clear-text ports.
+fn ports(cib: &Element) -> [Option<u16>; 2] {
+    ["remote-tls-port", "remote-clear-port"].map(|name| {
+        let text = cib.attr(name).map(str::trim).filter(|text| !matches!(*text, "" | "0"))?;
+        let port = text.parse().ok();
+        if port.is_none() {
+            tracing::warn!("{name} is '{text}', expected 1 to 65535: not starting this listener");
+        }
+        port
+    })
+}
+
+impl RemoteListeners {
+    /// `root` is the prefix of all paths; empty on a real node.
+    pub fn new(cib: &Element, root: &Path) -> RemoteListeners {
+        let root = if root.as_os_str().is_empty() { Path::new("/") } else { root };
+        RemoteListeners {
+            ports: ports(cib),
+            guests: Default::default(),
+            keys: root.join(CIB_KEYS),
+            check_password,
+            events: None,
+            pam_slots: Arc::new(Semaphore::new(PAM_CHECKS_MAX)),
+        }
+    }
+
+    /// Starts the configured listeners.
+    pub fn begin(&mut self, events: mpsc::Sender<ServerEvent>) {
+        self.events = Some(events);
+        for endpoint in 0..self.ports.len() {
+            self.open(endpoint);
+        }
+    }
+
+    /// Applies changed ports, and disconnects the clients of the old ones.
+    pub fn follow(&mut self, cib: &Element) {
+        let wanted = ports(cib);
+        for (endpoint, port) in wanted.into_iter().enumerate() {
+            if self.ports.get(endpoint).is_some_and(|now| *now != port) {
+                if let (Some(now), Some(guests)) =
+                    (self.ports.get_mut(endpoint), self.guests.get_mut(endpoint))
+                {
+                    *now = port;
+                    guests.stop_listening();
+                    guests.hang_up_on_all();
+                }
+                self.open(endpoint);
+            }
+        }
+    }
+
+    fn open(&mut self, endpoint: usize) {
+        let (Some(events), Some(&Some(port))) = (self.events.clone(), self.ports.get(endpoint)) else {
+            return;
+        };
+        let Some(guests) = self.guests.get_mut(endpoint) else { return };
+        let (encrypted, first) = if endpoint == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
+        let (keys, pam_slots) = (self.keys.clone(), Arc::clone(&self.pam_slots));
+        let settings = Settings::load();
+        guests.receive(
+            None,
+            port,
+            first,
+            Listener { encrypted, settings, keys, check_password: self.check_password, events, pam_slots },
+        );
+    }
+
+    fn of(&self, guest: ClientId) -> &Guests {
+        let [encrypted, clear] = &self.guests;
+        if guest.0 >= FIRST_IN_CLEAR { clear } else { encrypted }
+    }
+
+    /// Sends a message to a client. IPC acknowledgements are dropped, because remote clients would treat them as
+    /// replies.
+    pub fn send_to(&self, guest: ClientId, message: Element) {
+        if message.name() != "ack" {
+            self.of(guest).send(guest.0, message);
+        }
+    }
+
+    pub fn disconnect(&self, guest: ClientId) {
+        self.of(guest).hang_up(guest.0);
+    }
+}
+
+/// Authenticates the connections on one port, and passes their events to the core.
+struct Listener {
+    encrypted: bool,
+    settings: Settings,
+    keys: PathBuf,
+    check_password: Authenticator,
+    events: mpsc::Sender<ServerEvent>,
+    pam_slots: Arc<Semaphore>,
+}
+
+impl Listener {
+    async fn handshake(&self, stream: TcpStream) -> Result<Connection, String> {
+        if !self.encrypted {
+            return Connection::in_clear_text(stream).map_err(|error| error.to_string());
+        }
+        // Read for each connection, so that a new key needs no restart.
+        let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
+        let agreed =
+            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
+        agreed.await.map_err(|error| error.to_string())
+    }
+
+    async fn log_in(&self, said: &Element) -> Result<login::User, String> {
+        let is_login = said.attr("op").is_some_and(|op| op.eq_ignore_ascii_case("authenticate"));
+        let (true, Some(name), Some(password)) = (is_login, said.attr("user"), said.attr("password")) else {
+            return Err(format!("expected a login with 'user' and 'password', got <{}>", said.name()));
+        };
+        let (check_password, name, password) = (self.check_password, name.to_owned(), password.to_owned());
+        let _permit = self.pam_slots.acquire().await.map_err(|error| error.to_string())?;
+        let judged = tokio::task::spawn_blocking(move || check_password(&name, &password)).await;
+        judged.map_err(|error| error.to_string())?
+    }
+}
+
+impl Host for Listener {
+    type Guest = login::User;
+
+    fn listening(&self, outcome: Result<SocketAddr, String>) {
+        match outcome {
+            Err(reason) => tracing::error!("Cannot listen for remote CIB connections: {reason}"),
+            Ok(address) if !self.encrypted => tracing::warn!(
+                "Listening on {address} for unencrypted connections, which expose passwords \
+                 (remote-clear-port): use remote-tls-port instead"
+            ),
+            Ok(address) => match self.settings.cib_server(&self.keys) {
+                Err(error) => tracing::error!("Refusing remote CIB connections on {address}: {error}"),
+                Ok(known) if known.trust() == TlsTrust::None => tracing::warn!(
+                    "Listening on {address} for encrypted connections. Clients cannot authenticate this \
+                     server: configure certificates or pre-shared keys ({})",
+                    self.keys.display()
+                ),
+                Ok(_) => tracing::info!("Listening on {address} for encrypted connections"),
+            },
+        }
+    }
+
+    async fn admit(&self, stream: TcpStream, from: SocketAddr) -> Result<(Connection, login::User), String> {
+        let mut connection = self.handshake(stream).await?;
+        connection.limit(LOGIN_BYTES_MAX);
+        let said = timeout(LOGIN_TIMEOUT, connection.next_message()).await;
+        let said = said.map_err(|_| format!("no login within {} s", LOGIN_TIMEOUT.as_secs()))?;
+        let user = self.log_in(&said.map_err(|error| error.to_string())?).await?;
+        connection.limit(usize::MAX);
+        tracing::info!("{} has logged in from {from}", user.name);
+        Ok((connection, user))
+    }
+
+    async fn connected(&self, link: u64, from: SocketAddr, user: login::User) {
+        let name = format!("{}@{}", user.name, from.ip());
+        // No remote client may act for another user.
+        let credentials = Credentials {
+            uid: user.uid.as_raw(),
+            gid: user.gid.as_raw(),
+            pid: 0,
+            user: user.name.into(),
+            privileged: false,
+        };
+        let client = ClientId(link);
+        // The reply to this registration confirms the login to the client.
+        let message = cib::register(&name, 0);
+        let hello = ServerEvent::Message { client, request: 0, wants_response: true, message };
+        for event in [ServerEvent::Connected { client, channel: "cib_rw", credentials }, hello] {
+            // Sending fails only while the daemon exits.
+            let _ = self.events.send(event).await;
+        }
+    }
+
+    async fn said(&self, link: u64, mut message: Element) {
+        if message.attr("cib_op") == Some("register") {
+            // Older clients register again, and expect no reply.
+            return;
+        }
+        for name in ["src", "cib_host"] {
+            message.remove_attr(name);
+        }
+        let event =
+            ServerEvent::Message { client: ClientId(link), request: 0, wants_response: false, message };
+        let _ = self.events.send(event).await;
+    }
+
+    async fn gone(&self, link: u64, reason: String) {
+        tracing::debug!("Remote client {link} disconnected: {reason}");
+        let _ = self.events.send(ServerEvent::Gone { client: ClientId(link) }).await;
+    }
+}
+
+/// Authenticates through PAM. Users outside the administrators' group are refused without a password check.
+fn check_password(name: &str, password: &str) -> Result<login::User, String> {
+    let refused = |why: &str| Err(format!("{} {why}", name.escape_debug()));
+    let user = match login::user(name) {
+        Some((user, true)) => user,
+        Some(_) => return refused(&format!("is not in group {}", login::ADMINISTRATORS)),
+        None => return refused("is not a user on this host"),
+    };
+    let service = std::env::var("CIB_pam_service").ok().and_then(|name| CString::new(name).ok());
+    let service = service.unwrap_or_else(|| c"login".to_owned());
+    match login::authenticate(&service, name, password) {
+        Ok(()) => Ok(user),
+        Err(error) => refused(&format!("was refused: {error}")),
+    }
+}
+
+#[cfg(test)]
+#[path = "listeners_tests.rs"]
+mod tests;

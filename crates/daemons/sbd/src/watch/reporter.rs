@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The protocol from servants to the inquisitor: one byte on standard output for each report, and an exit code.
+
+use crate::Context;
+use crate::core::health::Health;
+use crate::core::inquisitor::{Ending, Event, Fate};
+use std::io::{self, Write as _};
+use std::process::ExitStatus;
+
+const HEALTHY: u8 = b'w';
+const UNHEALTHY: u8 = b'u';
+const STOP: u8 = b's';
+const FORMED: u8 = b'f';
+const UNKNOWN_NODE: u8 = b'n';
+const REMOTE_NODE: u8 = b'r';
+const ACTIVE: u8 = b'a';
+const IDLE: u8 = b'i';
+
+/// Exit codes, as in the servants of ClusterLabs' sbd.
+const CODES: [(i32, Ending); 4] = [
+    (21, Ending::Told(Fate::Reset)),
+    (22, Ending::Told(Fate::Off)),
+    (23, Ending::Told(Fate::Crashdump)),
+    (30, Ending::CleanStop),
+];
+const FAILED: i32 = 20;
+
+/// Decodes a servant's report; `None` for a byte that carries none.
+pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
+    match letter {
+        HEALTHY => Some(Event::Well(servant)),
+        UNHEALTHY => Some(Event::Unwell(servant)),
+        STOP => Some(Event::Stop),
+        FORMED => Some(Event::Formed(servant)),
+        UNKNOWN_NODE => Some(Event::UnknownNode),
+        REMOTE_NODE => Some(Event::RemoteNode),
+        ACTIVE | IDLE => Some(Event::Active(letter == ACTIVE)),
+        _ => None,
+    }
+}
+
+/// Decodes a servant's exit status.
+pub fn ending(status: Option<ExitStatus>) -> Ending {
+    let code = status.and_then(|status| status.code());
+    CODES.iter().find(|(known, _)| Some(*known) == code).map_or(Ending::Failed, |(_, ending)| *ending)
+}
+
+/// A servant's channel to the inquisitor.
+#[derive(Clone, Debug)]
+pub struct Reporter<'c> {
+    context: &'c Context,
+    parent: i32,
+}
+
+impl<'c> Reporter<'c> {
+    /// Creates the channel to the inquisitor with PID `parent`.
+    pub const fn new(context: &'c Context, parent: i32) -> Reporter<'c> {
+        Reporter { context, parent }
+    }
+
+    fn send(&self, letter: u8) {
+        let mut out = io::stdout().lock();
+        let sent = out.write_all(&[letter]).and_then(|()| out.flush());
+        // The inquisitor has died. Other nodes rely on this one being reset.
+        if sent.is_err() || nix::unistd::getppid().as_raw() != self.parent {
+            self.context.log.write("sbd", model::Level::Warning, "The inquisitor is dead");
+            self.context.machine.end(Fate::Timeout, None);
+        }
+    }
+
+    /// Reports the result of a health check.
+    pub fn report(&self, health: Health) {
+        match health {
+            Health::Well => self.send(HEALTHY),
+            Health::Unwell => self.send(UNHEALTHY),
+            // Only checks that the inquisitor is alive.
+            Health::Open => self.send(b'-'),
+        }
+    }
+
+    /// Reports that the cluster has formed, which the inquisitor passes on to a successor of this servant.
+    pub fn formed(&self) {
+        self.send(FORMED);
+    }
+
+    /// Reports that the CIB has no node with the name that SBD uses.
+    pub fn unknown_node(&self) {
+        self.send(UNKNOWN_NODE);
+    }
+
+    /// Reports that this is a remote node.
+    pub fn remote_node(&self) {
+        self.send(REMOTE_NODE);
+    }
+
+    /// Reports whether resources are active on this node.
+    pub fn active(&self, is_active: bool) {
+        self.send(if is_active { ACTIVE } else { IDLE });
+    }
+
+    /// Requests the daemon's exit.
+    pub fn stop(&self) {
+        self.send(STOP);
+    }
+
+    /// Exits with the code for this reason.
+    pub fn end(&self, ending: Ending) -> ! {
+        let code = CODES.iter().find(|(_, known)| *known == ending).map_or(FAILED, |(code, _)| *code);
+        std::process::exit(code)
+    }
+}

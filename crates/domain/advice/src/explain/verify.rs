@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Verifies candidate changes by running the scheduler on a modified copy of the CIB. A command is suggested only if
+//! running it on a copy has the same effect as the verified change.
+
+use super::change::{Candidate, Change, Goal, Searcher};
+use super::destinations::{Destination, Destinations, final_places};
+use super::tunable::Tunable;
+use scheduler::{NodeId, Options, ResourceId};
+use std::collections::{BTreeMap, BTreeSet};
+use xml::Element;
+
+impl Searcher<'_> {
+    /// Schedules a modified CIB. Returns `None` if the budget of scheduler runs is exhausted.
+    pub(super) fn run(&mut self, cib: &Element) -> Option<Destinations> {
+        if self.search.runs >= self.budget.runs {
+            self.search.cut = true;
+            return None;
+        }
+        self.search.runs += 1;
+        Some(self.plan(cib))
+    }
+
+    fn plan(&self, cib: &Element) -> Destinations {
+        let (cluster, _) = scheduler::unpack(cib, self.now);
+        let schedule = scheduler::schedule(&cluster, &Options::default());
+        final_places(&cluster, &schedule)
+    }
+
+    /// Returns the first of the candidate's commands that reproduces its constraints and placement.
+    fn command(&mut self, candidate: &Candidate, after: &Destinations) -> Option<String> {
+        let before = self.goal.cib;
+        let constraints =
+            |cib: &Element| cib.descend(&["configuration", "constraints"]).map(Element::to_string);
+        let section = |cib: &Element, name: &str| cib.child(name).map(Element::to_string);
+        let intended = candidate.cib.as_ref().and_then(constraints);
+        for command in &candidate.commands {
+            let Some(done) = (self.perform)(command, before) else { continue };
+            let is_same = |name| section(&done, name) == section(before, name);
+            if is_same("configuration") && is_same("status") {
+                // The effect of a command that the daemons execute does not show in a CIB copy.
+                if candidate.is_done_by_nodes {
+                    return Some(command.clone());
+                }
+                continue;
+            }
+            if constraints(&done) == intended && self.plan(&done) == *after {
+                return Some(command.clone());
+            }
+        }
+        None
+    }
+
+    /// Whether a resource (of a clone: an instance) goes to a node.
+    pub(super) fn goes_to(&self, after: &Destinations, node: &str) -> bool {
+        self.outcome(after).is_some_and(|dest| dest.node == node)
+    }
+
+    /// Returns the resource's destination or, when searching for a promotion, that of the promoted instance.
+    pub(super) fn outcome<'s>(&self, after: &'s Destinations) -> Option<&'s Destination> {
+        let Goal { view, resource, leaf, promotion, .. } = self.goal;
+        let dest = |id: ResourceId| after.get(&view.resource_id(id)).and_then(Option::as_ref);
+        let all = || view.primitives(resource).into_iter().filter_map(dest);
+        match promotion.map(|node| view.node_name(node)) {
+            Some(node) => all().find(|dest| dest.promoted && dest.node == node),
+            None => dest(leaf).or_else(|| all().next()),
+        }
+    }
+
+    /// For a resource with several primitives, returns a node that it gains through the change.
+    fn added_node(&self, after: &Destinations) -> Option<String> {
+        let ids = self.own_ids();
+        if ids.len() < 2 || self.goal.promotion.is_some() {
+            return None;
+        }
+        let nodes = |final_places: &Destinations| -> BTreeSet<String> {
+            ids.iter().filter_map(|id| Some(final_places.get(id)?.as_ref()?.node.clone())).collect()
+        };
+        nodes(after).difference(&nodes(&self.before)).next().cloned()
+    }
+
+    /// Returns the IDs of the resource's primitives.
+    pub(super) fn own_ids(&self) -> Vec<String> {
+        let Goal { view, resource, .. } = self.goal;
+        view.primitives(resource).into_iter().map(|id| view.resource_id(id)).collect()
+    }
+
+    /// Records a verified change with its side effects.
+    pub(super) fn keep(&mut self, candidate: &Candidate, after: &Destinations, amount: Option<i32>) {
+        if self.search.changes.iter().any(|known| known.text == candidate.text) {
+            return;
+        }
+        let own = self.own_ids();
+        let words =
+            |dest: Option<&Destination>| dest.map_or_else(|| "nowhere".to_owned(), Destination::to_string);
+        let also = after.iter().filter_map(|(id, to)| {
+            let from = self.before.get(id).filter(|_| !own.contains(id))?.as_ref();
+            let (from, to) = (words(from), words(to.as_ref()));
+            (from != to).then(|| format!("{id}: {from} -> {to}"))
+        });
+        let also: Vec<String> = also.collect();
+        let to = self.added_node(after).or_else(|| self.outcome(after).map(|dest| dest.node.clone()));
+        let command = self.command(candidate, after);
+        let promotion = self.goal.promotion.is_some();
+        let text = candidate.text.clone();
+        self.search.changes.push(Change { text, command, to, promotion, also, amount });
+    }
+
+    pub(super) fn try_fixed(&mut self, candidate: &Candidate, node: NodeId) {
+        let Some(after) = candidate.cib.as_ref().and_then(|cib| self.run(cib)) else { return };
+        if self.goes_to(&after, &self.goal.view.node_name(node)) {
+            self.keep(candidate, &after, None);
+        }
+    }
+
+    /// Finds the smallest score change that moves the resource: tries the estimate first, then bisects.
+    pub(super) fn try_tunable(&mut self, parameter: &Tunable<'_>, node: NodeId) {
+        let name = self.goal.view.node_name(node);
+        let step = if parameter.limit >= parameter.from { 1 } else { -1 };
+        let guess = if step > 0 {
+            parameter.guess.min(parameter.limit)
+        } else {
+            parameter.guess.max(parameter.limit)
+        };
+        let mut tries: BTreeMap<i32, Option<Destinations>> = BTreeMap::new();
+        let mut moves = |searcher: &mut Self, value: i32| -> Option<bool> {
+            if value == parameter.from {
+                return Some(false);
+            }
+            if let std::collections::btree_map::Entry::Vacant(slot) = tries.entry(value) {
+                let after = (parameter.cib)(value).and_then(|cib| searcher.run(&cib))?;
+                let moved = searcher.goes_to(&after, &name);
+                slot.insert(moved.then_some(after));
+            }
+            Some(tries.get(&value).is_some_and(Option::is_some))
+        };
+        // The last value that is known not to move it, and the first one that is known to.
+        let (mut not, mut yes) = (parameter.from, None);
+        for value in [guess, guess.saturating_sub(step), parameter.limit] {
+            let inside = if step > 0 {
+                value > not && value <= parameter.limit
+            } else {
+                value < not && value >= parameter.limit
+            };
+            if !inside && value != parameter.from {
+                continue;
+            }
+            match moves(self, value) {
+                Some(true) => yes = Some(value),
+                Some(false) => not = value,
+                None => return,
+            }
+            if let Some(yes) = yes
+                && (yes - not).abs() == 1
+            {
+                break;
+            }
+            if yes.is_some() && value != guess {
+                break;
+            }
+        }
+        let Some(mut yes) = yes else { return };
+        while (yes - not).abs() > 1 {
+            let middle = not + (yes - not) / 2;
+            match moves(self, middle) {
+                Some(true) => yes = middle,
+                Some(false) => not = middle,
+                None => return,
+            }
+        }
+        let after = tries.remove(&yes).flatten();
+        if let Some(after) = after {
+            let candidate = Candidate {
+                text: (parameter.text)(yes),
+                commands: vec![(parameter.command)(yes)],
+                cib: (parameter.cib)(yes),
+                is_done_by_nodes: false,
+            };
+            self.keep(&candidate, &after, Some(yes.saturating_sub(parameter.from)));
+        }
+    }
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! The lint rule for the age of each node's last fencing test.
+
+use crate::lint::facts::Facts;
+use crate::lint::{Found, Rule, Severity};
+use crate::rehearse::PROOF;
+
+pub(super) const RULES: &[Rule] = &[Rule {
+    id: "SL018",
+    name: "fencing-proof-old",
+    severity: Severity::Warning,
+    consequence: "changes to passwords, cabling or firmware may have broken fencing since the last test",
+    remedy: "put the node in standby and run 'systole rehearse --for-real NODE'",
+    check: old_proof,
+}];
+
+const DAY_S: i64 = 24 * 60 * 60;
+/// Half a year.
+const DAYS_MAX: i64 = 182;
+
+fn old_proof(facts: &Facts<'_>, found: &mut Vec<Found>) {
+    for node in &facts.cluster.nodes {
+        let proven = node.attributes.get(PROOF).and_then(|when| when.parse::<i64>().ok());
+        let days = proven.map(|proven| facts.now.secs.saturating_sub(proven) / DAY_S);
+        if let Some(days) = days.filter(|days| *days > DAYS_MAX) {
+            found.push(Found {
+                element: "node".to_owned(),
+                id: Some(node.name.to_string()),
+                text: format!("fencing of {} was last tested {days} days ago", node.name),
+            });
+        }
+    }
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Separates the effects of a change from the baseline: the actions that the cluster would take without it.
+
+use super::Outcome;
+use super::outcome::Fate;
+
+/// The source and destination nodes of one instance.
+type Move = (Option<String>, Option<String>);
+
+fn moves(outcome: &Outcome) -> Vec<Move> {
+    let count = outcome.from.len().max(outcome.to.len());
+    (0..count).map(|at| (outcome.from.get(at).cloned(), outcome.to.get(at).cloned())).collect()
+}
+
+/// Splits each outcome into the part that the baseline shares and the part that the change causes.
+pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
+    let mut all = Vec::new();
+    for outcome in with {
+        let same = |known: &&Outcome| known.resource == outcome.resource && known.fate == outcome.fate;
+        let known: Vec<Move> = without.iter().filter(same).flat_map(moves).collect();
+        let (due, new): (Vec<Move>, Vec<Move>) =
+            moves(&outcome).into_iter().partition(|movement| known.contains(movement));
+        let part = |moves: Vec<Move>, anyway: bool| Outcome {
+            from: moves.iter().filter_map(|(from, _)| from.clone()).collect(),
+            to: moves.iter().filter_map(|(_, to)| to.clone()).collect(),
+            anyway,
+            causes: if anyway { Vec::new() } else { outcome.causes.clone() },
+            ..outcome.clone()
+        };
+        if outcome.fate == Fate::Untouched {
+            all.push(outcome);
+            continue;
+        }
+        if !new.is_empty() {
+            let mut changed = part(new, false);
+            changed.instead = interrupted(without, &changed).map(described);
+            all.push(changed);
+        }
+        if !due.is_empty() {
+            all.push(part(due, true));
+        }
+    }
+    all
+}
+
+/// Finds the baseline outcome that interrupts the same instance.
+fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
+    without.iter().find(|known| {
+        known.resource == outcome.resource
+            && known.fate.interrupts()
+            && !outcome.from.is_empty()
+            && outcome.from.iter().all(|node| known.from.contains(node))
+    })
+}
+
+/// Returns the baseline interruptions that the change avoids.
+pub(super) fn spared(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
+    let is_spared = |outcome: &Outcome| {
+        outcome.interrupts()
+            && outcome.from.iter().any(|node| {
+                let mut same = with.iter().filter(|known| known.resource == outcome.resource);
+                !same.any(|known| known.fate.interrupts() && known.from.contains(node))
+            })
+    };
+    without.into_iter().filter(is_spared).collect()
+}
+
+fn described(outcome: &Outcome) -> String {
+    let to =
+        if outcome.fate == Fate::Moved { format!(" to {}", outcome.to.join(", ")) } else { String::new() };
+    format!("{}{to}", outcome.fate.as_str())
+}

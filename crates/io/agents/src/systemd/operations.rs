@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Maps resource actions to systemd jobs, and unit states to OCF results.
+
+use super::bus::{self, Unit};
+use super::{Units, drop_in, full_name, is_name};
+use crate::standard::{Call, Ended};
+use crate::{Verdict, readable_span};
+use model::{ExecStatus, OcfCode};
+use std::future::Future;
+use std::time::Duration;
+
+/// The time for which a started service is watched for an early exit. systemd often reports a start as soon as the
+/// process exists.
+const EARLY_EXIT_WINDOW: Duration = Duration::from_millis(100);
+
+fn is_transitional(state: &str) -> bool {
+    matches!(state, "activating" | "deactivating")
+}
+
+fn is_up(state: &str) -> bool {
+    matches!(state, "active" | "reloading" | "refreshing")
+}
+
+const fn ok() -> Verdict {
+    Verdict { rc: OcfCode::OK, status: ExecStatus::Done, reason: None }
+}
+
+fn failed(reason: String) -> Verdict {
+    Verdict { rc: OcfCode::UNKNOWN_ERROR, status: ExecStatus::Error, reason: Some(reason) }
+}
+
+impl Units {
+    /// Executes an action on a unit. Stops waiting when `cancel` completes.
+    pub(crate) async fn run(&self, call: &Call<'_>, cancel: impl Future<Output = ()>) -> Ended {
+        let limit = async {
+            match call.timeout_ms {
+                0 => std::future::pending().await,
+                ms => tokio::time::sleep(Duration::from_millis(ms)).await,
+            }
+        };
+        // Only the action's timeout ends the wait for a systemd that is restarting: a failed stop would mean fencing.
+        let units =
+            if self.is_booted() { Units { bus: self.bus.retrying(), ..self.clone() } } else { self.clone() };
+        let verdict = tokio::select! {
+            biased;
+            verdict = units.act(call) => verdict,
+            () = cancel => Verdict { status: ExecStatus::Cancelled, ..ok() },
+            // The job continues in systemd, which serializes jobs per unit, so later actions need not wait for it.
+            () = limit => match units.bus.outage() {
+                Some(error) => refused(call.action, &full_name(call.agent, false), &error),
+                None => late(call),
+            },
+        };
+        verdict.into()
+    }
+
+    async fn act(&self, call: &Call<'_>) -> Verdict {
+        let name = full_name(call.agent, false);
+        if !is_name(&name) {
+            return not_installed(format!("'{}' is not a valid systemd unit name", call.agent));
+        }
+        let done = match call.action {
+            "monitor" | "status" => self.monitor(&name).await,
+            "start" => self.start(&name).await,
+            "stop" => self.stop(&name).await,
+            "restart" => self.restart(&name).await,
+            action => {
+                let reason = format!("Action {action} not implemented for systemd resources");
+                return Verdict { rc: OcfCode::UNIMPLEMENT_FEATURE, ..failed(reason) };
+            }
+        };
+        match done {
+            Ok(verdict) => verdict,
+            Err(error) if self.is_booted() => refused(call.action, &name, &error),
+            // Without systemd, no unit can be running.
+            Err(_) if call.action == "stop" => ok(),
+            Err(_) => not_installed("This machine was not started by systemd".to_owned()),
+        }
+    }
+
+    /// Reloads systemd's configuration. A failure is only logged, although systemd may then restart the unit on its
+    /// own.
+    async fn reload(&self) {
+        if let Err(error) = self.bus.reload().await {
+            tracing::warn!("Could not reload the systemd configuration: {}", bus::error_text(&error));
+        }
+    }
+
+    async fn monitor(&self, name: &str) -> zbus::Result<Verdict> {
+        let unit = self.bus.unit(name).await?;
+        let state = unit.until(|state| !is_transitional(state)).await?;
+        let verdict = verdict("monitor", name, &state, "");
+        Ok(if state == "failed" { unit.with_result(verdict).await } else { verdict })
+    }
+
+    async fn start(&self, name: &str) -> zbus::Result<Verdict> {
+        let unit = self.bus.unit(name).await?;
+        match &*unit.get("LoadState").await? {
+            "not-found" => return Ok(not_installed(format!("systemd unit {name} not found"))),
+            "masked" => return Ok(failed(format!("systemd unit {name} is masked"))),
+            _ => {}
+        }
+        if let Err(error) = drop_in::write(&self.folder, name) {
+            let reason = format!("Failed to create systemd override file for {name}: {error}");
+            return Ok(failed(reason));
+        }
+        self.reload().await;
+        self.job("start", &unit).await
+    }
+
+    async fn stop(&self, name: &str) -> zbus::Result<Verdict> {
+        // Remove the drop-in first: during system shutdown, the unit and the cluster would wait for each other.
+        if drop_in::remove(&self.folder, name) {
+            self.reload().await;
+        }
+        let unit = self.bus.unit(name).await?;
+        match self.job("stop", &unit).await {
+            // An unknown unit is not running.
+            Err(error) if bus::is_unknown_unit(&error) => Ok(ok()),
+            verdict => verdict,
+        }
+    }
+
+    async fn restart(&self, name: &str) -> zbus::Result<Verdict> {
+        let unit = self.bus.unit(name).await?;
+        self.job("restart", &unit).await
+    }
+
+    /// Runs a systemd job, then checks the unit's state.
+    async fn job(&self, action: &str, unit: &Unit) -> zbus::Result<Verdict> {
+        let name = unit.name();
+        match unit.job(action).await?.as_deref() {
+            // Without a result, the unit's state decides.
+            Some("done") | None => {}
+            Some("timeout") => {
+                let reason = format!("systemd {action} job for {name} timed out");
+                return Ok(Verdict { status: ExecStatus::Timeout, ..failed(reason) });
+            }
+            Some(result) => {
+                let reason = format!("systemd {action} job for {name} failed with result '{result}'");
+                return Ok(unit.with_result(failed(reason)).await);
+            }
+        }
+        let mut state = unit.until(|state| !is_transitional(state)).await?;
+        let kind = if action == "stop" { String::new() } else { unit.service_type().await };
+        if is_up(&state) && matches!(&*kind, "simple" | "exec" | "idle") {
+            let down = unit.until(|state| !is_up(state) && !is_transitional(state));
+            if let Ok(down) = tokio::time::timeout(EARLY_EXIT_WINDOW, down).await {
+                state = down?;
+            }
+        }
+        Ok(unit.with_result(verdict(action, name, &state, &kind)).await)
+    }
+}
+
+/// Maps a unit's state after an action to a result. `state` is its `ActiveState`, and `kind` a service's `Type`.
+pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
+    match (action, is_up(state)) {
+        ("stop", true) => failed(format!("systemd unit {name} was started again while it was being stopped")),
+        (_, true) | ("stop", false) => ok(),
+        ("monitor" | "status", false) => {
+            Verdict { rc: OcfCode::NOT_RUNNING, status: ExecStatus::Done, reason: Some(state.to_owned()) }
+        }
+        // A oneshot service is inactive after it has succeeded.
+        _ if state == "inactive" && kind == "oneshot" => ok(),
+        _ => failed(format!("systemd unit {name} is {state} after its {action}")),
+    }
+}
+
+/// The result of an action that timed out.
+pub fn late(call: &Call<'_>) -> Verdict {
+    let (action, name, limit) = (call.action, full_name(call.agent, false), readable_span(call.timeout_ms));
+    Verdict {
+        status: ExecStatus::Timeout,
+        ..failed(format!("systemd did not complete {action} of {name} within {limit}"))
+    }
+}
+
+fn not_installed(reason: String) -> Verdict {
+    Verdict { rc: OcfCode::NOT_INSTALLED, status: ExecStatus::NotInstalled, reason: Some(reason) }
+}
+
+/// The result of a failed D-Bus call.
+fn refused(action: &str, name: &str, error: &zbus::Error) -> Verdict {
+    if bus::is_unknown_unit(error) {
+        return not_installed(format!("systemd unit {name} not found"));
+    }
+    let verdict = failed(format!("Unable to {action} systemd unit {name}: {}", bus::error_text(error)));
+    let rc = if bus::is_denied(error) { OcfCode::INSUFFICIENT_PRIV } else { verdict.rc };
+    Verdict { rc, ..verdict }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `cargo xtask bench`: benchmarks of the CIB, the scheduler and live clusters, compared with Pacemaker and libxml2
+//! where they have a counterpart.
+
+mod cib;
+mod generate;
+mod libxml2;
+mod live;
+mod measure;
+mod scheduler;
+mod table;
+
+use anyhow::Result;
+use std::path::PathBuf;
+
+/// The allocator that the scheduler has in the product.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+#[derive(clap::Parser)]
+#[command(bin_name = "cargo xtask")]
+enum Task {
+    /// Run benchmarks, beside Pacemaker where it has a counterpart
+    Bench(Options),
+    /// For `bench live`: a lab runs the current program again in its own namespaces
+    #[command(hide = true)]
+    Lab(Box<lab::Options>),
+}
+
+fn main() -> Result<()> {
+    match <Task as clap::Parser>::parse() {
+        Task::Bench(options) => run(&options),
+        Task::Lab(options) => lab::run(&options),
+    }
+}
+
+#[derive(clap::Args)]
+struct Options {
+    #[command(subcommand)]
+    what: Benchmark,
+}
+
+#[derive(clap::Subcommand)]
+enum Benchmark {
+    /// Measure parsing, validating, changing and diffing CIBs of several sizes
+    Cib(cib::Options),
+    /// Compare the scheduler with Pacemaker's `crm_simulate`, for several cluster sizes and states
+    Scheduler(scheduler::Options),
+    /// Compare live clusters of Systole and Debian's Pacemaker in the lab (as root; takes an hour)
+    Live(live::Options),
+    /// For `cib`: print the memory that copies of a CIB use
+    #[command(hide = true)]
+    Memory { file: PathBuf, copies: usize },
+    /// For `scheduler`: run a program, and print its CPU time and peak memory
+    #[command(hide = true)]
+    Cost {
+        limit_s: u64,
+        #[arg(last = true)]
+        command: Vec<String>,
+    },
+    /// For `scheduler`: print the CPU time of each stage of scheduling a file
+    #[command(hide = true)]
+    Stages { file: PathBuf },
+}
+
+/// Runs a benchmark. A debug build delegates to a release build, as its own timings would be meaningless.
+fn run(options: &Options) -> Result<()> {
+    if let Benchmark::Live(options) = &options.what {
+        // This measures the installed package, so the profile of this program does not matter.
+        return live::run(options);
+    }
+    if cfg!(debug_assertions) {
+        let arguments = std::env::args_os().skip(1);
+        let release = ["run", "--quiet", "--release", "--package", "bench", "--"];
+        return dev_support::check(dev_support::cargo().args(release).args(arguments));
+    }
+    match &options.what {
+        Benchmark::Cib(options) => cib::run(options),
+        Benchmark::Scheduler(options) => scheduler::run(options),
+        Benchmark::Live(options) => live::run(options),
+        Benchmark::Cost { limit_s, command } => scheduler::cost(*limit_s, command),
+        Benchmark::Stages { file } => scheduler::stages(file),
+        Benchmark::Memory { file, copies } => cib::memory(file, *copies),
+    }
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! `cargo xtask lab`: Debian machines in containers, for installing a cluster and injecting faults.
+//!
+//! Each machine boots its own systemd, has its own disk, network interface, D-Bus and journal, and can lose its power
+//! or its network. The machines share a kernel and a power switch, and have no external network. `image` builds their
+//! images, `supervisor` runs a lab in a separate process, and `handle` is its client.
+
+mod base;
+mod change_over;
+mod handle;
+mod image;
+mod names;
+pub mod paths;
+mod procedures;
+mod race;
+mod release;
+pub mod request;
+mod root;
+mod setup;
+mod subprocess;
+mod supervisor;
+mod table;
+pub mod tools;
+pub mod tour;
+mod trace;
+
+use anyhow::Result;
+use handle::Lab;
+use paths::LabPaths;
+use release::Release;
+use request::Request;
+use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The timeout for booting, long enough for a loaded host.
+const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The default directory for images and labs.
+pub const FOLDER: &str = "/var/tmp/systole-lab";
+
+#[derive(clap::Args)]
+pub struct Options {
+    /// The directory for images and labs
+    #[arg(long, value_name = "DIR", default_value = FOLDER)]
+    folder: PathBuf,
+    /// The lab's name; several labs can run at once and share images
+    #[arg(long, default_value = "lab")]
+    name: String,
+    /// The machines' Debian release; each has its own images [default: bookworm, and both for change-over]
+    #[arg(long)]
+    release: Option<Release>,
+    #[command(subcommand)]
+    what: Action,
+}
+
+#[derive(clap::Subcommand)]
+enum Action {
+    /// Build an image: the given packages and files on a Debian base with Corosync, agents and ssh (built once, in two
+    /// to three minutes)
+    Image(image::Options),
+    /// Boot machines node1, node2, ... from these images, on a private network
+    Up(setup::Setup),
+    /// Wait until all powered-on machines have booted
+    Wait,
+    /// Run a command on a machine
+    Exec {
+        /// The machine: 1 or node1
+        node: String,
+        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        command: Vec<String>,
+    },
+    /// Cut a machine's power
+    Crash { node: String },
+    /// Power a machine on again; its disk is preserved
+    Boot { node: String },
+    /// Cut a machine off the network, or only the link between two
+    Cut { node: String, other: Option<String> },
+    /// Undo all network cuts
+    Heal,
+    /// Show a machine's journal, even while it is off; further arguments go to journalctl
+    Log {
+        node: String,
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        options: Vec<String>,
+    },
+    /// Set the failure mode of the power switch
+    Switch { mode: request::SwitchMode },
+    /// Inject faults into a three-node cluster, and check that its services recover and are never active twice
+    Tour(tour::Options),
+    /// Repeat a fence race between two nodes; exactly one must survive
+    Race(race::Options),
+    /// Run administrative procedures in every topology, and compare the effects with those under Pacemaker
+    Procedures(procedures::Options),
+    /// Change a serving cluster from Debian's Pacemaker to Systole and back, node by node
+    ChangeOver(change_over::Options),
+    /// Stop the lab, and keep the images
+    Down,
+    /// Stop the lab, and remove all images
+    Forget,
+    /// For `image`: build the image in the current namespaces
+    #[command(hide = true)]
+    Make(image::Options),
+    /// For `up`: run the lab's supervisor
+    #[command(hide = true)]
+    Keep(setup::Setup),
+}
+
+pub fn run(options: &Options) -> Result<()> {
+    tools::verify()?;
+    let release = options.release;
+    let paths = LabPaths::new(&options.folder, &options.name)?.with_release(release.unwrap_or_default());
+    let lab = Lab::new(paths.clone());
+    let node = |text: &str| names::read(text);
+    match &options.what {
+        Action::Image(options) => image::make(&paths, options),
+        Action::Make(options) => image::make_here(&paths, options),
+        Action::Up(setup) => lab.up(setup)?.detach(),
+        Action::Keep(setup) => supervisor::run(&paths, setup),
+        Action::Wait => lab.wait_until_booted(BOOT_TIMEOUT),
+        Action::Exec { node: name, command } => Err(lab.inside(&node(name)?)?.args(command).exec().into()),
+        Action::Crash { node: name } => lab.ask(&Request::Crash(node(name)?)).map(|_| ()),
+        Action::Boot { node: name } => lab.ask(&Request::Boot(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: None } => lab.ask(&Request::Cut(node(name)?)).map(|_| ()),
+        Action::Cut { node: name, other: Some(other) } => {
+            lab.ask(&Request::CutLink(node(name)?, node(other)?)).map(|_| ())
+        }
+        Action::Heal => lab.ask(&Request::Heal).map(|_| ()),
+        Action::Switch { mode } => lab.ask(&Request::Switch(*mode)).map(|_| ()),
+        Action::Tour(options) => tour::run(&paths, options),
+        Action::Race(options) => race::run(&paths, options),
+        Action::Procedures(options) => procedures::run(&paths, options),
+        Action::ChangeOver(options) => change_over::run(&paths, release, options),
+        Action::Log { node: name, options } => Err(lab.journal(&node(name)?).args(options).exec().into()),
+        Action::Down => lab.down(),
+        Action::Forget => {
+            lab.down()?;
+            Release::ALL.into_iter().try_for_each(|release| image::forget(&paths.with_release(release)))
+        }
+    }
+}
