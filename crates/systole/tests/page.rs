@@ -59,7 +59,7 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     browser.open(&demo.address.clone())?;
 
     // The service is there, and all is well.
-    browser.wait("document.querySelector('#verdict')?.innerText.includes('All is well')", PATIENCE)?;
+    browser.wait("document.querySelector('#verdict')?.innerText.includes('The cluster is healthy')", PATIENCE)?;
     browser.wait("document.querySelector('.served')?.dataset.served", PATIENCE)?;
     let on = "[...document.querySelectorAll('[data-node]')].find((node) => node.innerText.includes('shop-db'))?.dataset.node";
     let victim = browser.find(on)?.as_str().context("the page does not say where the shop is")?.to_owned();
@@ -85,11 +85,11 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     ensure!(late < Duration::from_secs(1), "the page shows it {late:?} after the service was there again");
 
     // Why is it there?
-    browser.wait("document.querySelector('#verdict').innerText.includes('All is well')", PATIENCE)?;
+    browser.wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
     let host = browser.find(on)?.as_str().context("the shop is nowhere")?.to_owned();
     browser.click(&format!("[data-node='{host}'] button.item"), "shop")?;
     browser
-        .wait(&format!("document.querySelector('#why')?.innerText.includes('Runs on {host}')"), PATIENCE)?;
+        .wait(&format!("document.querySelector('#why')?.innerText.includes('Running on {host}')"), PATIENCE)?;
 
     // What if it were moved? Then it is.
     // The reasons are said anew whenever something happens, also while a button among them is pressed.
@@ -101,19 +101,19 @@ fn a_person_goes_through_the_demo() -> Result<()> {
         title.as_str().and_then(|title| title.strip_prefix("Move shop to ")).context("another title")?;
     let goal = goal.trim_end_matches('?').to_owned();
     ensure!(browser.find(on)? == host.as_str(), "nothing is done before it is wanted");
-    browser.click("#plan [data-deed=do]", "Do it")?;
+    browser.click("#plan [data-deed=do]", "Apply")?;
     browser.wait(&format!("({on}) === '{goal}'"), PATIENCE)?;
 
     // And what happened?
-    browser.click("#views button", "What happened")?;
+    browser.click("#views button", "History")?;
     browser.wait(
         &format!("document.querySelector('#past').innerText.includes('{victim} was fenced')"),
         PATIENCE,
     )?;
-    browser.click("#past button", "See the cluster at this moment")?;
-    browser.wait("document.querySelector('#then').innerText.includes('As it was on')", PATIENCE)?;
-    browser.click("#then button", "Back to now")?;
-    browser.wait("document.querySelector('#verdict').innerText.includes('All is well')", PATIENCE)?;
+    browser.click("#past button", "Show the status at this time")?;
+    browser.wait("document.querySelector('#then').innerText.includes('Status as of')", PATIENCE)?;
+    browser.click("#then button", "Back to live status")?;
+    browser.wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
     ensure!(browser.errors().is_empty(), "{:?}", browser.errors());
     Ok(())
 }
@@ -161,7 +161,7 @@ fn names_are_text_everywhere() -> Result<()> {
     browser.wait(&shown("#why .place", "node1"), PATIENCE)?;
     // News that arrive while a button is pressed do not take it away.
     let anew = "drawn.clear(), draw(), new Promise((done) => setTimeout(done, 200))";
-    browser.click_while("#problems .fix button", "See what it does", anew)?;
+    browser.click_while("#problems .fix button", "Preview", anew)?;
     // In the command it is written as a shell has to be told it.
     let command =
         "document.querySelector('#plan pre')?.textContent.includes('<script>window.hurt=1</script>')";
@@ -302,7 +302,7 @@ fn a_large_cluster_is_seen_at_once() -> Result<()> {
         let begun = std::time::Instant::now();
         manager
             .modify("status", &format!("<node_state id='{node}' uname='node{node}' in_ccm='0' crmd='0'/>"))?;
-        browser.wait(&format!("/\\b(lost|off)\\b/.test({card})"), PATIENCE)?;
+        browser.wait(&format!("/\\b(lost|offline)\\b/.test({card})"), PATIENCE)?;
         changes.push(begun.elapsed());
     }
     let spread = |mut all: Vec<Duration>| {

@@ -31,7 +31,7 @@ fn fencing_is_rehearsed() {
     cluster.settle(Duration::from_secs(30)).unwrap();
     let (code, said, error) = rehearse(&["--for-real", "n3"]);
     assert_eq!(code, Some(0), "{said}{error}\n{}", town.logs());
-    assert!(said.starts_with("n3 was off after ") && said.contains("as power (asked by n"), "{said}");
+    assert!(said.starts_with("n3 was off after ") && said.contains("confirmed by power (queried from n"), "{said}");
     let proof = cluster.ask("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
     assert!(proof.trim().parse::<u64>().unwrap() > 1_700_000_000);
 

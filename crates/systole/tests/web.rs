@@ -120,7 +120,7 @@ fn who_has_not_logged_in_sees_and_does_nothing() -> Result<()> {
     }
     server.ask("GET", "/metrics", &stranger, "")?.refused(401, "log in")?;
     server.ask("POST", "/api/v1/do", &stranger, "{\"deed\":\"maintenance-all\"}")?.refused(401, "log in")?;
-    server.ask("POST", "/api/v1/session", &stranger, "{\"key\":\"guess\"}")?.refused(401, "not the key")?;
+    server.ask("POST", "/api/v1/session", &stranger, "{\"key\":\"guess\"}")?.refused(401, "invalid key")?;
     let page = server.ask("GET", "/", &stranger, "")?;
     ensure!(page.status == 200 && !page.body.contains("systemd:postfix"), "the page itself knows nothing");
     let policy = page.header("content-security-policy").context("no policy")?;
@@ -135,12 +135,12 @@ fn other_sites_are_refused() -> Result<()> {
     let elsewhere = [("origin", "http://elsewhere.example")];
     server
         .ask("POST", "/api/v1/do", &elsewhere, "{\"deed\":\"maintenance-all\"}")?
-        .refused(403, "another site")?;
+        .refused(403, "cross-site")?;
     let fetched = [("sec-fetch-site", "cross-site"), ("sec-fetch-mode", "no-cors")];
-    server.ask("GET", "/api/v1/state", &fetched, "")?.refused(403, "another site")?;
+    server.ask("GET", "/api/v1/state", &fetched, "")?.refused(403, "cross-site")?;
     let mut stream = server.connect()?;
     write!(stream, "GET /api/v1/state HTTP/1.1\r\nHost: elsewhere.example\r\nConnection: close\r\n\r\n")?;
-    Answer::read(stream)?.refused(403, "this machine alone")
+    Answer::read(stream)?.refused(403, "only loopback host names")
 }
 
 #[test]
@@ -161,10 +161,10 @@ fn too_much_half_of_it_or_nonsense_is_refused_and_the_others_are_served() -> Res
 
     let mut large = server.connect()?;
     write!(large, "{head}Content-Length: 99999999\r\n\r\n")?;
-    Answer::read(large)?.refused(413, "more was sent")?;
+    Answer::read(large)?.refused(413, "body exceeds")?;
     let stranger = [("cookie", "")];
-    server.ask("POST", "/api/v1/session", &stranger, &"x".repeat(5000))?.refused(413, "more was sent")?;
-    server.ask("POST", "/api/v1/plan", &[], "[]")?.refused(400, "no object")?;
+    server.ask("POST", "/api/v1/session", &stranger, &"x".repeat(5000))?.refused(413, "body exceeds")?;
+    server.ask("POST", "/api/v1/plan", &[], "[]")?.refused(400, "not a JSON object")?;
     server
         .ask("POST", "/api/v1/plan", &[], "{\"deed\":\"explode\"}")?
         .refused(400, "expected one of: move")?;
@@ -172,10 +172,10 @@ fn too_much_half_of_it_or_nonsense_is_refused_and_the_others_are_served() -> Res
         .ask("POST", "/api/v1/do", &[], "{\"deed\":\"command\",\"command\":\"cibadmin --erase --force\"}")?
         .refused(400, "offered")?;
     server.ask("GET", "/api/v1/explain?tries=x", &[], "")?.refused(400, "expected a number from 0 to 200")?;
-    server.ask("GET", "/api/v1/state?at=../../etc/passwd", &[], "")?.refused(404, "is no moment")?;
+    server.ask("GET", "/api/v1/state?at=../../etc/passwd", &[], "")?.refused(404, "is not a saved scheduler input")?;
     server.ask("GET", "/api/v1/nothing", &[], "")?.refused(404, "openapi.json")?;
     server.ask("PUT", "/api/v1/state", &[], "")?.refused(405, "takes GET")?;
-    Answer::read(rest)?.refused(408, "half a request")?;
+    Answer::read(rest)?.refused(408, "body timed out")?;
     let mut nothing = Vec::new();
     half.read_to_end(&mut nothing)?;
     ensure!(since.elapsed() < Duration::from_secs(25), "who says nothing more is hung up on");
@@ -188,7 +188,7 @@ fn who_asks_too_often_waits() -> Result<()> {
     let guess = || server.ask("POST", "/api/v1/session", &[("cookie", "")], "{\"key\":\"guess\"}");
     // One login was made at the start.
     for _ in 0..7 {
-        guess()?.refused(401, "not the key")?;
+        guess()?.refused(401, "invalid key")?;
     }
     guess()?.refused(429, "try again in")?;
     let mut stream = server.connect()?;
@@ -270,7 +270,7 @@ fn a_change_is_planned_then_made_and_only_on_what_it_was_planned_for() -> Result
     ensure!(done["ok"] == true, "{done}");
     ensure!(std::fs::read_to_string(&server.cib)?.contains("cli-ban-mail-on-node3"));
     let reader = Server::start(&["--read-only"])?;
-    reader.ask("POST", "/api/v1/do", &[], &format!("{wish}}}"))?.refused(403, "only shows")
+    reader.ask("POST", "/api/v1/do", &[], &format!("{wish}}}"))?.refused(403, "is read-only")
 }
 
 #[test]
@@ -288,8 +288,8 @@ fn metrics_can_be_had_without_a_login_where_that_is_wanted() -> Result<()> {
             .body
             .contains("ha_cluster_pacemaker_nodes{node=\"node1\",status=\"online\",type=\"member\"} 1")
     );
-    ask("/api/v1/state")?.refused(404, "nothing at")?;
-    ask("/")?.refused(404, "nothing at")?;
+    ask("/api/v1/state")?.refused(404, "no route for")?;
+    ask("/")?.refused(404, "no route for")?;
     ensure!(server.ask("GET", "/metrics", &[], "")?.status == 200);
     Ok(())
 }

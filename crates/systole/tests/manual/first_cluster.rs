@@ -61,5 +61,5 @@ fn files_of_the_first_cluster_are_taken() {
         schemas.display(),
         desk.names().display()
     ));
-    assert_eq!(said, "nothing to complain of\n", "{PAGE}: first.crm");
+    assert_eq!(said, "no problems found\n", "{PAGE}: first.crm");
 }
