@@ -94,6 +94,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn formats_for_display() {
+        for (ms, text) in [(0, "0s"), (250, "250ms"), (500, "500ms"), (1_500, "1.500s"), (2_000, "2s"), (90_000, "1m30s"), (90_500, "1m30.500s"), (90_061_000, "1d1h1m1s"), (93_600_000, "1d2h")] {
+            assert_eq!(Interval::from_ms(ms).readable(), text);
+        }
+    }
+
+    #[test]
     fn reads_every_unit() {
         for (text, ms) in [
             ("10", 10_000),

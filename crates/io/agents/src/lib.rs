@@ -46,7 +46,7 @@ pub use run::{End, Invocation, OUTPUT_LIMIT, Outcome};
 pub use standard::{Call, Ended, Standard, Way};
 pub use surroundings::Surroundings;
 
-use model::{ExecStatus, OcfCode};
+use model::{ExecStatus, Interval, OcfCode};
 
 /// The result of an agent action.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,27 +58,6 @@ pub struct Verdict {
     pub reason: Option<String>,
 }
 
-/// Formats milliseconds for display: `0s`, `1d2h`, `1m30.500s`, `250ms`.
-pub fn readable_span(mut ms: u64) -> String {
-    if ms == 0 {
-        return "0s".to_owned();
-    }
-    let mut text = String::new();
-    for (unit_ms, unit) in [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m")] {
-        if ms >= unit_ms {
-            text.push_str(&format!("{}{unit}", ms / unit_ms));
-            ms %= unit_ms;
-        }
-    }
-    match (ms / 1000, ms % 1000) {
-        (0, 0) => {}
-        (0, rest) => text.push_str(&format!("{rest}ms")),
-        (seconds, 0) => text.push_str(&format!("{seconds}s")),
-        (seconds, rest) => text.push_str(&format!("{seconds}.{rest:03}s")),
-    }
-    text
-}
-
 /// The result for an agent of any class that failed to start or was killed; `None` if it exited normally.
 fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) -> Option<Verdict> {
     let verdict = |rc, status, reason: String| Some(Verdict { rc, status, reason: Some(reason) });
@@ -87,7 +66,7 @@ fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) 
         End::TimedOut => verdict(
             OcfCode::UNKNOWN_ERROR,
             ExecStatus::Timeout,
-            format!("{kind} did not complete within {}", readable_span(invocation.timeout_ms)),
+            format!("{kind} did not complete within {}", Interval::from_ms(invocation.timeout_ms).readable()),
         ),
         End::Cancelled => Some(Verdict { rc: OcfCode::OK, status: ExecStatus::Cancelled, reason: None }),
         End::Signalled(signal) => verdict(
@@ -113,20 +92,6 @@ fn verdict_without_code(kind: &str, invocation: &Invocation, outcome: &Outcome) 
                 }
                 _ => verdict(OcfCode::UNKNOWN_ERROR, ExecStatus::Error, reason),
             }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::readable_span;
-
-    #[test]
-    fn spans_read_as_people_write_them() {
-        for (ms, text) in
-            [(0, "0s"), (250, "250ms"), (2_000, "2s"), (90_500, "1m30.500s"), (93_600_000, "1d2h")]
-        {
-            assert_eq!(readable_span(ms), text);
         }
     }
 }

@@ -3,7 +3,6 @@
 
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
-use model::Interval;
 
 fn in_zone(secs: i64, zone: TimeZone) -> Option<Zoned> {
     Some(Timestamp::from_second(secs).ok()?.to_zoned(zone))
@@ -27,22 +26,12 @@ pub fn utc(secs: i64) -> String {
     moment.map_or_else(|| secs.to_string(), |moment| moment.strftime("%Y-%m-%d %H:%M:%SZ").to_string())
 }
 
-/// Formats a duration: `1m30s`.
-pub fn readable_span(span: Interval) -> String {
-    span.readable()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn writes_moments_and_spans() {
+    fn formats_utc() {
         assert_eq!(utc(86_399), "1970-01-01 23:59:59Z");
-        for (ms, text) in
-            [(0, "0s"), (500, "500ms"), (1500, "1.500s"), (90_000, "1m30s"), (90_061_000, "1d1h1m1s")]
-        {
-            assert_eq!(readable_span(Interval::from_ms(ms)), text);
-        }
     }
 }

@@ -133,7 +133,7 @@ fn friendly(failed: &FailedOperation) -> String {
     };
     let mut text = format!("{resource} ");
     if !interval.is_zero() {
-        text.push_str(&format!("{}-interval ", date::readable_span(interval)));
+        text.push_str(&format!("{}-interval ", interval.readable()));
     }
     let probe = task == "monitor" && interval.is_zero();
     text.push_str(&format!("{} on {}", if probe { "probe" } else { task }, failed.node));
@@ -154,7 +154,7 @@ fn friendly(failed: &FailedOperation) -> String {
         text.push_str(&format!(" at {}", date::local(changed)));
     }
     if let Some(ms) = number(operation, "exec-time").filter(|&ms| ms > 0) {
-        text.push_str(&format!(" after {}", date::readable_span(Interval::from_ms(ms))));
+        text.push_str(&format!(" after {}", Interval::from_ms(ms).readable()));
     }
     text
 }

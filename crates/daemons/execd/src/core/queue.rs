@@ -4,7 +4,6 @@
 use super::occupied::Occupant;
 use super::operation::{Ended, Op, OpNumber, State};
 use super::{Effect, Executor, Resource, Run};
-use agents::readable_span;
 use messages::core::{ClientId, Level, Output};
 use messages::execd::{Exec, Notify};
 use model::status::brings_up;
@@ -321,9 +320,9 @@ fn log_text(op: &Op, ended: &Ended, exec_ms: u64, queue_ms: u64) -> String {
     if let Some(reason) = &ended.reason {
         text.push_str(&format!(" ({reason})"));
     }
-    text.push_str(&format!(" (execution time {}", readable_span(exec_ms)));
+    text.push_str(&format!(" (execution time {}", Interval::from_ms(exec_ms).readable()));
     if queue_ms > 0 {
-        text.push_str(&format!(" after being queued {}", readable_span(queue_ms)));
+        text.push_str(&format!(" after being queued {}", Interval::from_ms(queue_ms).readable()));
     }
     text.push(')');
     text

@@ -4,8 +4,8 @@
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
 use crate::standard::{Call, Ended};
-use crate::{Verdict, readable_span};
-use model::{ExecStatus, OcfCode};
+use crate::Verdict;
+use model::{ExecStatus, Interval, OcfCode};
 use std::future::Future;
 use std::time::Duration;
 
@@ -169,7 +169,7 @@ pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
 
 /// The result of an action that timed out.
 pub fn late(call: &Call<'_>) -> Verdict {
-    let (action, name, limit) = (call.action, full_name(call.agent, false), readable_span(call.timeout_ms));
+    let (action, name, limit) = (call.action, full_name(call.agent, false), Interval::from_ms(call.timeout_ms).readable());
     Verdict {
         status: ExecStatus::Timeout,
         ..failed(format!("systemd did not complete {action} of {name} within {limit}"))
