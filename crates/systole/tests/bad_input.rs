@@ -55,7 +55,7 @@ fn agents_are_named(town: &Town) -> Result<()> {
     let shown =
         [("* missing\t", "Not installed"), ("* failing start", "/bin/false"), ("* hanging ", "within 1s")];
     for (start, word) in shown {
-        let look = || town.cluster.ask("n1", "crm_mon", &["-1", "--inactive"]);
+        let look = || town.cluster.tool_stdout("n1", "crm_mon", &["-1", "--inactive"]);
         wait_for(&format!("a line {start:?} with {word:?}"), PATIENCE, || {
             Ok(look()?.lines().any(|line| line.contains(start) && line.contains(word)).then_some(()))
         })
@@ -128,7 +128,7 @@ fn a_worn_switch_is_tried_again(town: &Town) -> Result<()> {
     let failure = now_us();
     town.cluster.crash(victim)?;
     wait_for("the service elsewhere", PATIENCE, || Ok(shop.served_by().filter(|node| node != victim)))?;
-    shop.prove(victim, failure)?;
+    shop.verify_failover(victim, failure)?;
     let attempts = demo::trace::Trace::new(town.cluster.layout().shared("switch.trace")).entries()?;
     let failed = attempts.iter().filter(|entry| entry.at_us > failure && entry.rc != 0).count();
     ensure!(failed == 2, "the switch failed {failed} times");

@@ -61,11 +61,11 @@ fn the_level_stays_until_it_is_raised_and_every_node_follows_it() -> Result<()> 
          </cluster_property_set></crm_config><nodes/><resources>\
          <primitive id='d' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints/></configuration>\
          <status/></cib>";
-    cluster.ask("n1", "cibadmin", &["--replace", "--xml-text", saved])?;
+    cluster.tool_stdout("n1", "cibadmin", &["--replace", "--xml-text", saved])?;
     wait_for("the resource", TIMEOUT, || {
-        Ok(cluster.ask("n2", "crm_mon", &["-1"])?.contains("Started").then_some(()))
+        Ok(cluster.tool_stdout("n2", "crm_mon", &["-1"])?.contains("Started").then_some(()))
     })?;
-    cluster.ask("n2", "cibadmin", &["--upgrade", "--force"])?;
+    cluster.tool_stdout("n2", "cibadmin", &["--upgrade", "--force"])?;
     wait_for_level(&cluster, &all, "3.16.1", false)?;
     ensure!(cluster.cib("n3")?.attr("validate-with") == Some("pacemaker-3.9"));
 
@@ -80,14 +80,14 @@ fn the_level_stays_until_it_is_raised_and_every_node_follows_it() -> Result<()> 
     let refused = cluster.tool("n1", "systole", &["compat-level", "--raise", "3.0.2"])?;
     ensure!(refused.status.code() == Some(107), "{refused:?}");
     ensure!(String::from_utf8_lossy(&refused.stderr).contains("Node n3 was not checked"), "{refused:?}");
-    cluster.ask("n1", "systole", &["compat-level", "--raise", "3.0.2", "--force"])?;
+    cluster.tool_stdout("n1", "systole", &["compat-level", "--raise", "3.0.2", "--force"])?;
     wait_for_level(&cluster, &all[..2], "3.20.5", true)?;
 
     // A node that missed the raise follows when it returns.
     cluster.boot("n3")?;
     wait_for_level(&cluster, &all, "3.20.5", true)?;
-    cluster.ask("n3", "cibadmin", &["--upgrade", "--force"])?;
+    cluster.tool_stdout("n3", "cibadmin", &["--upgrade", "--force"])?;
     ensure!(cluster.cib("n3")?.attr("validate-with") == Some("pacemaker-4.0"));
-    ensure!(cluster.ask("n3", "systole", &["compat-level", "--quiet"])? == "3.0.2\n");
+    ensure!(cluster.tool_stdout("n3", "systole", &["compat-level", "--quiet"])? == "3.0.2\n");
     Ok(())
 }

@@ -52,7 +52,7 @@ fn one_failover(town: &Town, victim: &str) -> Result<()> {
         Ok(shop.served_by().filter(|node| node != victim))
     })?;
     ensure!(nodes.contains(&server), "served by {server}, which is no node");
-    shop.prove(victim, failure)?;
+    shop.verify_failover(victim, failure)?;
     // The others' services had no part in this.
     for other in town.shops.iter().filter(|other| other.name() != shop.name()) {
         for (resource, trace) in other.traces() {

@@ -138,7 +138,7 @@ fn the_configurations_of_the_manual_fence() {
     let log = || fs::read_to_string(cluster.layout().log("n1")).unwrap_or_default();
     for agent in ["fence_redfish", "fence_vmware_rest", "fence_ipmilan", "fence_apc_snmp"] {
         let target = format!("{agent}-{TARGET}");
-        let fenced = cluster.ask("n1", "stonith_admin", &["--reboot", &target]);
+        let fenced = cluster.tool_stdout("n1", "stonith_admin", &["--reboot", &target]);
         fenced.unwrap_or_else(|error| panic!("{agent}: {error:#}\n{}", log()));
     }
     let commands = fs::read_to_string(own.join("power.log")).unwrap();

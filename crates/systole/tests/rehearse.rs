@@ -27,15 +27,15 @@ fn fencing_is_rehearsed() {
     let (code, _, error) = rehearse(&["--for-real", "n3"]);
     assert!(code != Some(0) && error.contains("n3 is not in standby"), "{error}");
     assert!(cluster.is_up("n3"));
-    cluster.ask("n1", "crm_standby", &["--node", "n3", "--update", "on"]).unwrap();
+    cluster.tool_stdout("n1", "crm_standby", &["--node", "n3", "--update", "on"]).unwrap();
     cluster.settle(Duration::from_secs(30)).unwrap();
     let (code, said, error) = rehearse(&["--for-real", "n3"]);
     assert_eq!(code, Some(0), "{said}{error}\n{}", town.logs());
     assert!(said.starts_with("n3 was off after ") && said.contains("confirmed by power (queried from n"), "{said}");
-    let proof = cluster.ask("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
+    let proof = cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
     assert!(proof.trim().parse::<u64>().unwrap() > 1_700_000_000);
 
-    cluster.ask("n1", "crm_resource", &["-r", "power", "-p", "switch", "-v", "/nowhere"]).unwrap();
+    cluster.tool_stdout("n1", "crm_resource", &["-r", "power", "-p", "switch", "-v", "/nowhere"]).unwrap();
     let broken = wait_for("the fencers know", Duration::from_secs(20), || {
         let (code, said, _) = rehearse(&["n2"]);
         Ok((code == Some(2)).then_some(said))

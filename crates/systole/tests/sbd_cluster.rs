@@ -42,7 +42,7 @@ fn pacemaker_and_sbd_live_and_die_together() {
     wait_for("n1 a member", SOON, || cluster.joined("n1"))
         .unwrap_or_else(|error| panic!("{error:#}\n{}", log()));
     assert_eq!(
-        cluster.ask("n1", "crm_attribute", &["-n", "have-watchdog", "-G", "-q"]).unwrap().trim(),
+        cluster.tool_stdout("n1", "crm_attribute", &["-n", "have-watchdog", "-G", "-q"]).unwrap().trim(),
         "true"
     );
 

@@ -86,14 +86,14 @@ fn failures_are_shown_until_cleaned_up(town: &Town) -> Result<()> {
         Watcher::new(town, node, "html", &["--external-agent", &script, "--external-recipient", "you"])?;
     page.shows("Node List")?;
     let answer =
-        town.cluster.ask(node, "crm_resource", &["--fail", "--resource", &resource, "--node", node])?;
+        town.cluster.tool_stdout(node, "crm_resource", &["--fail", "--resource", &resource, "--node", node])?;
     ensure!(answer.contains("got reply (done)"), "{answer}");
     page.shows("Failed Resource Actions")?;
     let line = format!("{node} {resource} asyncmon 1 you");
     wait_for(&format!("'{line}' told to the agent"), PATIENCE, || {
         Ok(read(&told).filter(|text| text.lines().any(|told| told == line)))
     })?;
-    let answer = town.cluster.ask(node, "crm_resource", &["--cleanup", "--resource", &resource])?;
+    let answer = town.cluster.tool_stdout(node, "crm_resource", &["--cleanup", "--resource", &resource])?;
     ensure!(answer.contains(&format!("Cleaned up {resource} on {node}")), "{answer}");
     page.no_longer_shows("Failed Resource Actions")?;
     town.whole()
@@ -102,11 +102,11 @@ fn failures_are_shown_until_cleaned_up(town: &Town) -> Result<()> {
 fn a_restart_ends_with_the_service_back(town: &Town) -> Result<()> {
     let (node, shop) = (&town.cluster.nodes()[1], &town.shops[1]);
     let answer =
-        town.cluster.ask(node, "crm_resource", &["--restart", "--resource", shop.name(), "-T", "60s"])?;
+        town.cluster.tool_stdout(node, "crm_resource", &["--restart", "--resource", shop.name(), "-T", "60s"])?;
     ensure!(answer.contains("resources to start again"), "{answer}");
     ensure!(shop.served_by().as_deref() == Some(node), "{} is not served by {node}", shop.name());
-    town.cluster.ask(node, "crm_resource", &["--wait", "--timeout", "60s"])?;
-    let answer = town.cluster.ask(node, "crm_resource", &["--refresh", "--resource", shop.name()])?;
+    town.cluster.tool_stdout(node, "crm_resource", &["--wait", "--timeout", "60s"])?;
+    let answer = town.cluster.tool_stdout(node, "crm_resource", &["--refresh", "--resource", shop.name()])?;
     ensure!(answer.contains("got reply (done)"), "{answer}");
     town.whole()
 }

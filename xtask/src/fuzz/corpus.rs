@@ -36,7 +36,7 @@ impl Work {
             fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
         }
         let dictionary = base.join("dictionary");
-        fs::write(&dictionary, dictionary_of(&(target.words)()))?;
+        fs::write(&dictionary, dictionary_of(&(target.dictionary)()))?;
         let mut seeds = vec![kept(target)];
         if target.is_xml {
             seeds.push(dev_support::root().join(EXAMPLES));

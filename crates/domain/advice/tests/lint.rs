@@ -5,7 +5,7 @@
 //! line `- TEXT`, which must match exactly once, and a line `+ TEXT` with the replacement.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
-use advice::lint::{self, Advice, Advised, lint};
+use advice::lint::{self, AgentRecommendations, Recommendation, lint};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,8 +18,8 @@ fn read(name: &str) -> String {
 }
 
 /// Returns recommendations for `ocf:pacemaker:Dummy`, which most test resources use.
-fn advice() -> Advice {
-    let advised = |action: &str, timeout_ms, interval_ms| Advised {
+fn advice() -> AgentRecommendations {
+    let advised = |action: &str, timeout_ms, interval_ms| Recommendation {
         action: action.to_owned(),
         timeout_ms: Some(timeout_ms),
         interval_ms,
@@ -30,7 +30,7 @@ fn advice() -> Advice {
         advised("promote", 60_000, None),
         advised("monitor", 20_000, Some(10_000)),
     ];
-    Advice::from([(("ocf".to_owned(), Some("pacemaker".to_owned()), "Dummy".to_owned()), actions)])
+    AgentRecommendations::from([(("ocf".to_owned(), Some("pacemaker".to_owned()), "Dummy".to_owned()), actions)])
 }
 
 /// The ids of the rules that a configuration breaks.

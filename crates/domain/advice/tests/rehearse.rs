@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)] // a test may
 
 use advice::lint::Severity;
-use advice::rehearse::{Outcome, Part, Remark, Trial, judge, parts, why_not_for_real};
+use advice::rehearse::{Outcome, TargetPlan, Problem, Trial, evaluate, target_plans, real_test_blocker};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -34,7 +34,7 @@ fn device(id: &str, parameters: &str) -> String {
     )
 }
 
-fn names(part: &Part) -> Vec<(Option<u32>, Vec<&str>)> {
+fn names(part: &TargetPlan) -> Vec<(Option<u32>, Vec<&str>)> {
     part.steps
         .iter()
         .map(|step| (step.level, step.devices.iter().map(|device| device.id.as_str()).collect()))
@@ -45,7 +45,7 @@ fn names(part: &Part) -> Vec<(Option<u32>, Vec<&str>)> {
 fn topology_levels_take_precedence_over_device_targets() {
     let list = |hosts: &str| format!("<nvpair id='h{}' name='pcmk_host_list' value='{hosts}'/>", hosts.len());
     let devices = device("a", &list("N1 n2")) + &device("b", &list("n1")) + &device("c", "");
-    let plain = parts(&cib(&devices, ""), NOW, None);
+    let plain = target_plans(&cib(&devices, ""), NOW, None);
     assert_eq!(names(&plain[0]), [(None, vec!["a"]), (None, vec!["b"]), (None, vec!["c"])]);
     assert_eq!(names(&plain[1]), [(None, vec!["a"]), (None, vec!["c"])]);
     assert!(plain[1].steps[1].devices[0].must_list && !plain[1].steps[0].devices[0].must_list);
@@ -54,16 +54,16 @@ fn topology_levels_take_precedence_over_device_targets() {
         <fencing-level id='z' index='1' target-pattern='n.' devices='c'/>
         <fencing-level id='v' index='2' target-pattern='n[23]' devices='a'/>
         <fencing-level id='w' index='3' target-attribute='rack' target-value='7' devices='a'/></fencing-topology>";
-    let levels = parts(&cib(&devices, topology), NOW, None);
+    let levels = target_plans(&cib(&devices, topology), NOW, None);
     assert_eq!(names(&levels[0]), [(Some(1), vec!["a", "c"]), (Some(2), vec!["b"])]);
     assert_eq!(names(&levels[1]), [(Some(1), vec!["c"])]);
-    assert_eq!(parts(&cib(&devices, topology), NOW, Some("N2")), levels[1..]);
+    assert_eq!(target_plans(&cib(&devices, topology), NOW, Some("N2")), levels[1..]);
 }
 
 /// Evaluates the given test results for n2's device.
-fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
+fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Problem> {
     let cib = cib(&device("a", parameters), "");
-    let parts = parts(&cib, NOW, Some("n2"));
+    let parts = target_plans(&cib, NOW, Some("n2"));
     let trial = |(host, outcome, took_ms): &(&str, Outcome, u64)| Trial {
         target: "n2".into(),
         device: "a".into(),
@@ -73,14 +73,14 @@ fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Remark> {
     };
     let trials: Vec<Trial> = trials.iter().map(trial).collect();
     let own = BTreeSet::from(["n2".to_owned(), "192.0.2.2".to_owned()]);
-    judge(&cib, NOW, &parts, &trials, &BTreeMap::from([("n2".to_owned(), own)]))
+    evaluate(&cib, NOW, &parts, &trials, &BTreeMap::from([("n2".to_owned(), own)]))
 }
 
 #[test]
 fn fencing_problems_are_reported() {
     let failed = || Outcome::Failed("wrong password".into());
     assert_eq!(evaluate("", &[("n1", Outcome::Works, 100)]), []);
-    let texts = |remarks: Vec<Remark>| -> Vec<(Severity, String)> {
+    let texts = |remarks: Vec<Problem>| -> Vec<(Severity, String)> {
         remarks.into_iter().map(|remark| (remark.severity, remark.text)).collect()
     };
     let nothing = || (Severity::Danger, "no working device or level can fence it".to_owned());
@@ -114,7 +114,7 @@ fn fencing_problems_are_reported() {
 #[test]
 fn only_a_node_that_runs_nothing_is_fenced_for_real() {
     let cib = cib("", "");
-    assert_eq!(why_not_for_real(&cib, NOW, "n2"), None);
-    assert!(why_not_for_real(&cib, NOW, "n1").unwrap().contains("is not in standby"));
-    assert_eq!(why_not_for_real(&cib, NOW, "n9").unwrap(), "there is no node n9");
+    assert_eq!(real_test_blocker(&cib, NOW, "n2"), None);
+    assert!(real_test_blocker(&cib, NOW, "n1").unwrap().contains("is not in standby"));
+    assert_eq!(real_test_blocker(&cib, NOW, "n9").unwrap(), "there is no node n9");
 }

@@ -21,18 +21,18 @@ pub struct Target {
     /// Checks one input.
     pub run: fn(&[u8]),
     /// Returns the tokens of the fuzzer's dictionary.
-    pub words: fn() -> Vec<&'static str>,
+    pub dictionary: fn() -> Vec<&'static str>,
     /// Inputs are XML, so that `mutate` can change trees instead of bytes.
     pub is_xml: bool,
 }
 
 pub const TARGETS: [Target; 6] = [
-    Target { name: "xml", run: tree::run, words: dictionaries::xml, is_xml: true },
-    Target { name: "xpath", run: xpath::run, words: dictionaries::xpath, is_xml: false },
-    Target { name: "patch", run: patch::run, words: dictionaries::cib, is_xml: true },
-    Target { name: "schema", run: schema::run, words: dictionaries::cib, is_xml: true },
-    Target { name: "rules", run: rule::run, words: dictionaries::rules, is_xml: true },
-    Target { name: "dates", run: dates::run, words: dictionaries::dates, is_xml: false },
+    Target { name: "xml", run: tree::run, dictionary: dictionaries::xml, is_xml: true },
+    Target { name: "xpath", run: xpath::run, dictionary: dictionaries::xpath, is_xml: false },
+    Target { name: "patch", run: patch::run, dictionary: dictionaries::cib, is_xml: true },
+    Target { name: "schema", run: schema::run, dictionary: dictionaries::cib, is_xml: true },
+    Target { name: "rules", run: rule::run, dictionary: dictionaries::rules, is_xml: true },
+    Target { name: "dates", run: dates::run, dictionary: dictionaries::dates, is_xml: false },
 ];
 
 /// Checks one input. Does nothing if the target is unknown.

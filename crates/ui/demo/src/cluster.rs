@@ -167,7 +167,7 @@ impl Cluster {
     }
 
     /// Runs one of our tools on a node and returns what it printed; fails if it failed.
-    pub fn ask(&self, node: &str, name: &str, arguments: &[&str]) -> Result<String> {
+    pub fn tool_stdout(&self, node: &str, name: &str, arguments: &[&str]) -> Result<String> {
         let output = self.tool(node, name, arguments)?;
         if !output.status.success() {
             let said = String::from_utf8_lossy(&output.stderr);
@@ -178,7 +178,7 @@ impl Cluster {
 
     /// Queries the CIB on a running node.
     pub fn cib(&self, node: &str) -> Result<Element> {
-        xml::parse(&self.ask(node, "cibadmin", &["--query"])?).with_context(|| format!("the CIB of {node}"))
+        xml::parse(&self.tool_stdout(node, "cibadmin", &["--query"])?).with_context(|| format!("the CIB of {node}"))
     }
 
     /// Waits until the DC is in `S_IDLE`.

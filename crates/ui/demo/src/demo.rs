@@ -124,7 +124,7 @@ fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     let victim = wait_for("the service", Duration::from_secs(60), || Ok(shop.served_by()))?;
     outln!("The service is available after {}.\n", seconds(now_us() - start));
     cluster.settle(Duration::from_secs(30))?;
-    outln!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
+    outln!("{}", cluster.tool_stdout("n1", "crm_mon", &["-1"])?);
 
     outln!("Simulating a power failure of {victim}, which runs the service.\n");
     let failure = now_us();
@@ -133,7 +133,7 @@ fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     outln!("\nThe scheduler's decision (crm_simulate on the saved input):\n");
     outln!("{}", reasons(cluster, failure)?);
 
-    let proof = shop.prove(&victim, failure)?;
+    let proof = shop.verify_failover(&victim, failure)?;
     outln!("Seen from outside the cluster:");
     outln!("  {} was confirmed off {} after the failure", victim, seconds(proof.off_us - failure));
     outln!(
@@ -149,7 +149,7 @@ fn tour(cluster: &Cluster, shop: &Shop) -> Result<()> {
     outln!("Fencing has rebooted {victim}; waiting for it to rejoin ...");
     wait_for("the node's return", Duration::from_secs(60), || cluster.joined(&victim))?;
     cluster.settle(Duration::from_secs(30))?;
-    outln!("{}", cluster.ask("n1", "crm_mon", &["-1"])?);
+    outln!("{}", cluster.tool_stdout("n1", "crm_mon", &["-1"])?);
     Ok(())
 }
 
@@ -210,7 +210,7 @@ fn reasons(cluster: &Cluster, failure: u64) -> Result<String> {
     inputs.sort();
     for (_, node, path) in inputs {
         let path = path.to_str().context("the path is not valid UTF-8")?;
-        let text = cluster.ask(&node, "crm_simulate", &["--simulate", "--xml-file", path])?;
+        let text = cluster.tool_stdout(&node, "crm_simulate", &["--simulate", "--xml-file", path])?;
         let summary = text.split("Transition Summary:").nth(1).and_then(|rest| rest.split("\n\n").next());
         if let Some(summary) = summary.filter(|summary| summary.contains("Fence")) {
             return Ok(format!("  {}\n", summary.trim_matches('\n').replace('\n', "\n  ")));

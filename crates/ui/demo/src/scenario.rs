@@ -25,7 +25,7 @@ pub struct Shop {
 
 /// The measurements of a verified failover.
 #[derive(Clone, Copy, Debug)]
-pub struct Proof {
+pub struct VerifiedFailover {
     /// Time of the confirmed power-off, in microseconds since the epoch.
     pub off_us: u64,
     /// Time of the first resource start after the failure, in microseconds since the epoch.
@@ -84,7 +84,7 @@ impl Shop {
 
     /// Verifies a failover from the traces and shared data, independently of the cluster's status. Fails if `victim`
     /// was not fenced, if recovery came before fencing or never, or if there were concurrent writers.
-    pub fn prove(&self, victim: &str, failure_us: u64) -> Result<Proof> {
+    pub fn verify_failover(&self, victim: &str, failure_us: u64) -> Result<VerifiedFailover> {
         let after = |entry: &Entry| entry.at_us >= failure_us;
         let switch = Trace::new(self.layout.shared("switch.trace"));
         let off =
@@ -106,7 +106,7 @@ impl Shop {
         let tenures = journal::tenures(&self.journal())?;
         let twice = journal::double_writers(&tenures);
         ensure!(twice.is_empty(), "the data of {} had two writers at once: {twice:?}", self.name);
-        Ok(Proof { off_us, first_start_us, writers: tenures.len() })
+        Ok(VerifiedFailover { off_us, first_start_us, writers: tenures.len() })
     }
 
     fn group(&self) -> String {

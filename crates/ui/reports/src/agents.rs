@@ -2,15 +2,15 @@
 //! Recommended timeouts and intervals from the meta-data of locally installed agents. If an agent lists an action more
 //! than once, the smallest values apply.
 
-use ::advice::lint::{Advice, Advised, AgentName};
+use ::advice::lint::{AgentRecommendations, Recommendation, AgentName};
 use agents::{Catalogue, Description, Finder, Standard};
 use model::Interval;
 use std::collections::BTreeSet;
 
 /// Collects the recommendations, skipping agents that are missing or return no meta-data.
-pub(super) fn advice(names: BTreeSet<AgentName>) -> Advice {
+pub(super) fn advice(names: BTreeSet<AgentName>) -> AgentRecommendations {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let Ok(runtime) = runtime else { return Advice::new() };
+    let Ok(runtime) = runtime else { return AgentRecommendations::new() };
     let catalogue = Catalogue::new(Finder::from_environment());
     let describe = |(class, provider, agent): &AgentName| {
         let standard = Standard::named(class)?;
@@ -20,9 +20,9 @@ pub(super) fn advice(names: BTreeSet<AgentName>) -> Advice {
     known.collect()
 }
 
-fn advised(agent: &Description) -> Vec<Advised> {
+fn advised(agent: &Description) -> Vec<Recommendation> {
     let ms = |span: Option<Interval>| span.and_then(|span| i64::try_from(span.as_ms()).ok());
-    let mut all: Vec<Advised> = Vec::new();
+    let mut all: Vec<Recommendation> = Vec::new();
     for action in &agent.actions {
         let (timeout_ms, interval_ms) = (ms(action.timeout), ms(action.interval).filter(|&ms| ms > 0));
         match all.iter_mut().find(|known| known.action == action.name) {
@@ -30,7 +30,7 @@ fn advised(agent: &Description) -> Vec<Advised> {
                 known.timeout_ms = known.timeout_ms.min(timeout_ms);
                 known.interval_ms = known.interval_ms.min(interval_ms);
             }
-            None => all.push(Advised { action: action.name.clone(), timeout_ms, interval_ms }),
+            None => all.push(Recommendation { action: action.name.clone(), timeout_ms, interval_ms }),
         }
     }
     all

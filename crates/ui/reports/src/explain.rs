@@ -5,7 +5,7 @@ use super::effective_time;
 use super::overview;
 use super::sandbox::Sandbox;
 use advice::explain::{
-    self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, Term, Verdict, Wish,
+    self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, Term, Verdict, SearchRequest,
 };
 use diagnostics::Failure;
 use diagnostics::names::unknown;
@@ -104,7 +104,7 @@ pub fn report(
     let search = (query.tries > 0).then(|| {
         let budget = Budget { runs: query.tries, ..Budget::default() };
         let (cluster, schedule) = (&cluster, &schedule);
-        let wish = Wish { cib, now, cluster, schedule, resource, to: node, budget };
+        let wish = SearchRequest { cib, now, cluster, schedule, resource, to: node, budget };
         explain::smallest_changes(&wish, &mut perform)
     });
     out.say(&Report { explanation, search, question, style })?;
@@ -208,8 +208,8 @@ impl Report {
         match first.filter(|_| !is_said) {
             Some(cause) => {
                 let _ = writeln!(text, "{indent}  because {}", style.warning(cause));
-                for also in others {
-                    let _ = writeln!(text, "{indent}  also    {also}");
+                for side_effects in others {
+                    let _ = writeln!(text, "{indent}  also    {side_effects}");
                 }
                 if let Some(choice) = choice {
                     let _ = writeln!(text, "{indent}  so      {choice}");
@@ -219,8 +219,8 @@ impl Report {
                 if let Some(choice) = choice {
                     let _ = writeln!(text, "{indent}  because {choice}");
                 }
-                for also in others {
-                    let _ = writeln!(text, "{indent}  also    {also}");
+                for side_effects in others {
+                    let _ = writeln!(text, "{indent}  also    {side_effects}");
                 }
             }
         }
@@ -346,9 +346,9 @@ impl Report {
             if let Some(command) = &change.command {
                 let _ = writeln!(text, "      {}", self.style.faint(command));
             }
-            if !change.also.is_empty() {
-                let shown = change.also.iter().take(5).cloned().collect::<Vec<String>>().join(", ");
-                let more = change.also.len().saturating_sub(5);
+            if !change.side_effects.is_empty() {
+                let shown = change.side_effects.iter().take(5).cloned().collect::<Vec<String>>().join(", ");
+                let more = change.side_effects.len().saturating_sub(5);
                 let more = if more > 0 { format!(" and {more} more") } else { String::new() };
                 let _ = writeln!(text, "      also: {}{more}", self.style.warning(&shown));
             }
@@ -363,7 +363,7 @@ impl Report {
             let more = more_nodes(search.untried);
             let _ = writeln!(text, "  ({more} {was} not tried: --on NODE tries one)");
         }
-        if search.cut {
+        if search.budget_exhausted {
             let _ = writeln!(text, "  (search stopped after {} scheduler runs; raise --tries)", search.runs);
         }
     }
@@ -440,14 +440,14 @@ fn action_entry(action: &ActionView) -> Entry {
 
 fn search_entry(search: &Search) -> Entry {
     let entry =
-        Entry::new("changes").attr("runs", search.runs).attr("complete", !search.cut && search.untried == 0);
-    let also = search.causes.iter().skip(1);
-    let entry = entry.items(also.map(|cause| Entry::new("other-cause").text(cause)));
+        Entry::new("changes").attr("runs", search.runs).attr("complete", !search.budget_exhausted && search.untried == 0);
+    let side_effects = search.causes.iter().skip(1);
+    let entry = entry.items(side_effects.map(|cause| Entry::new("other-cause").text(cause)));
     let entry = entry.items(search.changes.iter().map(|change| {
         let entry = Entry::new("change").attr("text", &change.text).attr_opt("to", change.to.as_ref());
         let entry = entry.attr_opt("role", change.promotion.then_some("Promoted"));
         let entry = entry.attr_opt("amount", change.amount).attr_opt("command", change.command.as_ref());
-        entry.items(change.also.iter().map(|also| Entry::new("also").text(also)))
+        entry.items(change.side_effects.iter().map(|side_effects| Entry::new("also").text(side_effects)))
     }));
     entry.items(search.barred.iter().map(|(node, reasons)| {
         let entry = Entry::new("barred").attr("node", node);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
-use ::advice::explain::{Fortune, Item, Overview, Place};
+use ::advice::explain::{Outlook, Item, Overview, Place};
 use output::{Entry, Message, Style};
 use std::fmt::Write as _;
 
@@ -26,13 +26,13 @@ impl Report {
     fn write_cause(&self, text: &mut String, why: Option<&String>, items: &[&Item]) {
         let width = items.iter().map(|item| item.resource.len()).max().unwrap_or(0);
         for item in items {
-            let word = match item.fortune {
-                Fortune::Down | Fortune::Lost | Fortune::Stops => self.style.bad(item.fortune.as_str()),
-                _ => self.style.warning(item.fortune.as_str()),
+            let word = match item.outlook {
+                Outlook::Down | Outlook::Lost | Outlook::Stops => self.style.bad(item.outlook.as_str()),
+                _ => self.style.warning(item.outlook.as_str()),
             };
             let (now, next) = (places(&item.now), places(&item.next));
-            let way = match (now == next, item.fortune) {
-                (true, Fortune::Down) if item.now.is_empty() => String::new(),
+            let way = match (now == next, item.outlook) {
+                (true, Outlook::Down) if item.now.is_empty() => String::new(),
                 (true, _) => format!(" ({now})"),
                 (false, _) => format!(" ({now} -> {next})"),
             };
@@ -61,14 +61,14 @@ impl Message for Report {
             };
             self.write_cause(&mut text, why, &same);
         }
-        for line in &self.overview.held_up {
+        for line in &self.overview.blockers {
             let _ = writeln!(text, "{}", self.style.bad(line));
         }
         for (node, why) in &self.overview.nodes {
             let _ = writeln!(text, "node {}: {why}", self.style.heading(node));
         }
-        let is_well = items.is_empty() && self.overview.held_up.is_empty();
-        let well = match (self.overview.well, is_well) {
+        let is_well = items.is_empty() && self.overview.blockers.is_empty();
+        let healthy = match (self.overview.healthy, is_well) {
             (0, true) => "no resources are configured".to_owned(),
             (1, true) => "no problems: 1 resource is running, with no changes pending".to_owned(),
             (count, true) => format!("no problems: {count} resources are running, with no changes pending"),
@@ -76,7 +76,7 @@ impl Message for Report {
             (1, false) => "1 other resource is running, with no changes pending".to_owned(),
             (count, false) => format!("{count} other resources are running, with no changes pending"),
         };
-        let _ = writeln!(text, "{well}");
+        let _ = writeln!(text, "{healthy}");
         if let Some(item) = items.first() {
             let _ = writeln!(text, "(systole explain {} shows details and possible fixes)", item.resource);
         }
@@ -85,16 +85,16 @@ impl Message for Report {
 
     fn entry(&self) -> Option<Entry> {
         let place = |name: &str, at: &Place| Entry::new(name).attr("node", &at.node).attr("role", &at.role);
-        let entry = Entry::new("overview").attr("well", self.overview.well);
+        let entry = Entry::new("overview").attr("well", self.overview.healthy);
         let entry = entry.items(self.overview.items.iter().map(|item| {
             let entry = Entry::new("resource").attr("id", &item.resource);
-            let entry = entry.attr("fortune", item.fortune.as_str()).attr_opt("cause", item.why.as_ref());
+            let entry = entry.attr("fortune", item.outlook.as_str()).attr_opt("cause", item.why.as_ref());
             let entry = entry.items(item.now.iter().map(|at| place("now", at)));
             entry.items(item.next.iter().map(|at| place("next", at)))
         }));
-        let held_up = self.overview.held_up.iter().map(|line| Entry::new("held-up").text(line));
+        let blockers = self.overview.blockers.iter().map(|line| Entry::new("held-up").text(line));
         Some(
-            entry.items(held_up).items(
+            entry.items(blockers).items(
                 self.overview
                     .nodes
                     .iter()

@@ -2,7 +2,7 @@
 //! The report of `systole plan`: the effects of a configuration change on each resource and node.
 
 use super::{effective_time, usable};
-use advice::plan::{self, Fate, Fenced, Outcome, Plan};
+use advice::plan::{self, Effect, Fenced, Outcome, Plan};
 use cib::patch;
 use diagnostics::Failure;
 use dry_run::executed;
@@ -26,7 +26,7 @@ pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -
     let (old, new) = (usable(old, out)?, usable(&new, out)?);
     let now = effective_time(&old);
     let plan = plan::plan(&old, &new, now, &mut |cluster, graph, cib| executed(cluster, graph, cib, now));
-    let code = if plan.is_restless() {
+    let code = if plan.prevents_settling() {
         RESTLESS
     } else if plan.fences() {
         FENCED
@@ -68,7 +68,7 @@ impl Report {
             (false, true, _) => format!("on {from}"),
             _ => format!("on {to}"),
         };
-        let word = format!("{:<13}", outcome.fate.as_str());
+        let word = format!("{:<13}", outcome.effect.as_str());
         let (word, mark) = match outcome.is_interrupted_by_change() {
             true => (self.style.bad(&word.to_uppercase()), self.style.bad("  (INTERRUPTS SERVICE)")),
             false => (self.style.good(&word), String::new()),
@@ -77,7 +77,7 @@ impl Report {
         if let Some(instead) = &outcome.instead {
             let _ = writeln!(text, "                  without the change it would be {instead}");
         }
-        if !outcome.anyway {
+        if !outcome.in_baseline {
             self.write_causes(text, &outcome.causes);
         }
     }
@@ -94,7 +94,7 @@ impl Report {
     fn write_fenced(&self, text: &mut String, fenced: &Fenced) {
         let word = self.style.bad(&format!("{:<13}", "FENCED"));
         let _ = writeln!(text, "  {word} node {}: {}", self.style.heading(&fenced.node), fenced.reason);
-        if !fenced.anyway {
+        if !fenced.in_baseline {
             self.write_causes(text, &fenced.causes);
         }
     }
@@ -102,31 +102,31 @@ impl Report {
     /// Writes the actions that are pending regardless of the change, and those that it avoids.
     fn write_anyway(&self, text: &mut String) {
         let plan = &self.plan;
-        let due = || plan.outcomes.iter().filter(|outcome| outcome.anyway);
-        let fenced = || plan.fenced.iter().filter(|fenced| fenced.anyway);
+        let due = || plan.outcomes.iter().filter(|outcome| outcome.in_baseline);
+        let fenced = || plan.fenced.iter().filter(|fenced| fenced.in_baseline);
         if due().next().is_some() || fenced().next().is_some() {
             let _ = writeln!(text, "\n{}", self.style.heading("Pending even without the change"));
             fenced().for_each(|fenced| self.write_fenced(text, fenced));
             due().for_each(|outcome| self.write_outcome(text, outcome));
         }
-        if !plan.spared.is_empty() {
+        if !plan.avoided.is_empty() {
             let _ = writeln!(text, "\n{}", self.style.heading("Avoided by the change"));
-            plan.spared.iter().for_each(|outcome| self.write_outcome(text, outcome));
+            plan.avoided.iter().for_each(|outcome| self.write_outcome(text, outcome));
         }
     }
 
     fn summary(&self) -> String {
-        let mut counts: BTreeMap<Fate, usize> = BTreeMap::new();
-        for outcome in self.plan.outcomes.iter().filter(|outcome| !outcome.anyway) {
-            *counts.entry(outcome.fate).or_default() += 1;
+        let mut counts: BTreeMap<Effect, usize> = BTreeMap::new();
+        for outcome in self.plan.outcomes.iter().filter(|outcome| !outcome.in_baseline) {
+            *counts.entry(outcome.effect).or_default() += 1;
         }
         let mut words: Vec<String> = Vec::new();
-        let fenced = self.plan.fenced.iter().filter(|fenced| !fenced.anyway).count();
+        let fenced = self.plan.fenced.iter().filter(|fenced| !fenced.in_baseline).count();
         if fenced > 0 {
             words.push(format!("{fenced} fenced"));
         }
-        words.extend(counts.iter().map(|(fate, count)| format!("{count} {}", fate.as_str())));
-        let due = self.plan.outcomes.iter().filter(|outcome| outcome.anyway).count();
+        words.extend(counts.iter().map(|(effect, count)| format!("{count} {}", effect.as_str())));
+        let due = self.plan.outcomes.iter().filter(|outcome| outcome.in_baseline).count();
         if due > 0 {
             words.push(format!("{due} already pending"));
         }
@@ -152,7 +152,7 @@ impl Message for Report {
             }
             let _ = writeln!(text, "\n{}", self.style.heading("Actions, in order"));
             for (number, step) in plan.steps.iter().enumerate() {
-                let due = if plan.due_steps.contains(step) { " (already pending)" } else { "" };
+                let due = if plan.baseline_steps.contains(step) { " (already pending)" } else { "" };
                 let _ = writeln!(text, "  {:>3}  {step}{due}", number + 1);
             }
             if plan.steps.is_empty() {
@@ -160,11 +160,11 @@ impl Message for Report {
             }
             let _ = writeln!(text, "\n{}", self.style.heading("Effects on nodes and resources"));
         }
-        let by_change = plan.fenced.iter().filter(|fenced| !fenced.anyway);
+        let by_change = plan.fenced.iter().filter(|fenced| !fenced.in_baseline);
         by_change.for_each(|fenced| self.write_fenced(&mut text, fenced));
         let (untouched, touched): (Vec<&Outcome>, Vec<&Outcome>) =
-            plan.outcomes.iter().partition(|outcome| outcome.fate == Fate::Untouched);
-        let by_change: Vec<&Outcome> = touched.into_iter().filter(|outcome| !outcome.anyway).collect();
+            plan.outcomes.iter().partition(|outcome| outcome.effect == Effect::Untouched);
+        let by_change: Vec<&Outcome> = touched.into_iter().filter(|outcome| !outcome.in_baseline).collect();
         by_change.iter().for_each(|outcome| self.write_outcome(&mut text, outcome));
         if by_change.is_empty() && !plan.fences() && !quiet {
             let _ = writeln!(text, "  nothing");
@@ -174,16 +174,16 @@ impl Message for Report {
                 untouched.iter().map(|outcome| outcome.resource.as_str()).take(20).collect();
             let more = untouched.len().saturating_sub(names.len());
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            let _ = writeln!(text, "  {:<13} {}{more}", Fate::Untouched.as_str(), names.join(", "));
+            let _ = writeln!(text, "  {:<13} {}{more}", Effect::Untouched.as_str(), names.join(", "));
         }
         if !quiet {
             self.write_anyway(&mut text);
             text.push('\n');
         }
-        for why in &plan.held_back {
+        for why in &plan.blockers {
             let _ = writeln!(text, "{} {why}", self.style.warning("note:"));
         }
-        let verdict = if plan.is_restless() {
+        let verdict = if plan.prevents_settling() {
             self.style.bad("with the change the cluster does not settle")
         } else if plan.interrupts() || plan.fences() {
             self.style.bad("the change interrupts service")
@@ -191,7 +191,7 @@ impl Message for Report {
             self.style.good("the change interrupts no service")
         };
         let _ = writeln!(text, "{}: {verdict}", self.summary());
-        if plan.cut {
+        if plan.attribution_incomplete {
             let _ = writeln!(text, "(too many differences to find every cause)");
         }
         self.style.fit(text)
@@ -199,8 +199,8 @@ impl Message for Report {
 
     fn entry(&self) -> Option<Entry> {
         let plan = &self.plan;
-        let causes = |entry: Entry, causes: &[String], anyway: bool| {
-            let entry = entry.attr("anyway", anyway);
+        let causes = |entry: Entry, causes: &[String], in_baseline: bool| {
+            let entry = entry.attr("anyway", in_baseline);
             entry.items(causes.iter().map(|cause| Entry::new("cause").text(cause)))
         };
         let entry = Entry::new("plan").attr("complete", plan.complete).attr("rounds", plan.rounds);
@@ -210,18 +210,18 @@ impl Message for Report {
             let entry = entry.attr("element", &difference.element).attr_opt("id", difference.id.as_ref());
             entry.text(&difference.text)
         }));
-        let entry = entry.items(plan.held_back.iter().map(|why| Entry::new("held-back").text(why)));
+        let entry = entry.items(plan.blockers.iter().map(|why| Entry::new("held-back").text(why)));
         let entry = entry.items(plan.steps.iter().map(|step| Entry::new("step").text(step)));
         let entry = entry.items(plan.fenced.iter().map(|fenced| {
             let entry = Entry::new("fenced").attr("node", &fenced.node).attr("reason", &fenced.reason);
-            causes(entry, &fenced.causes, fenced.anyway)
+            causes(entry, &fenced.causes, fenced.in_baseline)
         }));
         Some(entry.items(plan.outcomes.iter().map(|outcome| {
             let entry =
-                Entry::new("resource").attr("id", &outcome.resource).attr("fate", outcome.fate.as_str());
+                Entry::new("resource").attr("id", &outcome.resource).attr("fate", outcome.effect.as_str());
             let entry = entry.attr("interrupts", outcome.interrupts());
             let entry = entry.attr_opt("instead", outcome.instead.as_ref());
-            let entry = causes(entry, &outcome.causes, outcome.anyway);
+            let entry = causes(entry, &outcome.causes, outcome.in_baseline);
             let entry = entry.items(outcome.from.iter().map(|node| Entry::new("from").attr("node", node)));
             entry.items(outcome.to.iter().map(|node| Entry::new("to").attr("node", node)))
         })))

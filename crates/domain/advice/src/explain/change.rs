@@ -43,7 +43,7 @@ pub struct Change {
     /// Whether the change promotes an instance on `to`, rather than placing one there.
     pub promotion: bool,
     /// Side effects on other resources, as `RESOURCE: from -> to`.
-    pub also: Vec<String>,
+    pub side_effects: Vec<String>,
     /// The score difference; `None` if the change does not adjust a score.
     pub amount: Option<i32>,
 }
@@ -62,7 +62,7 @@ pub struct Search {
     /// Number of scheduler runs used.
     pub runs: usize,
     /// Whether the search ended early because it reached [`Budget::runs`].
-    pub cut: bool,
+    pub budget_exhausted: bool,
     /// Number of nodes skipped because of [`Budget::nodes`].
     pub untried: usize,
     /// Nodes for which no single change suffices, each with its obstacles.
@@ -103,7 +103,7 @@ pub(super) struct Searcher<'a> {
 }
 
 /// The input of [`smallest_changes`].
-pub struct Wish<'a> {
+pub struct SearchRequest<'a> {
     pub cib: &'a Element,
     /// The time at which rules are evaluated.
     pub now: WallTime,
@@ -118,8 +118,8 @@ pub struct Wish<'a> {
 }
 
 /// Finds the root causes of a resource's problem, and the smallest changes that would move it.
-pub fn smallest_changes<'a>(wish: &Wish<'a>, perform: &'a mut Perform<'a>) -> Search {
-    let Wish { cib, now, cluster, schedule, resource, to, budget } = *wish;
+pub fn smallest_changes<'a>(wish: &SearchRequest<'a>, perform: &'a mut Perform<'a>) -> Search {
+    let SearchRequest { cib, now, cluster, schedule, resource, to, budget } = *wish;
     let view = View { cluster, schedule };
     let leaf = view.inactive_part(resource).or(view.primitives(resource).first().copied());
     let Some(leaf) = leaf else { return Search::default() };

@@ -283,7 +283,7 @@ pub(crate) fn without_quorum(cluster: &Cluster) -> Option<String> {
 }
 
 /// Lists the cluster-wide conditions that block actions.
-pub(crate) fn held_back(cluster: &Cluster) -> Vec<String> {
+pub(crate) fn blockers(cluster: &Cluster) -> Vec<String> {
     let maintenance = cluster.options.maintenance_mode;
     let maintenance =
         maintenance.then_some("the cluster is in maintenance mode: nothing is started or stopped");

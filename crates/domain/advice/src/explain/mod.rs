@@ -22,10 +22,10 @@ mod verify;
 
 pub(crate) use actions::fencing;
 use describe::NO_DEVICE;
-pub(crate) use describe::{held_back, is_cli_constraint};
+pub(crate) use describe::{blockers, is_cli_constraint};
 
-pub use change::{Budget, Change, Perform, Search, Wish, smallest_changes};
-pub use overview::{Fortune, Item, Overview, overview};
+pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
+pub use overview::{Outlook, Item, Overview, overview};
 
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Variant};
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Summarizes the resources that are stopped, blocked or about to change, each with its cause.
 
-use super::change::{Perform, Wish};
+use super::change::{Perform, SearchRequest};
 use super::describe::without_quorum;
 use super::{Budget, Place, View, smallest_changes};
 use model::WallTime;
@@ -10,7 +10,7 @@ use xml::Element;
 
 /// The outlook for a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fortune {
+pub enum Outlook {
     /// Stopped, and will not start.
     Down,
     /// At least one primitive is blocked.
@@ -33,21 +33,21 @@ pub enum Fortune {
     Unpromoted,
 }
 
-impl Fortune {
+impl Outlook {
     /// Returns the phrase used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Fortune::Down => "does not run",
-            Fortune::Blocked => "is blocked",
-            Fortune::Lost => "cannot be recovered",
-            Fortune::Stops => "will be stopped",
-            Fortune::Shrinks => "will run on fewer nodes",
-            Fortune::Moves => "will move",
-            Fortune::Migrates => "will move live",
-            Fortune::Restarts => "will be restarted",
-            Fortune::Starts => "will be started",
-            Fortune::Changes => "will change its role",
-            Fortune::Unpromoted => "has no promoted instance",
+            Outlook::Down => "does not run",
+            Outlook::Blocked => "is blocked",
+            Outlook::Lost => "cannot be recovered",
+            Outlook::Stops => "will be stopped",
+            Outlook::Shrinks => "will run on fewer nodes",
+            Outlook::Moves => "will move",
+            Outlook::Migrates => "will move live",
+            Outlook::Restarts => "will be restarted",
+            Outlook::Starts => "will be started",
+            Outlook::Changes => "will change its role",
+            Outlook::Unpromoted => "has no promoted instance",
         }
     }
 }
@@ -56,7 +56,7 @@ impl Fortune {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
     pub resource: String,
-    pub fortune: Fortune,
+    pub outlook: Outlook,
     /// Current placement.
     pub now: Vec<Place>,
     /// Placement after the transition.
@@ -71,9 +71,9 @@ pub struct Overview {
     /// Sorted by outlook, stopped resources first.
     pub items: Vec<Item>,
     /// Number of resources that are running and stay unchanged.
-    pub well: usize,
+    pub healthy: usize,
     /// Cluster-wide blockers, such as a node that cannot shut down or loss of quorum.
-    pub held_up: Vec<String>,
+    pub blockers: Vec<String>,
     /// Cluster nodes that cannot run anything, with the reason.
     pub nodes: Vec<(String, String)>,
 }
@@ -92,34 +92,34 @@ pub fn overview(
     let unavailable = nodes.filter_map(|node| Some((view.node_name(node), view.unavailable(node)?)));
     let mut found = Overview { nodes: unavailable.collect(), ..Overview::default() };
     let critical = schedule.issues.iter().filter(|issue| issue.severity == Severity::Critical);
-    found.held_up = critical.map(ToString::to_string).chain(without_quorum(cluster)).collect();
+    found.blockers = critical.map(ToString::to_string).chain(without_quorum(cluster)).collect();
     let mut concerned = Vec::new();
     for &id in &schedule.top {
-        match view.fortune(id) {
-            Some(fortune) => concerned.push((id, fortune)),
-            None => found.well += 1,
+        match view.outlook(id) {
+            Some(outlook) => concerned.push((id, outlook)),
+            None => found.healthy += 1,
         }
     }
     let each = runs / concerned.len().max(1);
-    for (resource, fortune) in concerned {
+    for (resource, outlook) in concerned {
         let budget = Budget { runs: each, nodes: 0 };
-        let wish = Wish { cib, now, cluster, schedule, resource, to: None, budget };
+        let wish = SearchRequest { cib, now, cluster, schedule, resource, to: None, budget };
         let causes = if each > 0 { smallest_changes(&wish, perform).causes } else { Vec::new() };
         found.items.push(Item {
             resource: view.resource_id(resource),
-            fortune,
+            outlook,
             now: view.now(resource),
             next: view.next(resource),
             why: causes.into_iter().next().or_else(|| view.reason_for_all(resource)),
         });
     }
-    found.items.sort_by_key(|item| item.fortune);
+    found.items.sort_by_key(|item| item.outlook);
     found
 }
 
 impl View<'_> {
     /// Classifies a resource as a whole; `None` if it is healthy and stays unchanged.
-    fn fortune(&self, id: ResourceId) -> Option<Fortune> {
+    fn outlook(&self, id: ResourceId) -> Option<Outlook> {
         let (now, next) = (self.now(id), self.next(id));
         let leaves = self.primitives(id);
         let is_group = self.cluster.resource(id).variant == Variant::Group;
@@ -134,23 +134,23 @@ impl View<'_> {
         let (from, to) = (nodes(&now), nodes(&next));
         match (now.is_empty(), next.is_empty()) {
             (true, true) if self.cluster.resource(id).state.removed => None,
-            (true, true) => Some(Fortune::Down),
-            (false, true) => Some(Fortune::Stops),
-            _ if leaves.iter().any(|&leaf| self.is_lost(leaf)) => Some(Fortune::Lost),
-            _ if lacks_a_member => Some(Fortune::Down),
-            (true, false) => Some(Fortune::Starts),
+            (true, true) => Some(Outlook::Down),
+            (false, true) => Some(Outlook::Stops),
+            _ if leaves.iter().any(|&leaf| self.is_lost(leaf)) => Some(Outlook::Lost),
+            _ if lacks_a_member => Some(Outlook::Down),
+            (true, false) => Some(Outlook::Starts),
             _ if from.iter().any(|node| !to.contains(node)) && to.iter().any(|node| !from.contains(node)) => {
-                Some(if self.is_migrated(&leaves) { Fortune::Migrates } else { Fortune::Moves })
+                Some(if self.is_migrated(&leaves) { Outlook::Migrates } else { Outlook::Moves })
             }
-            _ if from.iter().any(|node| !to.contains(node)) => Some(Fortune::Shrinks),
+            _ if from.iter().any(|node| !to.contains(node)) => Some(Outlook::Shrinks),
             // A restart interrupts service, so it outranks an additional start.
-            _ if restarts => Some(Fortune::Restarts),
-            _ if to.iter().any(|node| !from.contains(node)) => Some(Fortune::Starts),
+            _ if restarts => Some(Outlook::Restarts),
+            _ if to.iter().any(|node| !from.contains(node)) => Some(Outlook::Starts),
             _ if leaves.iter().any(|&leaf| self.cluster.resource(leaf).state.blocked) => {
-                Some(Fortune::Blocked)
+                Some(Outlook::Blocked)
             }
-            _ if now != next && self.is_promotable(id) => Some(Fortune::Changes),
-            _ if self.unpromoted(id).is_some() => Some(Fortune::Unpromoted),
+            _ if now != next && self.is_promotable(id) => Some(Outlook::Changes),
+            _ if self.unpromoted(id).is_some() => Some(Outlook::Unpromoted),
             _ => None,
         }
     }

@@ -13,7 +13,7 @@ impl Searcher<'_> {
     /// Schedules a modified CIB. Returns `None` if the budget of scheduler runs is exhausted.
     pub(super) fn run(&mut self, cib: &Element) -> Option<Destinations> {
         if self.search.runs >= self.budget.runs {
-            self.search.cut = true;
+            self.search.budget_exhausted = true;
             return None;
         }
         self.search.runs += 1;
@@ -92,17 +92,17 @@ impl Searcher<'_> {
         let own = self.own_ids();
         let words =
             |dest: Option<&Destination>| dest.map_or_else(|| "nowhere".to_owned(), Destination::to_string);
-        let also = after.iter().filter_map(|(id, to)| {
+        let side_effects = after.iter().filter_map(|(id, to)| {
             let from = self.before.get(id).filter(|_| !own.contains(id))?.as_ref();
             let (from, to) = (words(from), words(to.as_ref()));
             (from != to).then(|| format!("{id}: {from} -> {to}"))
         });
-        let also: Vec<String> = also.collect();
+        let side_effects: Vec<String> = side_effects.collect();
         let to = self.added_node(after).or_else(|| self.outcome(after).map(|dest| dest.node.clone()));
         let command = self.command(candidate, after);
         let promotion = self.goal.promotion.is_some();
         let text = candidate.text.clone();
-        self.search.changes.push(Change { text, command, to, promotion, also, amount });
+        self.search.changes.push(Change { text, command, to, promotion, side_effects, amount });
     }
 
     pub(super) fn try_fixed(&mut self, candidate: &Candidate, node: NodeId) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Reads the fence device settings that `rehearse` needs.
 
-use super::Advice;
+use super::AgentRecommendations;
 use super::facts::{Facts, ms};
 use super::rules::fencing::targets;
 use model::WallTime;
@@ -23,7 +23,7 @@ pub(crate) struct FenceTargets {
 }
 
 pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
-    let advice = Advice::new();
+    let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
     let described = |device: &Element| {
         let template = device.attr("template").and_then(|id| facts.by_id.get(id));
@@ -41,7 +41,7 @@ pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
 
 /// Whether nodes are fenced by their own watchdogs.
 pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
-    let advice = Advice::new();
+    let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
     let timeout = facts.property_value("fencing-watchdog-timeout");
     facts.cluster.options.have_watchdog && ms(timeout).is_some_and(|ms| ms != 0)
@@ -49,7 +49,7 @@ pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
 
 /// Returns the shorter of the device's reboot and off timeouts, or else `fencing-timeout`.
 pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> u64 {
-    let advice = Advice::new();
+    let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
     let configured = facts.devices().find(|known| known.id() == Some(device));
     let own = ["pcmk_reboot_timeout", "pcmk_off_timeout"];
@@ -60,7 +60,7 @@ pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> 
 
 /// Returns a device's configured addresses in lowercase.
 pub(crate) fn device_addresses(cib: &Element, now: WallTime, device: &str) -> Vec<String> {
-    let advice = Advice::new();
+    let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
     let Some(configured) = facts.devices().find(|known| known.id() == Some(device)) else {
         return Vec::new();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! An indexed view of the CIB, built once and shared by all lint rules.
 
-use super::{Advice, Advised, AgentName, Found};
+use super::{AgentRecommendations, Recommendation, AgentName, Found};
 use model::lenient::timeout_ms;
 use model::{WallTime, parse_bool};
 use scheduler::{Cluster, Variant};
@@ -13,7 +13,7 @@ pub(super) struct Facts<'a> {
     pub cib: &'a Element,
     pub now: WallTime,
     /// Recommended timeouts and intervals from agent metadata.
-    pub advice: &'a Advice,
+    pub advice: &'a AgentRecommendations,
     pub cluster: Cluster,
     /// Configured elements by their ids.
     pub by_id: BTreeMap<&'a str, &'a Element>,
@@ -28,7 +28,7 @@ pub(super) struct Operation<'a> {
 }
 
 impl<'a> Facts<'a> {
-    pub fn new(cib: &'a Element, now: WallTime, advice: &'a Advice) -> Facts<'a> {
+    pub fn new(cib: &'a Element, now: WallTime, advice: &'a AgentRecommendations) -> Facts<'a> {
         let (cluster, _) = scheduler::unpack(cib, now);
         let mut facts = Facts { cib, now, advice, cluster, by_id: BTreeMap::new(), parents: BTreeMap::new() };
         if let Some(configuration) = cib.child("configuration") {
@@ -105,7 +105,7 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns the recommendations of a primitive's agent; empty if unknown.
-    pub fn advised(&self, primitive: &'a Element) -> &'a [Advised] {
+    pub fn advised(&self, primitive: &'a Element) -> &'a [Recommendation] {
         let template = primitive.attr("template").and_then(|id| self.by_id.get(id)).copied();
         let agent = agent(primitive).or_else(|| agent(template?));
         agent.and_then(|agent| self.advice.get(&agent)).map_or(&[], Vec::as_slice)

@@ -81,7 +81,7 @@ pub fn rule(name: &str) -> Option<&'static Rule> {
 
 /// An agent's recommendation for one action, from its metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Advised {
+pub struct Recommendation {
     pub action: String,
     /// Recommended minimum timeout.
     pub timeout_ms: Option<i64>,
@@ -93,7 +93,7 @@ pub struct Advised {
 pub type AgentName = (String, Option<String>, String);
 
 /// Recommendations by agent. Rules that need them skip agents that are missing here.
-pub type Advice = BTreeMap<AgentName, Vec<Advised>>;
+pub type AgentRecommendations = BTreeMap<AgentName, Vec<Recommendation>>;
 
 /// The agents of a configuration's primitives.
 pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
@@ -102,7 +102,7 @@ pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
 }
 
 /// Runs all rules whose ID or name is not in `ignored`. Findings are sorted by descending severity, then rule ID.
-pub fn lint(cib: &Element, now: WallTime, advice: &Advice, ignored: &BTreeSet<String>) -> Vec<Finding> {
+pub fn lint(cib: &Element, now: WallTime, advice: &AgentRecommendations, ignored: &BTreeSet<String>) -> Vec<Finding> {
     let facts = Facts::new(cib, now, advice);
     let mut findings = Vec::new();
     for rule in rules() {

@@ -2,7 +2,7 @@
 //! Separates the effects of a change from the baseline: the actions that the cluster would take without it.
 
 use super::Outcome;
-use super::outcome::Fate;
+use super::outcome::Effect;
 
 /// The source and destination nodes of one instance.
 type Move = (Option<String>, Option<String>);
@@ -16,18 +16,18 @@ fn moves(outcome: &Outcome) -> Vec<Move> {
 pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<Outcome> {
     let mut all = Vec::new();
     for outcome in with {
-        let same = |known: &&Outcome| known.resource == outcome.resource && known.fate == outcome.fate;
+        let same = |known: &&Outcome| known.resource == outcome.resource && known.effect == outcome.effect;
         let known: Vec<Move> = without.iter().filter(same).flat_map(moves).collect();
         let (due, new): (Vec<Move>, Vec<Move>) =
             moves(&outcome).into_iter().partition(|movement| known.contains(movement));
-        let part = |moves: Vec<Move>, anyway: bool| Outcome {
+        let part = |moves: Vec<Move>, in_baseline: bool| Outcome {
             from: moves.iter().filter_map(|(from, _)| from.clone()).collect(),
             to: moves.iter().filter_map(|(_, to)| to.clone()).collect(),
-            anyway,
-            causes: if anyway { Vec::new() } else { outcome.causes.clone() },
+            in_baseline,
+            causes: if in_baseline { Vec::new() } else { outcome.causes.clone() },
             ..outcome.clone()
         };
-        if outcome.fate == Fate::Untouched {
+        if outcome.effect == Effect::Untouched {
             all.push(outcome);
             continue;
         }
@@ -47,19 +47,19 @@ pub(super) fn split_by_baseline(with: Vec<Outcome>, without: &[Outcome]) -> Vec<
 fn interrupted<'o>(without: &'o [Outcome], outcome: &Outcome) -> Option<&'o Outcome> {
     without.iter().find(|known| {
         known.resource == outcome.resource
-            && known.fate.interrupts()
+            && known.effect.interrupts()
             && !outcome.from.is_empty()
             && outcome.from.iter().all(|node| known.from.contains(node))
     })
 }
 
 /// Returns the baseline interruptions that the change avoids.
-pub(super) fn spared(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
+pub(super) fn avoided(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
     let is_spared = |outcome: &Outcome| {
         outcome.interrupts()
             && outcome.from.iter().any(|node| {
                 let mut same = with.iter().filter(|known| known.resource == outcome.resource);
-                !same.any(|known| known.fate.interrupts() && known.from.contains(node))
+                !same.any(|known| known.effect.interrupts() && known.from.contains(node))
             })
     };
     without.into_iter().filter(is_spared).collect()
@@ -67,6 +67,6 @@ pub(super) fn spared(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
 
 fn described(outcome: &Outcome) -> String {
     let to =
-        if outcome.fate == Fate::Moved { format!(" to {}", outcome.to.join(", ")) } else { String::new() };
-    format!("{}{to}", outcome.fate.as_str())
+        if outcome.effect == Effect::Moved { format!(" to {}", outcome.to.join(", ")) } else { String::new() };
+    format!("{}{to}", outcome.effect.as_str())
 }

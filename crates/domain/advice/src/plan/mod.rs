@@ -8,9 +8,9 @@ mod difference;
 mod outcome;
 
 pub use difference::{Difference, Kind};
-pub use outcome::{Fate, Outcome};
+pub use outcome::{Effect, Outcome};
 
-use crate::explain::{View, fencing, held_back};
+use crate::explain::{View, fencing, blockers};
 use difference::differences;
 use graph::TransitionGraph;
 use model::WallTime;
@@ -35,7 +35,7 @@ pub struct Fenced {
     /// The configuration differences that cause the fencing.
     pub causes: Vec<String>,
     /// Whether the node is also fenced without the change.
-    pub anyway: bool,
+    pub in_baseline: bool,
 }
 
 /// The predicted effect of a configuration change.
@@ -48,11 +48,11 @@ pub struct Plan {
     /// Actions in execution order, excluding monitors, notifications and cleanups.
     pub steps: Vec<String>,
     /// The actions that would run without the change.
-    pub due_steps: BTreeSet<String>,
+    pub baseline_steps: BTreeSet<String>,
     /// Interruptions that the change avoids.
-    pub spared: Vec<Outcome>,
+    pub avoided: Vec<Outcome>,
     /// Cluster-wide blockers after the change: no quorum, no fence device, or maintenance mode.
-    pub held_back: Vec<String>,
+    pub blockers: Vec<String>,
     /// Number of transitions simulated.
     pub rounds: usize,
     /// Whether the cluster settles with the change.
@@ -60,7 +60,7 @@ pub struct Plan {
     /// Whether the cluster settles without the change.
     pub complete_without: bool,
     /// Whether there were too many differences to attribute effects to all of them.
-    pub cut: bool,
+    pub attribution_incomplete: bool,
 }
 
 /// Identifies an action across schedules: (resource, task, node). The resource is empty for fencing.
@@ -99,11 +99,11 @@ impl Plan {
 
     /// Whether a node is fenced because of the change.
     pub fn fences(&self) -> bool {
-        self.fenced.iter().any(|fenced| !fenced.anyway)
+        self.fenced.iter().any(|fenced| !fenced.in_baseline)
     }
 
     /// Whether the change keeps an otherwise stable cluster from settling.
-    pub const fn is_restless(&self) -> bool {
+    pub const fn prevents_settling(&self) -> bool {
         !self.complete && self.complete_without
     }
 }
@@ -113,7 +113,7 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     let mut plan = Plan { differences: differences(old, new), ..Plan::default() };
     let first = {
         let (cluster, schedule) = scheduled(new, now);
-        plan.held_back = held_back(&cluster);
+        plan.blockers = blockers(&cluster);
         action_keys(View { cluster: &cluster, schedule: &schedule })
     };
     let causes = causes(new, now, &mut plan, &first);
@@ -124,14 +124,14 @@ pub fn plan(old: &Element, new: &Element, now: WallTime, execute: &mut Execute<'
     plan.complete = with.complete;
     plan.complete_without = without.complete;
     plan.steps = with.steps;
-    plan.due_steps = without.steps.into_iter().collect();
+    plan.baseline_steps = without.steps.into_iter().collect();
     plan.fenced = with.fenced;
     for fenced in &mut plan.fenced {
-        fenced.anyway = without.fenced.iter().any(|known| known.node == fenced.node);
+        fenced.in_baseline = without.fenced.iter().any(|known| known.node == fenced.node);
     }
     plan.outcomes = baseline::split_by_baseline(with.outcomes, &without.outcomes);
     name_consequences(&mut plan, &first);
-    plan.spared = baseline::spared(&plan.outcomes, without.outcomes);
+    plan.avoided = baseline::avoided(&plan.outcomes, without.outcomes);
     plan
 }
 
@@ -142,7 +142,7 @@ fn name_consequences(plan: &mut Plan, first: &ActionKeys) {
         _ => None,
     };
     let unnamed = |outcome: &&mut Outcome| {
-        outcome.causes.is_empty() && !outcome.anyway && outcome.fate != Fate::Untouched
+        outcome.causes.is_empty() && !outcome.in_baseline && outcome.effect != Effect::Untouched
     };
     for outcome in plan.outcomes.iter_mut().filter(unnamed) {
         let is_later = !first.iter().any(|(resource, ..)| *resource == outcome.resource);
@@ -269,7 +269,7 @@ type Causes = BTreeMap<String, Vec<(BTreeSet<String>, String)>>;
 /// Reverts each difference on its own, and attributes the changed actions to it.
 fn causes(new: &Element, now: WallTime, plan: &mut Plan, with: &ActionKeys) -> Causes {
     let mut causes = Causes::new();
-    plan.cut = plan.differences.len() > DIFFERENCES_MAX;
+    plan.attribution_incomplete = plan.differences.len() > DIFFERENCES_MAX;
     for difference in plan.differences.iter().take(DIFFERENCES_MAX) {
         let Some(cib) = difference.reverted(new) else { continue };
         let (cluster, schedule) = scheduled(&cib, now);
@@ -298,7 +298,7 @@ fn fenced(view: View<'_>, causes: &Causes) -> Vec<Fenced> {
         let of_node =
             |(nodes, text): &(BTreeSet<String>, String)| nodes.contains(&node).then(|| text.clone());
         let causes = causes.get("").into_iter().flatten().filter_map(of_node).collect();
-        all.push(Fenced { node: node.clone(), reason, causes, anyway: false });
+        all.push(Fenced { node: node.clone(), reason, causes, in_baseline: false });
     }
     all
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The effect of a plan on a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fate {
+pub enum Effect {
     Stopped,
     /// Stopped and started on the same node.
     Restarted,
@@ -25,25 +25,25 @@ pub enum Fate {
     Untouched,
 }
 
-impl Fate {
+impl Effect {
     /// Returns the name used in reports.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Fate::Stopped => "stopped",
-            Fate::Restarted => "restarted",
-            Fate::Moved => "moved",
-            Fate::Demoted => "demoted",
-            Fate::Migrated => "migrated live",
-            Fate::Reloaded => "reloaded",
-            Fate::Started => "started",
-            Fate::Promoted => "promoted",
-            Fate::Untouched => "untouched",
+            Effect::Stopped => "stopped",
+            Effect::Restarted => "restarted",
+            Effect::Moved => "moved",
+            Effect::Demoted => "demoted",
+            Effect::Migrated => "migrated live",
+            Effect::Reloaded => "reloaded",
+            Effect::Started => "started",
+            Effect::Promoted => "promoted",
+            Effect::Untouched => "untouched",
         }
     }
 
     /// Whether the effect interrupts service, briefly or permanently.
     pub const fn interrupts(self) -> bool {
-        matches!(self, Fate::Stopped | Fate::Restarted | Fate::Moved | Fate::Demoted)
+        matches!(self, Effect::Stopped | Effect::Restarted | Effect::Moved | Effect::Demoted)
     }
 }
 
@@ -52,7 +52,7 @@ impl Fate {
 pub struct Outcome {
     /// The resource ID; without the instance number for an anonymous clone.
     pub resource: String,
-    pub fate: Fate,
+    pub effect: Effect,
     /// Nodes before the change.
     pub from: Vec<String>,
     /// Nodes after the change.
@@ -60,7 +60,7 @@ pub struct Outcome {
     /// The configuration differences that cause the effect.
     pub causes: Vec<String>,
     /// Whether the effect also occurs without the change.
-    pub anyway: bool,
+    pub in_baseline: bool,
     /// The interruption that would occur instead without the change, if any.
     pub instead: Option<String>,
     /// Whether the resource is a fence device, whose restart interrupts no service.
@@ -70,12 +70,12 @@ pub struct Outcome {
 impl Outcome {
     /// Whether clients of the resource see an interruption.
     pub fn interrupts(&self) -> bool {
-        self.fate.interrupts() && !self.is_device
+        self.effect.interrupts() && !self.is_device
     }
 
     /// Whether there is an interruption that would not occur without the change.
     pub fn is_interrupted_by_change(&self) -> bool {
-        self.interrupts() && !self.anyway
+        self.interrupts() && !self.in_baseline
     }
 }
 
@@ -127,10 +127,10 @@ pub(super) fn outcomes(
     let mut outcomes: Vec<(usize, Outcome)> = Vec::new();
     for name in names {
         let (from, to) = (begin.get(name).unwrap_or(&none), end.get(name).unwrap_or(&none));
-        let fates = fates(from, to, done.get(name).map(Vec::as_slice).unwrap_or_default());
-        let single = fates.len() == 1;
-        for (fate, (from, to)) in fates {
-            if fate == Fate::Untouched && from.is_empty() {
+        let effects = effects(from, to, done.get(name).map(Vec::as_slice).unwrap_or_default());
+        let single = effects.len() == 1;
+        for (effect, (from, to)) in effects {
+            if effect == Effect::Untouched && from.is_empty() {
                 continue;
             }
             let concerns = |node: &String| single || from.contains(node) || to.contains(node);
@@ -142,15 +142,15 @@ pub(super) fn outcomes(
             }
             let outcome = Outcome {
                 resource: name.clone(),
-                fate,
+                effect,
                 from,
                 to,
                 causes: why,
-                anyway: false,
+                in_baseline: false,
                 instead: None,
                 is_device: false,
             };
-            let place = if fate == Fate::Untouched {
+            let place = if effect == Effect::Untouched {
                 usize::MAX
             } else {
                 order.get(name.as_str()).copied().unwrap_or(usize::MAX - 1)
@@ -158,7 +158,7 @@ pub(super) fn outcomes(
             outcomes.push((place, outcome));
         }
     }
-    outcomes.sort_by_key(|(place, outcome)| (*place, outcome.fate));
+    outcomes.sort_by_key(|(place, outcome)| (*place, outcome.effect));
     outcomes.into_iter().map(|(_, outcome)| outcome).collect()
 }
 
@@ -175,13 +175,13 @@ fn by_resource<'a>(
 type Places = (Vec<String>, Vec<String>);
 
 /// Returns the effects on a resource, each with its source and destination nodes.
-fn fates(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTreeMap<Fate, Places> {
+fn effects(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTreeMap<Effect, Places> {
     let did = |task: &str, node: &str| action_keys.iter().any(|(_, did, at)| did == task && at == node);
-    let mut fates: BTreeMap<Fate, Places> = BTreeMap::new();
+    let mut effects: BTreeMap<Effect, Places> = BTreeMap::new();
     let left: Vec<&String> = from.keys().filter(|node| !to.contains_key(*node)).collect();
     let come: Vec<&String> = to.keys().filter(|node| !from.contains_key(*node)).collect();
-    let mut add = |fate: Fate, from: Option<&String>, to: Option<&String>| {
-        let places = fates.entry(fate).or_default();
+    let mut add = |effect: Effect, from: Option<&String>, to: Option<&String>| {
+        let places = effects.entry(effect).or_default();
         places.0.extend(from.cloned());
         places.1.extend(to.cloned());
     };
@@ -189,27 +189,27 @@ fn fates(from: &NodeRoles, to: &NodeRoles, action_keys: &[&ActionKey]) -> BTreeM
     let moving = left.len().min(come.len());
     for (&old, &new) in left.iter().zip(&come) {
         let live = did("migrate_to", old) || did("migrate_from", new);
-        add(if live { Fate::Migrated } else { Fate::Moved }, Some(old), Some(new));
+        add(if live { Effect::Migrated } else { Effect::Moved }, Some(old), Some(new));
     }
-    left.iter().skip(moving).for_each(|node| add(Fate::Stopped, Some(node), None));
-    come.iter().skip(moving).for_each(|node| add(Fate::Started, None, Some(node)));
+    left.iter().skip(moving).for_each(|node| add(Effect::Stopped, Some(node), None));
+    come.iter().skip(moving).for_each(|node| add(Effect::Started, None, Some(node)));
     for (node, role) in from.iter().filter(|(node, _)| to.contains_key(*node)) {
         let next = to.get(node).copied().unwrap_or_default();
-        let fate = if did("stop", node) || did("start", node) {
-            Fate::Restarted
+        let effect = if did("stop", node) || did("start", node) {
+            Effect::Restarted
         } else if *role == Role::Promoted && next < Role::Promoted {
-            Fate::Demoted
+            Effect::Demoted
         } else if next == Role::Promoted && *role < Role::Promoted {
-            Fate::Promoted
+            Effect::Promoted
         } else if did("reload-agent", node) || did("reload", node) {
-            Fate::Reloaded
+            Effect::Reloaded
         } else {
-            Fate::Untouched
+            Effect::Untouched
         };
-        add(fate, Some(node), Some(node));
+        add(effect, Some(node), Some(node));
     }
     for (node, _) in to.iter().filter(|(node, role)| **role == Role::Promoted && !from.contains_key(*node)) {
-        add(Fate::Promoted, None, Some(node));
+        add(Effect::Promoted, None, Some(node));
     }
-    fates
+    effects
 }

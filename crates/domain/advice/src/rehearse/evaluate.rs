@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Evaluates fence device tests to decide whether each node could be fenced.
 
-use super::{Outcome, Part, Prop, Step, Trial, WATCHDOG};
+use super::{Outcome, TargetPlan, Device, Step, Trial, WATCHDOG};
 use crate::lint::{self, Severity};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ const STATUS_PER_ACTION: u64 = 4;
 
 /// A problem that prevents fencing, or may.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remark {
+pub struct Problem {
     pub severity: Severity,
     /// The node to fence.
     pub target: String,
@@ -24,13 +24,13 @@ pub struct Remark {
 
 /// Returns the problems that the tests reveal, most severe first. `addresses` holds each node's host names and IP
 /// addresses.
-pub fn judge(
+pub fn evaluate(
     cib: &Element,
     now: WallTime,
-    parts: &[Part],
+    parts: &[TargetPlan],
     trials: &[Trial],
     addresses: &BTreeMap<String, BTreeSet<String>>,
-) -> Vec<Remark> {
+) -> Vec<Problem> {
     let mut remarks = Vec::new();
     for part in parts {
         let evaluator = Evaluator { cib, now, target: &part.target, trials, addresses };
@@ -45,7 +45,7 @@ pub fn judge(
             };
             let remedy = "provide a working fence device; until then, the node's resources are not recovered if it is lost";
             let (severity, target) = (Severity::Danger, part.target.clone());
-            remarks.push(Remark { severity, target, text, remedy, is_final: true });
+            remarks.push(Problem { severity, target, text, remedy, is_final: true });
         }
     }
     remarks.sort_by_key(|remark| std::cmp::Reverse(remark.severity));
@@ -67,7 +67,7 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Whether a node other than the target can use the device. A watchdog is used by the target itself.
-    fn device_works(&self, device: &Prop) -> bool {
+    fn device_works(&self, device: &Device) -> bool {
         self.of(&device.id).any(|trial| {
             trial.outcome == Outcome::Works && (device.id == WATCHDOG || trial.host != self.target)
         })
@@ -77,11 +77,11 @@ impl<'a> Evaluator<'a> {
         !step.devices.is_empty() && step.devices.iter().all(|device| self.device_works(device))
     }
 
-    fn remark(&self, severity: Severity, text: String, remedy: &'static str) -> Remark {
-        Remark { severity, target: self.target.to_owned(), text, remedy, is_final: false }
+    fn remark(&self, severity: Severity, text: String, remedy: &'static str) -> Problem {
+        Problem { severity, target: self.target.to_owned(), text, remedy, is_final: false }
     }
 
-    fn device(&self, device: &Prop, remarks: &mut Vec<Remark>) {
+    fn device(&self, device: &Device, remarks: &mut Vec<Problem>) {
         let id = &device.id;
         let (mut works, mut failed) = (Vec::new(), BTreeMap::<&str, Vec<&str>>::new());
         for trial in self.of(id) {

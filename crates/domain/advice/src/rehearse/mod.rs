@@ -5,7 +5,7 @@
 mod evaluate;
 
 use crate::lint;
-pub use evaluate::{Remark, judge, seconds};
+pub use evaluate::{Problem, evaluate, seconds};
 use fencing_topology::{NodeAttributes, Topology};
 use model::WallTime;
 use scheduler::NodeKind;
@@ -15,11 +15,11 @@ use xml::Element;
 /// The device ID for watchdog self-fencing.
 pub const WATCHDOG: &str = "watchdog";
 /// The node attribute with the time of the last real fencing test, in seconds since the epoch.
-pub const PROOF: &str = "fencing-proof";
+pub const LAST_TEST_ATTRIBUTE: &str = "fencing-proof";
 
 /// All ways to fence one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct TargetPlan {
     pub target: String,
     /// Alternatives in the order tried: topology levels or, without a topology, single devices.
     pub steps: Vec<Step>,
@@ -30,12 +30,12 @@ pub struct Part {
 pub struct Step {
     /// The topology level; `None` without a topology.
     pub level: Option<u32>,
-    pub devices: Vec<Prop>,
+    pub devices: Vec<Device>,
 }
 
 /// A fence device to test.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Prop {
+pub struct Device {
     pub id: String,
     pub agent: String,
     /// Whether the device has no static targets and must be queried with `list`.
@@ -72,7 +72,7 @@ pub fn hosts(cib: &Element, now: WallTime) -> Vec<String> {
 }
 
 /// Returns the devices to test for each cluster and remote node, or for the node `only`.
-pub fn parts(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Part> {
+pub fn target_plans(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<TargetPlan> {
     let (cluster, _) = scheduler::unpack(cib, now);
     let devices = lint::fence_targets(cib, now);
     let nodes = cluster.nodes.iter().filter(|node| node.kind != NodeKind::Guest);
@@ -83,7 +83,7 @@ pub fn parts(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Part> {
         let prop = |id: &str| {
             let known = devices.iter().find(|device| device.id == id);
             let agent = known.map_or("", |device| device.agent.as_str());
-            Prop { id: id.to_owned(), agent: agent.to_owned(), must_list: false }
+            Device { id: id.to_owned(), agent: agent.to_owned(), must_list: false }
         };
         let levels = topology.levels_for(&node.name);
         let mut steps: Vec<Step> = levels
@@ -101,11 +101,11 @@ pub fn parts(cib: &Element, now: WallTime, only: Option<&str>) -> Vec<Part> {
             let able = devices.iter().filter(|device| device.id != WATCHDOG && may(&device.targets));
             steps.extend(able.map(|device| {
                 let must_list = device.targets.is_none();
-                Step { level: None, devices: vec![Prop { must_list, ..prop(&device.id) }] }
+                Step { level: None, devices: vec![Device { must_list, ..prop(&device.id) }] }
             }));
             steps.extend(has_watchdog.then(|| Step { level: None, devices: vec![prop(WATCHDOG)] }));
         }
-        Part { target: node.name.to_string(), steps }
+        TargetPlan { target: node.name.to_string(), steps }
     };
     wanted.map(part).collect()
 }
@@ -124,7 +124,7 @@ fn topology(cib: &Element, now: WallTime) -> Topology {
 }
 
 /// Returns the reason why a real fencing test of `node` is unsafe or impossible; `None` if it may proceed.
-pub fn why_not_for_real(cib: &Element, now: WallTime, node: &str) -> Option<String> {
+pub fn real_test_blocker(cib: &Element, now: WallTime, node: &str) -> Option<String> {
     let (cluster, _) = scheduler::unpack(cib, now);
     let Some(id) = cluster.node_named(node) else { return Some(format!("there is no node {node}")) };
     let state = &cluster.node(id).state;

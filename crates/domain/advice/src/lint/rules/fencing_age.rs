@@ -3,7 +3,7 @@
 
 use crate::lint::facts::Facts;
 use crate::lint::{Found, Rule, Severity};
-use crate::rehearse::PROOF;
+use crate::rehearse::LAST_TEST_ATTRIBUTE;
 
 pub(super) const RULES: &[Rule] = &[Rule {
     id: "SL018",
@@ -20,7 +20,7 @@ const DAYS_MAX: i64 = 182;
 
 fn old_proof(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for node in &facts.cluster.nodes {
-        let proven = node.attributes.get(PROOF).and_then(|when| when.parse::<i64>().ok());
+        let proven = node.attributes.get(LAST_TEST_ATTRIBUTE).and_then(|when| when.parse::<i64>().ok());
         let days = proven.map(|proven| facts.now.secs.saturating_sub(proven) / DAY_S);
         if let Some(days) = days.filter(|days| *days > DAYS_MAX) {
             found.push(Found {

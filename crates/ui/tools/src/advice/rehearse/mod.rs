@@ -7,8 +7,8 @@ mod report;
 mod stage;
 
 use crate::command_line::{self, CommonOptions, Tool};
-use ::advice::lint::{self, Advice, Severity};
-use ::advice::rehearse::{self, Outcome, Part, Prop, Trial, WATCHDOG};
+use ::advice::lint::{self, AgentRecommendations, Severity};
+use ::advice::rehearse::{self, Outcome, TargetPlan, Device, Trial, WATCHDOG};
 use cib_client::live;
 use clap::Parser;
 use diagnostics::Failure;
@@ -98,7 +98,7 @@ pub fn command() -> clap::Command {
 fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let cib = live::query_cib().map_err(|error| Failure::new(error.exit_code(), error))?;
     let now = now();
-    let parts = rehearse::parts(&cib, now, options.node.as_deref());
+    let parts = rehearse::target_plans(&cib, now, options.node.as_deref());
     if let (Some(node), true) = (&options.node, parts.is_empty()) {
         return Err(Failure::new(ExitCode::NOSUCH, format_args!("unknown node {node}")));
     }
@@ -122,18 +122,18 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
 fn judged(
     cib: &Element,
     now: WallTime,
-    parts: Vec<Part>,
+    parts: Vec<TargetPlan>,
     trials: Vec<Trial>,
     style: output::Style,
 ) -> Report {
-    let remarks = rehearse::judge(cib, now, &parts, &trials, &addresses(&parts));
-    let findings = lint::lint(cib, now, &Advice::new(), &BTreeSet::new());
+    let remarks = rehearse::evaluate(cib, now, &parts, &trials, &addresses(&parts));
+    let findings = lint::lint(cib, now, &AgentRecommendations::new(), &BTreeSet::new());
     let findings = findings.into_iter().filter(|finding| RULES.contains(&finding.rule.id)).collect();
     Report { parts, trials, remarks, findings, style }
 }
 
 /// Every device, on every node that might have to use it; on the target itself only if nobody else can, or it is its own.
-fn try_all(stage: &mut Stage, parts: &[Part], hosts: &[String]) -> Result<Vec<Trial>, Failure> {
+fn try_all(stage: &mut Stage, parts: &[TargetPlan], hosts: &[String]) -> Result<Vec<Trial>, Failure> {
     let mut trials = Vec::new();
     for part in parts {
         let (own, others): (Vec<&String>, Vec<&String>) =
@@ -160,14 +160,14 @@ fn try_all(stage: &mut Stage, parts: &[Part], hosts: &[String]) -> Result<Vec<Tr
     Ok(trials)
 }
 
-fn one(stage: &mut Stage, target: &str, device: &Prop, host: &str) -> Result<Trial, Failure> {
+fn one(stage: &mut Stage, target: &str, device: &Device, host: &str) -> Result<Trial, Failure> {
     let (outcome, took_ms) = stage.try_device(host, device, target)?;
     let (target, device, host) = (target.to_owned(), device.id.clone(), host.to_owned());
     Ok(Trial { target, device, host, took_ms, outcome })
 }
 
 /// By which names and addresses nodes are known on this one. Nobody outside is asked.
-fn addresses(parts: &[Part]) -> BTreeMap<String, BTreeSet<String>> {
+fn addresses(parts: &[TargetPlan]) -> BTreeMap<String, BTreeSet<String>> {
     let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
     let lines: Vec<Vec<String>> = hosts
         .lines()

@@ -4,7 +4,7 @@
 
 use super::report::count;
 use super::stage::Stage;
-use ::advice::rehearse::{self, PROOF, Part, seconds};
+use ::advice::rehearse::{self, LAST_TEST_ATTRIBUTE, TargetPlan, seconds};
 use cib_client::CibSession;
 use cib_client::live;
 use diagnostics::Failure;
@@ -31,10 +31,10 @@ pub(super) fn fence(
     cib: &Element,
     now: WallTime,
     node: &str,
-    parts: &[Part],
+    parts: &[TargetPlan],
     out: &mut Output<'_>,
 ) -> Result<ExitCode, Failure> {
-    if let Some(why) = rehearse::why_not_for_real(cib, now, node) {
+    if let Some(why) = rehearse::real_test_blocker(cib, now, node) {
         return Err(Failure::new(ExitCode::UNSAFE, format_args!("not fencing {node}: {why}")));
     }
     let local = live::query_daemons(now).node_name;
@@ -65,7 +65,7 @@ fn witness(
     cib: &Element,
     now: WallTime,
     node: &str,
-    parts: &[Part],
+    parts: &[TargetPlan],
 ) -> Result<String, Failure> {
     let lied = |who: &str| {
         let text =
@@ -116,10 +116,10 @@ fn keep(cib: &Element, now: WallTime, node: &str) -> Result<(), Failure> {
     let set = known.child("instance_attributes").and_then(Element::id);
     let set = set.map_or_else(|| format!("nodes-{id}"), str::to_owned);
     let pairs = known.child("instance_attributes").into_iter().flat_map(|set| set.elements_named("nvpair"));
-    let old = pairs.filter(|pair| pair.attr("name") == Some(PROOF)).find_map(Element::id);
+    let old = pairs.filter(|pair| pair.attr("name") == Some(LAST_TEST_ATTRIBUTE)).find_map(Element::id);
     let pair = Element::new("nvpair")
-        .with_attr("id", old.map_or_else(|| format!("{set}-{PROOF}"), str::to_owned))
-        .with_attr("name", PROOF)
+        .with_attr("id", old.map_or_else(|| format!("{set}-{LAST_TEST_ATTRIBUTE}"), str::to_owned))
+        .with_attr("name", LAST_TEST_ATTRIBUTE)
         .with_attr("value", now.secs);
     let set = Element::new("instance_attributes").with_attr("id", set).with_child(pair);
     let node = Element::new("node").with_attr("id", id).with_child(set);

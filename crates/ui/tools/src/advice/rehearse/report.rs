@@ -2,15 +2,15 @@
 //! The report of `systole rehearse`.
 
 use ::advice::lint::{Finding, Severity};
-use ::advice::rehearse::{Outcome, Part, Remark, Trial, seconds};
+use ::advice::rehearse::{Outcome, TargetPlan, Problem, Trial, seconds};
 use output::Style;
 use output::{Entry, Message};
 use std::fmt::Write as _;
 
 pub(super) struct Report {
-    pub parts: Vec<Part>,
+    pub parts: Vec<TargetPlan>,
     pub trials: Vec<Trial>,
-    pub remarks: Vec<Remark>,
+    pub remarks: Vec<Problem>,
     pub findings: Vec<Finding>,
     pub style: Style,
 }
