@@ -5,7 +5,7 @@ use crate::core::{Based, Config, Effect, Event};
 use crate::listeners::RemoteListeners;
 use agents::option_list;
 use cib::acl::{self, Groups};
-use cib::store::{Loaded, Notes, Source, Store};
+use cib::store::{Loaded, StoredMetadata, Source, Store};
 use clap::Arg;
 use ipc::ServerEvent;
 use messages::core::{ClientId, EffectId, Service};
@@ -73,7 +73,7 @@ fn write_all(store: &Store, mut jobs: mpsc::UnboundedReceiver<Job>) {
             waiting.push(more);
         }
         let Some((_, Effect::Persist { cib, last_written, notes }, _)) = waiting.last() else { continue };
-        let result = store.write_noted(cib, last_written, notes).map_err(|error| error.to_string());
+        let result = store.write_with_metadata(cib, last_written, notes).map_err(|error| error.to_string());
         for (id, _, outcomes) in waiting {
             outcomes.send(id, Event::Persisted(result.clone()));
         }
@@ -138,7 +138,7 @@ fn run(environment: &Environment, options: Options) -> ExitCode {
         Err(error) => {
             let cib = cib::empty(environment.level);
             (
-                Loaded { cib, source: Source::Live, notes: Notes::default(), warnings: Vec::new() },
+                Loaded { cib, source: Source::Live, notes: StoredMetadata::default(), warnings: Vec::new() },
                 Some(error.to_string()),
             )
         }

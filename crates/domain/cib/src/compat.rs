@@ -5,7 +5,7 @@
 //! another cluster's feature set and schema name. Loading it must neither lock out Pacemaker peers nor blind
 //! the local programs that read the CIB with Pacemaker's libraries.
 
-use crate::schema::{Claim, SchemaVersion};
+use crate::schema::{DeclaredSchema, SchemaVersion};
 use crate::{Operation, Refusal, Request};
 use model::{CompatLevel, FeatureSet};
 use xml::{Element, Node};
@@ -102,8 +102,8 @@ fn newest_allowed(cib: &Element, level: CompatLevel) -> SchemaVersion {
 }
 
 fn schema_of(cib: &Element) -> Option<SchemaVersion> {
-    match Claim::of(cib) {
-        Ok(Some(Claim::Version(version))) => Some(version),
+    match DeclaredSchema::of(cib) {
+        Ok(Some(DeclaredSchema::Version(version))) => Some(version),
         _ => None,
     }
 }

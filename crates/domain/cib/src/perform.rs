@@ -26,7 +26,7 @@ pub struct Context {
     /// [`Outcome::is_valid`].
     pub cib_is_valid: bool,
     /// Whether the version may decrease, as when changes made with quorum override those made without it.
-    pub may_go_back: bool,
+    pub allows_older_version: bool,
     /// Pacemaker's nodes execute the request too, so the version must come out as theirs does.
     pub has_pacemaker_peers: bool,
 }
@@ -113,7 +113,7 @@ fn change_and_finish(
     if context.feature_set.is_some() && !request.keeps_version && request.operation != Operation::Upgrade {
         crate::compat::check_schema(cib, &new)?;
     }
-    if !context.may_go_back {
+    if !context.allows_older_version {
         check_version(cib, &new)?;
     }
     let counted = change::counted(cib, &new, touched, request, context);

@@ -114,8 +114,8 @@ pub enum Refusal {
     #[error("{0} is not supported")]
     Unsupported(Operation),
     /// The schema upgrade failed.
-    #[error("cannot upgrade the schema: {trouble}")]
-    Upgrade { trouble: UpgradeError, events: Vec<Event> },
+    #[error("cannot upgrade the schema: {error}")]
+    Upgrade { error: UpgradeError, events: Vec<Event> },
     /// The newest schema is already in use.
     #[error("the schema {0} is the newest")]
     SchemaUnchanged(String),
@@ -157,7 +157,7 @@ impl Refusal {
             Refusal::SchemaAboveLevel { .. } => LegacyRc::SCHEMA_VALIDATION,
             Refusal::FeatureSet { .. } => LegacyRc::EPROTONOSUPPORT,
             Refusal::NoSchema => LegacyRc::CIB_CORRUPT,
-            Refusal::Upgrade { trouble, .. } => match trouble {
+            Refusal::Upgrade { error, .. } => match error {
                 UpgradeError::NoClaim | UpgradeError::Unknown(_) => LegacyRc::CIB_CORRUPT,
                 UpgradeError::FollowsNone { .. } => LegacyRc::SCHEMA_VALIDATION,
                 UpgradeError::Transform(_) => LegacyRc::TRANSFORM_FAILED,

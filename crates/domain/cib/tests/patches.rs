@@ -134,7 +134,7 @@ fn versions_are_checked_first() {
     assert_eq!(apply_at(r#"epoch="5""#).unwrap().cib, parse(NEW));
     assert!(matches!(apply_at(r#"epoch="4""#), Err(PatchError::Ahead { .. })));
     let behind = apply_at(r#"epoch="6""#).unwrap_err();
-    assert!(behind.is_old_news(), "{behind}");
+    assert!(behind.is_stale(), "{behind}");
     assert_eq!(behind.to_string(), "the patch is from 0.5.3 to 0.6.0, but the CIB is already at 0.6.3");
     let still = parse(
         r#"<diff format="2"><version><source admin_epoch="0" epoch="5" num_updates="3"/><target admin_epoch="0" epoch="5" num_updates="3"/></version></diff>"#,

@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 use cib::Version;
-use cib::store::{Notes, Source, Store, StoreError};
+use cib::store::{StoredMetadata, Source, Store, StoreError};
 use model::CompatLevel;
 use std::fs;
 use std::process::Command;
@@ -59,8 +59,8 @@ fn notes_alone_take_no_backups_place() {
     store.write(&numbered(5), WHEN).unwrap();
     let backups = || fs::read_dir(folder.path()).unwrap().count();
     let before = backups();
-    let notes = Notes { quorum_record: Some("12/8 1 3".parse().unwrap()), ..Notes::default() };
-    store.write_noted(&numbered(5), WHEN, &notes).unwrap();
+    let notes = StoredMetadata { quorum_record: Some("12/8 1 3".parse().unwrap()), ..StoredMetadata::default() };
+    store.write_with_metadata(&numbered(5), WHEN, &notes).unwrap();
     assert_eq!((store.read().unwrap().notes, backups()), (notes, before));
     store.write(&numbered(6), WHEN).unwrap();
     assert!(backups() > before);
@@ -69,13 +69,13 @@ fn notes_alone_take_no_backups_place() {
 #[test]
 fn what_was_changed_without_quorum_is_known_as_long_as_it_is_that_cib() {
     let (folder, store) = store();
-    let agreed = Notes { agreed: Some(Version::new(0, 3, 0)), ..Notes::default() };
-    store.write_noted(&numbered(4), WHEN, &agreed).unwrap();
+    let agreed = StoredMetadata { agreed: Some(Version::new(0, 3, 0)), ..StoredMetadata::default() };
+    store.write_with_metadata(&numbered(4), WHEN, &agreed).unwrap();
     let loaded = store.read().unwrap();
     assert_eq!((&loaded.notes, loaded.source, loaded.warnings.len()), (&agreed, Source::Live, 0));
     // The next one has another beginning; the backup of this one still has its own.
     store.write(&numbered(5), WHEN).unwrap();
-    assert_eq!(store.read().unwrap().notes, Notes::default());
+    assert_eq!(store.read().unwrap().notes, StoredMetadata::default());
     fs::remove_file(folder.path().join("cib.xml")).unwrap();
     assert_eq!(store.read().unwrap().notes, agreed);
 }

@@ -14,7 +14,7 @@ fn is_probe(action: &Input) -> bool {
 
 impl TransitionGraph {
     /// Makes every shutdown wait for the probes on its node.
-    pub fn probe_before_leaving(&mut self) {
+    pub fn order_probes_before_shutdown(&mut self) {
         let actions = self.synapses.iter().flat_map(|synapse| &synapse.actions);
         let probes: Vec<Arc<Input>> =
             actions.map(|action| &action.identity).filter(|action| is_probe(action)).cloned().collect();

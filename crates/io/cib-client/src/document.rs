@@ -85,7 +85,7 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, DocumentError> {
 fn in_pieces(source: &mut dyn Read) -> Option<Element> {
     const PIECE: usize = 1 << 18;
     let (mut buffer, mut filled) = (vec![0; PIECE], 0);
-    let mut pieces = xml::Pieces::new();
+    let mut pieces = xml::ChunkParser::new();
     loop {
         let count = match source.read(buffer.get_mut(filled..)?) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,

@@ -2,7 +2,7 @@
 //! `systole validate`: validates CIB files against the schema and reports errors with their positions.
 
 use crate::command_line::{self, CommonOptions, Tool};
-use ::cib::schema::{self, Claim, Issue, SchemaVersion};
+use ::cib::schema::{self, DeclaredSchema, Issue, SchemaVersion};
 use cib_client::{DocumentError, read_bytes_or_stdin};
 use clap::Parser;
 use diagnostics::Failure;
@@ -136,9 +136,9 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
             None => schema::validate(&tree),
         };
         schema::locate(&mut issues, text);
-        let schema = match (wanted, Claim::of(&tree)) {
-            (Some(version), _) | (None, Ok(Some(Claim::Version(version)))) => version.to_string(),
-            (None, Ok(Some(Claim::Nothing))) => "none".to_owned(),
+        let schema = match (wanted, DeclaredSchema::of(&tree)) {
+            (Some(version), _) | (None, Ok(Some(DeclaredSchema::Version(version)))) => version.to_string(),
+            (None, Ok(Some(DeclaredSchema::Nothing))) => "none".to_owned(),
             (None, _) => String::new(),
         };
         Ok((schema, issues))
@@ -185,7 +185,7 @@ impl Message for Checked {
         }
         let mut text = String::new();
         for issue in &self.issues {
-            text += &format!("{}: {}\n", self.place(issue.at), issue.words());
+            text += &format!("{}: {}\n", self.place(issue.at), issue.message());
         }
         if self.is_cut() {
             text += &format!("{}: only the first {} issues are shown\n", self.file, schema::MAX_ISSUES);
@@ -218,7 +218,7 @@ impl Message for Checked {
         }
         let issues = self.issues.iter().map(|issue| {
             let item = Entry::new("issue").attr("element", &issue.element).attr_opt("id", issue.id.as_ref());
-            place(item, issue.at).text(issue.words())
+            place(item, issue.at).text(issue.message())
         });
         entry = entry.items(issues);
         if let Some(trouble) = &self.trouble {

@@ -152,7 +152,7 @@ impl Based {
                 groups: self.groups.for_request(message),
             },
             cib_is_valid: self.validity == Validity::Valid,
-            may_go_back: false,
+            allows_older_version: false,
             has_pacemaker_peers: false,
         }
     }
@@ -161,7 +161,7 @@ impl Based {
     fn change(&mut self, now: Now, request: &Request, message: &Element) -> Answer {
         self.digest_check.invalidate();
         let rank = self.replica.compare_sync(&self.cib, request, message);
-        let mut context = Context { may_go_back: rank.is_gt(), ..self.context(now, message) };
+        let mut context = Context { allows_older_version: rank.is_gt(), ..self.context(now, message) };
         // Only these operations can add elements that older Pacemaker releases do not count.
         let may_add =
             matches!(request.operation, Operation::Create | Operation::Modify | Operation::CommitTransaction);

@@ -21,7 +21,7 @@ mod tests;
 
 use ::cib::acl::Groups;
 use ::cib::schema;
-use ::cib::store::Notes;
+use ::cib::store::StoredMetadata;
 use clients::Clients;
 use groups::GroupLookups;
 use messages::core::{ClusterNode, Core, EffectId, Input, Level, Membership, Output};
@@ -45,7 +45,7 @@ pub struct Config {
     /// The initial CIB.
     pub cib: Element,
     /// The metadata stored with it.
-    pub notes: Notes,
+    pub notes: StoredMetadata,
     /// The error, if a CIB is on disk but cannot be read. The manager then exits.
     pub unreadable: Option<String>,
     /// Warnings from loading the CIB, to be logged.
@@ -86,7 +86,7 @@ pub enum Effect {
         /// The value of `cib-last-written`.
         last_written: String,
         /// The metadata to store with it.
-        notes: Notes,
+        notes: StoredMetadata,
     },
     /// Look up the members of these groups.
     LookUpGroups(Vec<String>),

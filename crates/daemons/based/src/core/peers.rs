@@ -160,9 +160,9 @@ impl Based {
     fn upgraded_schema(&mut self) -> Result<String, Refusal> {
         let upgraded = upgrade::upgrade(&self.cib, None, self.config.compat.level());
         log_upgrade(&upgraded.events, &mut self.out);
-        match (upgraded.to, upgraded.trouble) {
+        match (upgraded.to, upgraded.error) {
             (Some(to), _) if upgraded.to > upgraded.from => Ok(to.to_string()),
-            (_, Some(trouble)) => Err(Refusal::Upgrade { trouble, events: upgraded.events }),
+            (_, Some(error)) => Err(Refusal::Upgrade { error, events: upgraded.events }),
             (to, None) => {
                 Err(Refusal::SchemaUnchanged(to.map_or_else(|| "none".to_owned(), |to| to.to_string())))
             }

@@ -4,7 +4,7 @@
 
 use based::core::{Based, Config, Effect, Event};
 use cib::acl::Groups;
-use cib::store::Notes;
+use cib::store::StoredMetadata;
 use cib::{Context, Operation, Request};
 use messages::cib::{CibMetadata, Command, Reply, option};
 use messages::core::{
@@ -89,7 +89,7 @@ pub struct Managers {
     processes: Table<Process>,
     /// Indexed like `processes`.
     pub views: Vec<View>,
-    disks: Table<(Element, Notes)>,
+    disks: Table<(Element, StoredMetadata)>,
     messages: Table<Element>,
     starts: HashMap<(usize, Id, bool), Id>,
     steps: HashMap<(usize, Id, Stimulus, bool), Step>,
@@ -121,7 +121,7 @@ impl Managers {
     pub fn initial_disk(&mut self) -> Id {
         let mut cib = cib::empty(CompatLevel::NEWEST).with_attr("epoch", 1);
         cib.child_or_insert("configuration").child_or_insert("resources").push(resource("initial"));
-        self.disks.intern((cib, Notes::default()))
+        self.disks.intern((cib, StoredMetadata::default()))
     }
 
     pub fn changes_on(&self, disk: Id) -> Changes {
@@ -250,7 +250,7 @@ impl Managers {
                     && let Ok(outcome) = cib::perform(cib, &request, &context)
                 {
                     *cib = outcome.cib;
-                    step.written = Some(self.disks.intern((cib.clone(), Notes::default())));
+                    step.written = Some(self.disks.intern((cib.clone(), StoredMetadata::default())));
                 }
             }
         }

@@ -79,7 +79,7 @@ fn of_walk(walk: &Walk) -> Vec<Is> {
     }
     let of_actions = walk.actions().filter_map(|(action, _)| match action.identity.id {
         id if walk.has_failed(id) => Some(Is::ActionFailed),
-        id if !walk.is_under_way(id) => None,
+        id if !walk.is_in_flight(id) => None,
         _ if action.is_fencing() => Some(Is::FencingAwaited),
         _ => (action.identity.kind == ActionKind::Resource).then_some(Is::AgentAwaited),
     });

@@ -191,7 +191,7 @@ impl Source {
                     match applied {
                         Ok(applied) => self.cib = applied.cib,
                         // The queried CIB may include this change already.
-                        Err(error) if error.is_old_news() => continue,
+                        Err(error) if error.is_stale() => continue,
                         Err(_) => match query(&mut self.client, option::NONE, CIB_QUERY_TIMEOUT) {
                             Some(cib) => self.cib = cib,
                             None => return false,

@@ -77,7 +77,7 @@ fn whole(cib: &Element, request: &Request, input: Element, context: &Context) ->
         }
     }
     let (current, offered) = (Version::of_or(cib, -1), Version::of_or(&input, -1));
-    if offered < current && !context.may_go_back {
+    if offered < current && !context.allows_older_version {
         return Err(Refusal::Old { current, offered });
     }
     let mut new = replacement(input, context.compat);

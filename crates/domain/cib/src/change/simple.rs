@@ -45,9 +45,9 @@ pub(super) fn apply_patch(cib: &Element, request: &Request, context: &Context) -
 pub(super) fn upgrade(cib: &Element, request: &Request, context: &Context) -> Result<Changed, Refusal> {
     let wanted = request.schema_max.as_deref().and_then(|name| name.parse().ok());
     let upgraded = upgrade::upgrade(cib, wanted, context.compat);
-    let mut new = match upgraded.trouble {
-        Some(trouble) if upgraded.to <= upgraded.from => {
-            return Err(Refusal::Upgrade { trouble, events: upgraded.events });
+    let mut new = match upgraded.error {
+        Some(error) if upgraded.to <= upgraded.from => {
+            return Err(Refusal::Upgrade { error, events: upgraded.events });
         }
         _ => upgraded.cib,
     };

@@ -75,7 +75,7 @@ impl PatchError {
     }
 
     /// Whether the patchset is stale, so that a subscriber can ignore it without fetching the whole CIB.
-    pub const fn is_old_news(&self) -> bool {
+    pub const fn is_stale(&self) -> bool {
         matches!(self, PatchError::Behind { .. } | PatchError::NoProgress(..))
     }
 }

@@ -175,15 +175,15 @@ impl fmt::Display for Problem {
 impl fmt::Display for Issue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.at {
-            Some(at) => write!(f, "{at}: {}", self.words()),
-            None => f.write_str(&self.words()),
+            Some(at) => write!(f, "{at}: {}", self.message()),
+            None => f.write_str(&self.message()),
         }
     }
 }
 
 impl Issue {
     /// Returns the message without the source position.
-    pub fn words(&self) -> String {
+    pub fn message(&self) -> String {
         let id = self.id.as_ref().map(|id| format!(" id=\"{id}\"")).unwrap_or_default();
         let joint = if matches!(self.problem, Problem::Misplaced { .. }) { " " } else { ": " };
         format!("<{}{id}>{joint}{}", self.element, self.problem)

@@ -24,7 +24,7 @@ mod tests;
 
 pub use issue::{Hint, Issue, Problem, Wanted, locate};
 pub use validator::MAX_ISSUES;
-pub use version::{Claim, SchemaVersion, UnknownSchema};
+pub use version::{DeclaredSchema, SchemaVersion, UnknownSchema};
 
 use compiled::Compiled;
 use grammar::Grammar;
@@ -37,10 +37,10 @@ use xml::Element;
 /// Validates a CIB against its declared schema, and returns up to [`MAX_ISSUES`] violations in document
 /// order. `validate-with="none"` accepts any content; a missing or unknown schema name is a violation.
 pub fn validate(cib: &Element) -> Vec<Issue> {
-    let problem = match Claim::of(cib) {
+    let problem = match DeclaredSchema::of(cib) {
         _ if cib.name() != "cib" => Problem::Root,
-        Ok(Some(Claim::Version(version))) => return validate_against(cib, version),
-        Ok(Some(Claim::Nothing)) => return Vec::new(),
+        Ok(Some(DeclaredSchema::Version(version))) => return validate_against(cib, version),
+        Ok(Some(DeclaredSchema::Nothing)) => return Vec::new(),
         Ok(None) => Problem::NoSchema,
         Err(unknown) => Problem::UnknownSchema(UnknownSchema(issue::short(&unknown.0))),
     };
@@ -55,10 +55,10 @@ pub fn validate_change(valid: &Element, cib: &Element) -> Vec<Issue> {
 
 /// Returns true if incremental validation against `valid` shows `cib` to be valid. False is inconclusive.
 pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
-    match Claim::of(cib) {
+    match DeclaredSchema::of(cib) {
         _ if cib.name() != "cib" => false,
-        Ok(Some(Claim::Nothing)) => true,
-        Ok(Some(Claim::Version(version))) if Claim::of(valid) == Ok(Some(Claim::Version(version))) => {
+        Ok(Some(DeclaredSchema::Nothing)) => true,
+        Ok(Some(DeclaredSchema::Version(version))) if DeclaredSchema::of(valid) == Ok(Some(DeclaredSchema::Version(version))) => {
             compiled_for(version, CompatLevel::NEWEST).is_ok_and(|ready| {
                 ready.with_machine(|machine| change::is_surely_valid(valid, cib, &ready.compiled, machine))
             })

@@ -106,20 +106,20 @@ impl FromStr for SchemaVersion {
 
 /// The schema that a CIB declares in `validate-with`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Claim {
+pub enum DeclaredSchema {
     /// A released schema.
     Version(SchemaVersion),
     /// Validation is disabled (`validate-with="none"`).
     Nothing,
 }
 
-impl Claim {
+impl DeclaredSchema {
     /// Parses `validate-with`; `None` if it is absent. Fails on an unknown name.
-    pub fn of(cib: &Element) -> Result<Option<Claim>, UnknownSchema> {
+    pub fn of(cib: &Element) -> Result<Option<DeclaredSchema>, UnknownSchema> {
         match cib.attr("validate-with") {
             None => Ok(None),
-            Some("none") => Ok(Some(Claim::Nothing)),
-            Some(name) => name.parse().map(|version| Some(Claim::Version(version))),
+            Some("none") => Ok(Some(DeclaredSchema::Nothing)),
+            Some(name) => name.parse().map(|version| Some(DeclaredSchema::Version(version))),
         }
     }
 }

@@ -14,7 +14,7 @@ mod reserve;
 mod tests;
 
 pub use disk::Owner;
-pub use notes::Notes;
+pub use notes::StoredMetadata;
 
 use crate::empty;
 use disk::{Disk, RealDisk};
@@ -32,7 +32,7 @@ const NEW_SIGNATURE: &str = "cib.new.sig";
 const BACKUPS: u32 = 100;
 
 /// A CIB, and [`Loaded::notes`].
-type Kept = (Element, Notes);
+type Kept = (Element, StoredMetadata);
 
 /// An error from reading or writing the CIB on disk.
 #[derive(Debug, thiserror::Error)]
@@ -89,7 +89,7 @@ pub struct Loaded {
     pub cib: Element,
     pub source: Source,
     /// The replication metadata stored with the CIB.
-    pub notes: Notes,
+    pub notes: StoredMetadata,
     /// Messages to log, such as which files were skipped and why.
     pub warnings: Vec<String>,
 }
@@ -126,7 +126,7 @@ impl Store {
         self
     }
 
-    /// Reserves space so that the node information in [`Notes`] can be saved on a full disk. Used in a
+    /// Reserves space so that the node information in [`StoredMetadata`] can be saved on a full disk. Used in a
     /// cluster.
     #[must_use]
     pub fn keeping_reserve(mut self) -> Store {
@@ -163,7 +163,7 @@ impl Store {
             }
         };
         if let Some(later) = self.read_reserve(&cib) {
-            notes.learn_of_nodes(later);
+            notes.update_node_records(later);
         }
         Ok(Loaded { cib: self.prepared(cib, &mut warnings), source, notes, warnings })
     }
@@ -179,7 +179,7 @@ impl Store {
             }
         }
         warnings.push("Continuing with an empty configuration".to_owned());
-        ((empty(self.compat), Notes::default()), Source::Nothing)
+        ((empty(self.compat), StoredMetadata::default()), Source::Nothing)
     }
 
     /// Drops stale runtime state, and sets missing version fields to 0.
@@ -232,11 +232,11 @@ impl Store {
 
     /// Writes a CIB atomically and durably. The previous one becomes a backup if the configuration changed.
     pub fn write(&self, cib: &Element, last_written: &str) -> Result<(), StoreError> {
-        self.write_noted(cib, last_written, &Notes::default())
+        self.write_with_metadata(cib, last_written, &StoredMetadata::default())
     }
 
     /// Like [`Store::write`], with replication metadata.
-    pub fn write_noted(&self, cib: &Element, last_written: &str, notes: &Notes) -> Result<(), StoreError> {
+    pub fn write_with_metadata(&self, cib: &Element, last_written: &str, notes: &StoredMetadata) -> Result<(), StoreError> {
         let written = self.write_live(cib, last_written, notes);
         if !self.keeps_reserve {
             return written;
@@ -250,7 +250,7 @@ impl Store {
         written.and_then(|()| self.renew_reserve(notes))
     }
 
-    fn write_live(&self, cib: &Element, last_written: &str, notes: &Notes) -> Result<(), StoreError> {
+    fn write_live(&self, cib: &Element, last_written: &str, notes: &StoredMetadata) -> Result<(), StoreError> {
         let live = self.folder.join(LIVE);
         self.finish_interrupted(&live);
         let on_disk = on_disk(cib, last_written);
@@ -330,7 +330,7 @@ impl Store {
         if cib.name() != "cib" {
             return Err(corrupt(format!("its root element is <{}>, expected <cib>", cib.name())));
         }
-        Ok((cib, Notes::read(&text)))
+        Ok((cib, StoredMetadata::read(&text)))
     }
 }
 

@@ -17,7 +17,7 @@ const LEFT: &str = "Left running by nodes that are down: ";
 
 /// The metadata stored after a CIB.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Notes {
+pub struct StoredMetadata {
     /// The last version that was reached with quorum; `None` if the CIB was not changed without quorum since.
     pub agreed: Option<Version>,
     /// The record of the last quorate membership.
@@ -29,9 +29,9 @@ pub struct Notes {
     pub is_blank: bool,
 }
 
-impl Notes {
+impl StoredMetadata {
     /// Takes the information about nodes from later notes. Their other fields describe another CIB.
-    pub fn learn_of_nodes(&mut self, later: Notes) {
+    pub fn update_node_records(&mut self, later: StoredMetadata) {
         let config_term = self.quorum_record.as_ref().map_or(0, |record| record.config_term);
         if let Some(quorum_record) = later.quorum_record {
             self.quorum_record = Some(QuorumRecord { config_term, ..quorum_record });
@@ -53,8 +53,8 @@ impl Notes {
     }
 
     /// Parses the comments at the end of a file.
-    pub(super) fn read(text: &str) -> Notes {
-        let mut notes = Notes::default();
+    pub(super) fn read(text: &str) -> StoredMetadata {
+        let mut notes = StoredMetadata::default();
         let mut rest = text.trim_end();
         // Comments inside the CIB belong to the user.
         while let Some((before, comment)) = rest.strip_suffix("-->").and_then(|rest| rest.rsplit_once("<!--"))
@@ -82,19 +82,19 @@ mod tests {
         let state = Element::new("node_state").with_attr("id", 3).with_attr("uname", "a--->b<!-- &#45;-");
         let left = Some(Element::new("status").with_child(state));
         for notes in [
-            Notes::default(),
-            Notes { agreed, ..Notes::default() },
-            Notes { quorum_record: quorum_record.clone(), ..Notes::default() },
-            Notes { left: left.clone(), ..Notes::default() },
-            Notes { agreed, quorum_record, left, is_blank: true },
+            StoredMetadata::default(),
+            StoredMetadata { agreed, ..StoredMetadata::default() },
+            StoredMetadata { quorum_record: quorum_record.clone(), ..StoredMetadata::default() },
+            StoredMetadata { left: left.clone(), ..StoredMetadata::default() },
+            StoredMetadata { agreed, quorum_record, left, is_blank: true },
         ] {
             let written = notes.write();
-            assert_eq!(Notes::read(&format!("<cib>\n</cib>\n{written}")), notes);
-            assert_eq!(Notes::read(&format!("<cib>\n{written}</cib>\n")), Notes::default());
+            assert_eq!(StoredMetadata::read(&format!("<cib>\n</cib>\n{written}")), notes);
+            assert_eq!(StoredMetadata::read(&format!("<cib>\n{written}</cib>\n")), StoredMetadata::default());
         }
         for other in ["", "<cib/>", "<!-- x -->", "<cib/><!-- Changed without quorum since 1.x.3 -->", "-->"]
         {
-            assert_eq!(Notes::read(other), Notes::default(), "{other}");
+            assert_eq!(StoredMetadata::read(other), StoredMetadata::default(), "{other}");
         }
     }
 }

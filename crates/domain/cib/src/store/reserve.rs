@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Preallocated space for [`Notes`], so that a node with a full disk still records which nodes may have
+//! Preallocated space for [`StoredMetadata`], so that a node with a full disk still records which nodes may have
 //! active resources.
 //!
 //! `cib.reserve` holds only spaces while `cib.xml` is writable. When a write fails, the metadata overwrites
 //! them, which needs no new blocks except on copy-on-write file systems. Freeing space by deleting a file
 //! would not work: the process that filled the disk could take it.
 
-use super::{Notes, Store, StoreError, files};
+use super::{StoredMetadata, Store, StoreError, files};
 use std::path::PathBuf;
 use xml::{Element, Escaping, digest_v1};
 
@@ -26,10 +26,10 @@ impl Store {
     }
 
     /// Returns the metadata saved since `cib` was written, if any.
-    pub(super) fn read_reserve(&self, cib: &Element) -> Option<Notes> {
+    pub(super) fn read_reserve(&self, cib: &Element) -> Option<StoredMetadata> {
         let text = files::read_text(&*self.disk, &self.reserve()).ok()?;
         let (sealed, notes) = text.split_once('\n')?;
-        (sealed == seal(cib, notes)).then(|| Notes::read(notes))
+        (sealed == seal(cib, notes)).then(|| StoredMetadata::read(notes))
     }
 
     /// Saves metadata for the CIB on disk. If it does not fit, keeps the previous resource history and
@@ -37,25 +37,25 @@ impl Store {
     pub(super) fn write_reserve(
         &self,
         cib: &Element,
-        notes: &Notes,
-        before: Notes,
+        notes: &StoredMetadata,
+        before: StoredMetadata,
     ) -> Result<(), StoreError> {
         let room = files::read(&*self.disk, &self.reserve())?.len();
-        let sealed = |notes: &Notes| {
+        let sealed = |notes: &StoredMetadata| {
             let text = notes.write();
             format!("{}\n{text}", seal(cib, &text)).into_bytes()
         };
         let mut content = sealed(notes);
         if content.len() > room {
             let left = self.read_reserve(cib).unwrap_or(before).left;
-            content = sealed(&Notes { left, ..notes.clone() });
+            content = sealed(&StoredMetadata { left, ..notes.clone() });
         }
         content.resize(room.max(content.len()), b' ');
         files::overwrite(&*self.disk, &self.reserve(), &content)
     }
 
     /// Clears the reserve after `notes` were written to `cib.xml`, and grows it if necessary.
-    pub(super) fn renew_reserve(&self, notes: &Notes) -> Result<(), StoreError> {
+    pub(super) fn renew_reserve(&self, notes: &StoredMetadata) -> Result<(), StoreError> {
         let (disk, path) = (&*self.disk, self.reserve());
         let content = files::read(disk, &path).unwrap_or_default();
         if content.first().is_some_and(|byte| *byte != b' ') {

@@ -2,7 +2,7 @@
 //! Injects a crash or error at every system call, and checks that the old or the new CIB survives.
 
 use super::disk::{Disk, Owner};
-use super::{Notes, Source, Store};
+use super::{StoredMetadata, Source, Store};
 use model::CompatLevel;
 use std::collections::BTreeMap;
 use std::io;
@@ -372,21 +372,21 @@ fn backups_begin_again_after_the_last_number() {
 }
 
 /// Builds metadata whose resource history has an ID of `bytes` bytes.
-fn notes(quorum_record: &str, bytes: usize) -> Notes {
+fn notes(quorum_record: &str, bytes: usize) -> StoredMetadata {
     let left = Element::new("status").with_attr("id", "x".repeat(bytes));
-    Notes { quorum_record: quorum_record.parse().ok(), left: Some(left), ..Notes::default() }
+    StoredMetadata { quorum_record: quorum_record.parse().ok(), left: Some(left), ..StoredMetadata::default() }
 }
 
 /// Like [`written`], with metadata and a reserve.
-fn noted(before: &State, epoch: usize, notes: &Notes, fault: Fault) -> State {
+fn noted(before: &State, epoch: usize, notes: &StoredMetadata, fault: Fault) -> State {
     let disk = FakeDisk::new(before.clone(), fault);
-    let done = store(&disk).keeping_reserve().write_noted(&numbered(epoch), "now", notes).is_ok();
+    let done = store(&disk).keeping_reserve().write_with_metadata(&numbered(epoch), "now", notes).is_ok();
     assert_eq!(done, fault == Fault::Works);
     disk.state()
 }
 
 #[track_caller]
-fn assert_kept(state: &State, epoch: usize, notes: &Notes) {
+fn assert_kept(state: &State, epoch: usize, notes: &StoredMetadata) {
     for after in state.after_a_crash() {
         let disk = FakeDisk::new(after, Fault::Works);
         assert_eq!((epoch_of(&disk), &store(&disk).read().unwrap().notes), (epoch, notes));
@@ -415,7 +415,7 @@ fn a_reserve_that_is_outdated_or_torn_says_nothing() {
     let mut full = noted(&well, 2, &notes("8/4 1 2", 900), Fault::Full(0));
     assert_kept(&noted(&full, 2, &last, Fault::Works), 2, &last);
     // A write by a store that keeps no reserve.
-    assert_kept(&written(&full, 3, Fault::Works).0, 3, &Notes::default());
+    assert_kept(&written(&full, 3, Fault::Works).0, 3, &StoredMetadata::default());
     let reserve = full.inode(Path::new("/cib/cib.reserve")).unwrap();
     (reserve.content[512], reserve.synced[512]) = (b' ', b' ');
     assert_kept(&full, 2, &first);

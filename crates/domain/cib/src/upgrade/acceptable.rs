@@ -60,16 +60,16 @@ pub fn acceptable(cib: &Element, compat: CompatLevel) -> Result<Acceptable, Unac
     let needed = SchemaVersion::new(newest.major(), 0).unwrap_or(newest);
     let new = upgrade_if_older(cib, needed, compat);
     match (new.from, new.to) {
-        (None, _) if new.trouble.is_none() => {
+        (None, _) if new.error.is_none() => {
             Ok(Acceptable { cib: new.cib, upgraded: None, unchecked: true, events: new.events })
         }
-        (Some(from), Some(to)) if to >= needed && new.trouble.is_none() => {
+        (Some(from), Some(to)) if to >= needed && new.error.is_none() => {
             let upgraded = (to > from).then_some((from, to));
             Ok(Acceptable { cib: new.cib, upgraded, unchecked: false, events: new.events })
         }
         (claimed, reached) => {
-            let failed = new.trouble.is_some();
-            let why = new.trouble.or(claimed.map(|from| UpgradeError::FollowsNone { from, to: newest }));
+            let failed = new.error.is_some();
+            let why = new.error.or(claimed.map(|from| UpgradeError::FollowsNone { from, to: newest }));
             Err(Unacceptable {
                 why: why.unwrap_or(UpgradeError::NoClaim),
                 claimed,
@@ -88,7 +88,7 @@ fn upgrade_if_older(cib: &Element, needed: SchemaVersion, compat: CompatLevel) -
             cib: cib.clone(),
             from: Some(claimed),
             to: Some(claimed),
-            trouble: None,
+            error: None,
             events: Vec::new(),
         },
         _ => upgrade(cib, None, compat),

@@ -22,7 +22,7 @@ pub use note::{AclScope, Holder, Note, Severity};
 pub use second::table::{Entry, Place, Table, When};
 pub use steps::{Step, StepError, steps};
 
-use crate::schema::{self, Claim, SchemaVersion, UnknownSchema};
+use crate::schema::{self, DeclaredSchema, SchemaVersion, UnknownSchema};
 use model::{CompatLevel, Level};
 use std::fmt;
 use xml::Element;
@@ -144,7 +144,7 @@ pub struct Upgraded {
     /// The resulting schema; `None` if `from` is.
     pub to: Option<SchemaVersion>,
     /// The error that stopped the upgrade, if any.
-    pub trouble: Option<UpgradeError>,
+    pub error: Option<UpgradeError>,
     /// The upgrade's events in order, for logging.
     pub events: Vec<Event>,
 }
@@ -171,10 +171,10 @@ fn upgrade_if(
     mut follows: impl FnMut(&Element, SchemaVersion) -> bool,
 ) -> Upgraded {
     let unchanged =
-        |from, trouble| Upgraded { cib: cib.clone(), from, to: from, trouble, events: Vec::new() };
-    let from = match Claim::of(cib) {
-        Ok(Some(Claim::Version(version))) => version,
-        Ok(Some(Claim::Nothing)) => return unchanged(None, None),
+        |from, error| Upgraded { cib: cib.clone(), from, to: from, error, events: Vec::new() };
+    let from = match DeclaredSchema::of(cib) {
+        Ok(Some(DeclaredSchema::Version(version))) => version,
+        Ok(Some(DeclaredSchema::Nothing)) => return unchanged(None, None),
         Ok(None) => return unchanged(None, Some(UpgradeError::NoClaim)),
         Err(unknown) => return unchanged(None, Some(UpgradeError::Unknown(unknown))),
     };
@@ -182,7 +182,7 @@ fn upgrade_if(
         return unchanged(Some(from), None);
     }
     let mut upgrader =
-        Upgrader { cib: cib.clone(), follows: None, best: None, trouble: None, events: Vec::new() };
+        Upgrader { cib: cib.clone(), follows: None, best: None, error: None, events: Vec::new() };
     let mut version = Some(from);
     while let Some(current) = version.filter(|version| *version <= limit) {
         if !upgrader.pass(current, limit, from, &mut follows) {
@@ -200,7 +200,7 @@ struct Upgrader {
     follows: Option<SchemaVersion>,
     /// The newest version that validated.
     best: Option<SchemaVersion>,
-    trouble: Option<UpgradeError>,
+    error: Option<UpgradeError>,
     events: Vec<Event>,
 }
 
@@ -219,11 +219,11 @@ impl Upgrader {
             if self.best.is_some() {
                 return false;
             }
-            self.trouble = Some(UpgradeError::FollowsNone { from, to: limit });
+            self.error = Some(UpgradeError::FollowsNone { from, to: limit });
             return true;
         }
         self.events.push(Event::Follows(current));
-        self.trouble = None;
+        self.error = None;
         self.best = Some(current);
         let Some(next) = current.next().filter(|_| current < limit) else { return false };
         if steps(current).is_empty() {
@@ -231,7 +231,7 @@ impl Upgrader {
         }
         if !follows(&self.cib, next) {
             let Some(new) = self.transform(current, next, follows) else {
-                self.trouble = Some(UpgradeError::Transform(current));
+                self.error = Some(UpgradeError::Transform(current));
                 return true;
             };
             self.cib = new;
@@ -275,6 +275,6 @@ impl Upgrader {
             self.events.push(Event::Claims(to));
             self.cib.set_attr("validate-with", to);
         }
-        Upgraded { cib: self.cib, from: Some(from), to: Some(to), trouble: self.trouble, events: self.events }
+        Upgraded { cib: self.cib, from: Some(from), to: Some(to), error: self.error, events: self.events }
     }
 }

@@ -30,7 +30,7 @@ fn what_follows_the_newest_is_only_said_to() {
     let old = cib("pacemaker-1.2", "", "");
     let new = upgrade(&old, None, CompatLevel::NEWEST);
     assert_eq!(
-        (new.from, new.to, new.trouble.clone()),
+        (new.from, new.to, new.error.clone()),
         (Some(version("pacemaker-1.2")), Some(version("pacemaker-4.0")), None)
     );
     assert_eq!(new.cib.attr("validate-with"), Some("pacemaker-4.0"));
@@ -76,7 +76,7 @@ fn it_goes_no_further_than_is_wanted_or_known() {
 fn a_claim_that_is_too_low_is_no_hindrance() {
     // There were no tags before 1.3.
     let new = upgrade(&cib("pacemaker-1.2", "", "<tags/>"), None, CompatLevel::NEWEST);
-    assert_eq!((new.to, new.trouble.clone()), (Some(version("pacemaker-4.0")), None));
+    assert_eq!((new.to, new.error.clone()), (Some(version("pacemaker-4.0")), None));
     assert_eq!(told(&new)[..2], ["Schema pacemaker-1.2 does not validate", "Schema pacemaker-1.3 validates"]);
 }
 
@@ -85,18 +85,18 @@ fn what_follows_nothing_stays_and_says_why() {
     let zoo = cib("pacemaker-3.5", "<zoo/>", "");
     let new = upgrade(&zoo, None, CompatLevel::NEWEST);
     assert!(!new.advanced() && new.cib.ptr_eq(&zoo));
-    assert!(matches!(new.trouble, Some(UpgradeError::FollowsNone { .. })));
+    assert!(matches!(new.error, Some(UpgradeError::FollowsNone { .. })));
     assert_eq!(
         upgrade(&cib("pacemaker-1.1", "", ""), None, CompatLevel::NEWEST)
-            .trouble
-            .map(|trouble| matches!(trouble, UpgradeError::Unknown(_))),
+            .error
+            .map(|error| matches!(error, UpgradeError::Unknown(_))),
         Some(true)
     );
     let mut silent = cib("", "", "");
     silent.remove_attr("validate-with");
-    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).trouble, Some(UpgradeError::NoClaim));
+    assert_eq!(upgrade(&silent, None, CompatLevel::NEWEST).error, Some(UpgradeError::NoClaim));
     let unchecked = upgrade(&cib("none", "<zoo/>", ""), None, CompatLevel::NEWEST);
-    assert_eq!((unchecked.advanced(), unchecked.trouble), (false, None));
+    assert_eq!((unchecked.advanced(), unchecked.error), (false, None));
 }
 
 #[test]
@@ -104,12 +104,12 @@ fn a_transform_that_comes_to_nothing_valid_ends_it_there() {
     let old = cib("pacemaker-3.10", "", "");
     let limit = version("pacemaker-4.0");
     let new = upgrade_if(&old, limit, |_, version| version < limit);
-    assert_eq!((new.to, &new.trouble), (new.from, &Some(UpgradeError::Transform(version("pacemaker-3.10")))));
+    assert_eq!((new.to, &new.error), (new.from, &Some(UpgradeError::Transform(version("pacemaker-3.10")))));
     assert!(told(&new).iter().any(|text| text.contains("produced an invalid configuration")));
     assert_eq!(new.cib, old);
     // From an older version it comes as far as it can.
     let new = upgrade_if(&cib("pacemaker-3.8", "", ""), limit, |_, version| version < limit);
-    assert_eq!((new.to, new.trouble.is_some()), (Some(version("pacemaker-3.10")), true));
+    assert_eq!((new.to, new.error.is_some()), (Some(version("pacemaker-3.10")), true));
     assert_eq!(new.cib.attr("validate-with"), Some("pacemaker-3.10"));
 }
 
@@ -125,7 +125,7 @@ fn a_step_that_cannot_be_done_ends_it_there() {
     assert!(
         new.events.iter().any(|event| matches!(event, Event::StepFailed { error: StepError::TooDeep, .. }))
     );
-    assert!(new.trouble.is_some());
+    assert!(new.error.is_some());
 }
 
 #[test]

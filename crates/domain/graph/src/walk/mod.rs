@@ -144,7 +144,7 @@ impl Walk {
     }
 
     /// Whether an action has been initiated and has no result yet.
-    pub fn is_under_way(&self, id: ActionId) -> bool {
+    pub fn is_in_flight(&self, id: ActionId) -> bool {
         matches!(self.progress(id), Some(Progress::Running { .. }))
     }
 
@@ -254,7 +254,7 @@ impl Walk {
             let hit: Vec<(usize, ActionId)> = hit.map(|(nth, action)| (nth, action.identity.id)).collect();
             for (nth, id) in hit {
                 any = true;
-                if self.is_under_way(id) {
+                if self.is_in_flight(id) {
                     under_way.push(id);
                 }
                 self.abandon(at);

@@ -83,7 +83,7 @@ fn what_waits_comes_after_what_it_waits_for() {
          4 [end] after 2 3",
     );
     assert_eq!(drain(&mut walk, 0), [Passed(1), Run(2)]);
-    assert!(walk.is_under_way(2) && !walk.is_confirmed(2));
+    assert!(walk.is_in_flight(2) && !walk.is_confirmed(2));
     assert!(walk.confirm(2, Outcome::Done));
     assert!(!walk.confirm(2, Outcome::Done), "a second confirmation is no news");
     assert_eq!(drain(&mut walk, 1), [Run(3)]);
@@ -240,7 +240,7 @@ fn a_node_leaves_when_it_is_known_what_it_runs() {
          3 a_monitor_10000 n1
          4 do_shutdown n1 op_no_wait=true",
     );
-    graph.probe_before_leaving();
+    graph.order_probes_before_shutdown();
     let mut walk = Walk::new(graph, Limits::default());
     assert_eq!(drain(&mut walk, 0), [Run(1), Run(2), Run(3)]);
     walk.confirm(1, Outcome::Done);

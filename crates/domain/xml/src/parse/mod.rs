@@ -164,7 +164,7 @@ pub fn text_of(bytes: &[u8]) -> Result<&str, ParseError> {
 }
 
 /// Parses a document in chunks, so that its whole text is never in memory. Otherwise equivalent to [`parse`].
-pub struct Pieces {
+pub struct ChunkParser {
     builder: build::Builder,
     bytes_left: usize,
 }
@@ -172,27 +172,27 @@ pub struct Pieces {
 /// A chunked parse failed: the document is invalid, or a chunk ended inside a token. Use [`parse`] on the
 /// whole text for the result or a precise error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unclear;
+pub struct ChunkError;
 
-impl Pieces {
+impl ChunkParser {
     /// Creates a parser with the default limits.
     #[allow(clippy::new_without_default)]
-    pub fn new() -> Pieces {
+    pub fn new() -> ChunkParser {
         let limits = Limits::default();
-        Pieces { builder: build::Builder::new(TextPolicy::Drop, limits), bytes_left: limits.bytes }
+        ChunkParser { builder: build::Builder::new(TextPolicy::Drop, limits), bytes_left: limits.bytes }
     }
 
     /// Parses the next chunk. All but the last should end after a `>`, which is a token boundary in generated
     /// XML.
-    pub fn take(&mut self, piece: &[u8]) -> Result<(), Unclear> {
-        self.bytes_left = self.bytes_left.checked_sub(piece.len()).ok_or(Unclear)?;
-        let text = std::str::from_utf8(piece).map_err(|_| Unclear)?;
-        self.builder.take(text).map_err(|_| Unclear)
+    pub fn take(&mut self, piece: &[u8]) -> Result<(), ChunkError> {
+        self.bytes_left = self.bytes_left.checked_sub(piece.len()).ok_or(ChunkError)?;
+        let text = std::str::from_utf8(piece).map_err(|_| ChunkError)?;
+        self.builder.take(text).map_err(|_| ChunkError)
     }
 
     /// Returns the root element. Fails if the document is incomplete.
-    pub fn finish(self) -> Result<Element, Unclear> {
-        self.builder.finish().map_err(|_| Unclear)
+    pub fn finish(self) -> Result<Element, ChunkError> {
+        self.builder.finish().map_err(|_| ChunkError)
     }
 }
 

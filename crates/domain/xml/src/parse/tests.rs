@@ -229,7 +229,7 @@ fn pieces_make_the_same_tree_or_none() {
     let whole = parse(text).unwrap();
     let in_two = |end: usize| {
         let (first, second) = text.as_bytes().split_at(end);
-        let mut pieces = Pieces::new();
+        let mut pieces = ChunkParser::new();
         pieces.take(first)?;
         pieces.take(second)?;
         pieces.finish()
@@ -238,12 +238,12 @@ fn pieces_make_the_same_tree_or_none() {
     let refused = marks_end.filter(|tree| tree.as_ref().map_or(true, |tree| *tree != whole)).count();
     assert_eq!(refused, 2, "only the value and the CDATA section are cut in two");
     for end in 0..text.len() {
-        assert!(in_two(end).is_ok_and(|tree| tree == whole) || in_two(end) == Err(Unclear), "{end}");
+        assert!(in_two(end).is_ok_and(|tree| tree == whole) || in_two(end) == Err(ChunkError), "{end}");
     }
-    let mut pieces = Pieces::new();
+    let mut pieces = ChunkParser::new();
     assert_eq!(pieces.take(b"<?xml version='1.0' encoding='us-ascii'?><a>"), Ok(()));
-    assert_eq!(pieces.take("<b x='é'/></a>".as_bytes()), Err(Unclear));
-    let mut pieces = Pieces::new();
+    assert_eq!(pieces.take("<b x='é'/></a>".as_bytes()), Err(ChunkError));
+    let mut pieces = ChunkParser::new();
     assert_eq!(pieces.take(b"<a>"), Ok(()));
-    assert_eq!(pieces.finish(), Err(Unclear));
+    assert_eq!(pieces.finish(), Err(ChunkError));
 }

@@ -4,7 +4,7 @@
 use super::{Due, Machines};
 use crate::AnyEvent;
 use based::core::{Effect, Event};
-use cib::store::Notes;
+use cib::store::StoredMetadata;
 use model::Now;
 use std::time::Duration;
 use xml::Element;
@@ -18,7 +18,7 @@ pub struct Disk {
     /// The configuration; the status is never on disk.
     pub cib: Element,
     /// What is known of it besides.
-    pub notes: Notes,
+    pub notes: StoredMetadata,
 }
 
 impl Machines {

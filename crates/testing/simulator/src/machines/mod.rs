@@ -20,7 +20,7 @@ pub use programs::boot;
 use crate::checks;
 use crate::topology::Topology;
 use ::agents::Finder;
-use cib::store::Notes;
+use cib::store::StoredMetadata;
 use execd::core::Orphan;
 use messages::fencer::{Announcement, SbdState};
 use model::{Instant, Role};
@@ -96,7 +96,7 @@ enum Due {
     Stop { node: String, resource: String },
     Demote { node: String, resource: String },
     Write { node: String, disk: Disk },
-    Note { node: String, notes: Notes },
+    Note { node: String, notes: StoredMetadata },
     PowerCut { node: String, back_after: Option<Duration> },
     Confirm { node: String },
     Outlet { node: String, strip: String },
@@ -318,7 +318,7 @@ impl Machines {
                 }
                 Due::Note { node, notes } => {
                     if let Some(disk) = self.disks.get_mut(&node) {
-                        disk.notes.learn_of_nodes(notes);
+                        disk.notes.update_node_records(notes);
                     }
                 }
                 Due::PowerCut { node, back_after } => {

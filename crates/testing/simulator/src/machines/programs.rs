@@ -5,7 +5,7 @@ use super::disks::DISK;
 use super::{Disk, Machines, What};
 use crate::world::WATCHDOG_S;
 use crate::{AnyCore, AnyEffect, AnyEvent, World, erase};
-use cib::store::Notes;
+use cib::store::StoredMetadata;
 use messages::core::Service;
 use model::{CompatLevel, Instant, Now};
 use std::collections::BTreeMap;
@@ -176,14 +176,14 @@ impl Machines {
     /// What the CIB manager finds on its disk.
     fn manager(&self, compat: CompatLevel, node: &str) -> based::core::Config {
         let installed = self.installed.clone().filter(|_| !self.blank.contains(node));
-        let installed = || installed.map(|cib| Disk { cib, notes: Notes::default() });
+        let installed = || installed.map(|cib| Disk { cib, notes: StoredMetadata::default() });
         let found = self.disks.get(node).cloned().or_else(installed);
         let is_on_disk = self.disks.contains_key(node);
-        let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(compat), notes: Notes::default() });
+        let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(compat), notes: StoredMetadata::default() });
         based::core::Config {
             compat: compat.into(),
             cib: disk.cib,
-            notes: if self.keeps_additions(node) { disk.notes } else { Notes::default() },
+            notes: if self.keeps_additions(node) { disk.notes } else { StoredMetadata::default() },
             unreadable: None,
             warnings: Vec::new(),
             writes_at_start: !is_on_disk,

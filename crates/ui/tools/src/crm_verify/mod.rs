@@ -218,7 +218,7 @@ fn check(given: Given, now: WallTime, out: &mut Output<'_>, findings: &mut Findi
                     file.display(),
                     at.line,
                     at.column,
-                    problem.words()
+                    problem.message()
                 )),
                 _ => out.error(problem),
             }

@@ -15,7 +15,7 @@ pub use deferred::ClientReply;
 
 use super::outbox::Outbox;
 use super::timer::{Timer, Timers};
-use ::cib::store::Notes;
+use ::cib::store::StoredMetadata;
 use ::cib::{Request, Version};
 use deferred::DeferredReplies;
 use left_running::LeftRunning;
@@ -43,9 +43,9 @@ pub struct Change<'a> {
 /// The replication state of the local CIB.
 #[derive(Clone, Debug)]
 pub struct Replica {
-    /// See [`Notes::agreed`].
+    /// See [`StoredMetadata::agreed`].
     agreed: Option<Version>,
-    /// See [`Notes::is_blank`].
+    /// See [`StoredMetadata::is_blank`].
     is_blank: bool,
     /// Whether the status section is complete: a peer has supplied it since this manager started, or no peer could.
     has_full_status: bool,
@@ -70,7 +70,7 @@ fn sender(message: &Element) -> &str {
 
 impl Replica {
     /// Restores the state stored with a CIB.
-    pub fn new(cib: &Element, notes: &Notes, is_stand_alone: bool) -> Replica {
+    pub fn new(cib: &Element, notes: &StoredMetadata, is_stand_alone: bool) -> Replica {
         Replica {
             agreed: notes.agreed,
             is_blank: (notes.is_blank || Version::of(cib).epoch == 0) && !has_resources(cib),
@@ -86,8 +86,8 @@ impl Replica {
     }
 
     /// The state to store with the CIB.
-    pub fn notes(&self) -> Notes {
-        Notes {
+    pub fn notes(&self) -> StoredMetadata {
+        StoredMetadata {
             agreed: self.agreed,
             quorum_record: self.recorder.record(),
             left: self.left_running.note(),
@@ -292,7 +292,7 @@ impl Replica {
     }
 }
 
-/// Returns [`Notes::agreed`] after an ordinary change from version `old` to `new`.
+/// Returns [`StoredMetadata::agreed`] after an ordinary change from version `old` to `new`.
 fn agreed_after(agreed: Option<Version>, old: Version, new: Version, has_quorum: bool) -> Option<Version> {
     match agreed {
         // The peers apply this change too, so the agreed version advances as theirs does.

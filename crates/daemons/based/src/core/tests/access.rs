@@ -186,7 +186,7 @@ fn a_client_without_privilege_changes_nothing() {
 fn only_a_joining_controller_receives_stored_history() {
     let left = xml::parse("<status><node_state id='3' uname='hidden'/></status>").ok();
     let is_told = |name: &str, privileged: bool, op: &str, options: u32| {
-        let notes = Notes { left: left.clone(), ..Notes::default() };
+        let notes = StoredMetadata { left: left.clone(), ..StoredMetadata::default() };
         let mut cluster = Cluster::of(vec![Config { notes, ..config(::cib::empty(CompatLevel::NEWEST)) }]);
         cluster.join(0);
         let credentials = credentials(if privileged { "hacluster" } else { "guest" }, privileged);

@@ -16,7 +16,7 @@ mod terms;
 use super::{Based, Config, Effect, Event};
 use ::cib::acl::Groups;
 use ::cib::patch;
-use ::cib::store::Notes;
+use ::cib::store::StoredMetadata;
 use messages::cib::{
     CibMetadata, CibSummary, Command, DIFF_NOTIFY, Notification, Reply, option, register, subscribe,
     transaction,
@@ -44,7 +44,7 @@ struct Node {
     effects: Vec<EffectId>,
     written: Vec<Element>,
     /// The metadata of the last write.
-    notes_on_disk: Notes,
+    notes_on_disk: StoredMetadata,
     /// The result of writes; `None` while the disk hangs.
     disk: Option<Result<(), String>>,
     /// The members of every group on this node.
@@ -61,7 +61,7 @@ fn config(cib: Element) -> Config {
     Config {
         compat: CompatLevel::NEWEST.into(),
         cib,
-        notes: Notes::default(),
+        notes: StoredMetadata::default(),
         unreadable: None,
         warnings: Vec::new(),
         writes_at_start: false,
@@ -89,7 +89,7 @@ impl Cluster {
             received: Vec::new(),
             effects: Vec::new(),
             written: Vec::new(),
-            notes_on_disk: Notes::default(),
+            notes_on_disk: StoredMetadata::default(),
             disk: Some(Ok(())),
             members: Vec::new(),
             looked_up: Vec::new(),

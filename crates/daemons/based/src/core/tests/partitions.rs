@@ -32,7 +32,7 @@ fn changes_without_quorum_lose() {
     };
     for compared in [false, true] {
         cluster.nodes[2].core = Based::new(Config {
-            notes: Notes { agreed: written, ..Notes::default() },
+            notes: StoredMetadata { agreed: written, ..StoredMetadata::default() },
             ..config(cib.clone())
         });
         cluster.join(2);
@@ -43,7 +43,7 @@ fn changes_without_quorum_lose() {
         }
         cluster.call(0, create(if compared { "more" } else { "quorate" }));
         cluster.nodes[2].core = Based::new(Config {
-            notes: Notes { agreed: written, ..Notes::default() },
+            notes: StoredMetadata { agreed: written, ..StoredMetadata::default() },
             ..config(cib.clone())
         });
         cluster.join(2);

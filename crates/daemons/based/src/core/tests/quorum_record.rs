@@ -153,7 +153,7 @@ fn a_removed_node_is_dropped_from_the_record_though_the_status_lacks_it() {
     let mut cib = ::cib::empty(CompatLevel::NEWEST);
     let node = Element::new("node").with_attr("id", 3).with_attr("uname", "node3");
     cib.child_or_insert("configuration").child_or_insert("nodes").push(node.clone());
-    let notes = Notes { quorum_record: "8/8 2 3".parse().ok(), ..Notes::default() };
+    let notes = StoredMetadata { quorum_record: "8/8 2 3".parse().ok(), ..StoredMetadata::default() };
     let mut cluster = Cluster::of(vec![Config { notes, ..config(cib) }]);
     cluster.join(0);
     cluster.connect(0, "cib_rw");

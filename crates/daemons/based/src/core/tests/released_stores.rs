@@ -42,7 +42,7 @@ fn open(text: &str) -> CibMetadata {
     let core = Based::new(Config { notes: loaded.notes, ..config(loaded.cib) });
 
     files.iter().for_each(|(path, _)| fs::remove_file(path).unwrap());
-    store.write_noted(core.cib(), "Sat Dec 26 10:00:00 2026", &core.replica.notes()).unwrap();
+    store.write_with_metadata(core.cib(), "Sat Dec 26 10:00:00 2026", &core.replica.notes()).unwrap();
     files.iter().for_each(|(path, text)| assert_eq!(fs::read_to_string(path).unwrap(), *text));
     core.replica.metadata()
 }

@@ -29,7 +29,7 @@ impl Dc {
         let source = answer.extra("crm-tgraph-in").unwrap_or("(not saved)").to_owned();
         match TransitionGraph::from_xml(plan) {
             Ok(mut graph) => {
-                graph.probe_before_leaving();
+                graph.order_probes_before_shutdown();
                 let id = graph.options.transition_id;
                 cx.transition_uuid.begin(id, cx.io.now.wall);
                 let reference = &answer.reference;
@@ -346,7 +346,7 @@ impl Dc {
         let mut begun = walk.actions().filter(|(action, confirmed)| {
             let id = action.identity.id;
             // A failed fencing does not explain the loss of a node.
-            (*confirmed && !walk.has_failed(id)) || walk.is_under_way(id)
+            (*confirmed && !walk.has_failed(id)) || walk.is_in_flight(id)
         });
         begun.find_map(|(action, _)| {
             let downed = action.downed.as_ref()?;
