@@ -4,7 +4,7 @@
 //! [`core`] decides; the shell connects it with the cluster, the other daemons and the clock.
 
 pub mod core;
-mod lines;
+mod remote_connections;
 mod load;
 mod shell;
 

@@ -2,7 +2,7 @@
 //! Starts the controller's core in a process of its own.
 
 use crate::core::{Config, Controld, Effect, Event};
-use crate::lines::Lines;
+use crate::remote_connections::RemoteConnections;
 use crate::load;
 use agents::option_list;
 use messages::core::{EffectId, Service};
@@ -15,7 +15,7 @@ use std::ffi::OsString;
 const BUILD: &str = concat!("systole-", env!("CARGO_PKG_VERSION"));
 
 struct Machine {
-    lines: Lines,
+    remote_connections: RemoteConnections,
 }
 
 impl Effects<Controld> for Machine {
@@ -25,7 +25,7 @@ impl Effects<Controld> for Machine {
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_blocking(move || outcomes.send(id, Event::Load(load::read())));
             }
-            effect => self.lines.start(id, effect, outcomes),
+            effect => self.remote_connections.start(id, effect, outcomes),
         }
     }
 }
@@ -73,6 +73,6 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         Daemon::of(Service::Controld),
         &environment,
         core,
-        Machine { lines: Lines::new(environment.client_options()) },
+        Machine { remote_connections: RemoteConnections::new(environment.client_options()) },
     )
 }

@@ -67,7 +67,7 @@ impl Agents {
                     let _ = killer.send(());
                 }
             }
-            Effect::Outlive { pid } => {
+            Effect::AwaitOrphan { pid } => {
                 let remains = self.orphans.remove(&pid);
                 tokio::spawn(async move {
                     if let Some(mut remains) = remains {

@@ -98,10 +98,10 @@ impl Host for Listener {
     }
 
     async fn said(&self, link: u64, message: Element) {
-        self.outcomes.send(self.id, Event::Said { link: LinkId(link), message });
+        self.outcomes.send(self.id, Event::Received { link: LinkId(link), message });
     }
 
     async fn gone(&self, link: u64, reason: String) {
-        self.outcomes.send(self.id, Event::Gone { link: LinkId(link), reason });
+        self.outcomes.send(self.id, Event::Disconnected { link: LinkId(link), reason });
     }
 }

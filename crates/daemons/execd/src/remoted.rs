@@ -72,7 +72,7 @@ impl Effects<Remoted> for Machine {
             Effect::Listen => self.links.listen(id, self.settings.clone(), self.paths.clone(), outcomes),
             Effect::StopListening => self.links.stop_listening(),
             Effect::Send { to, message } => self.links.send(to, message),
-            Effect::HangUp { on } => self.links.hang_up(on),
+            Effect::Close { on } => self.links.hang_up(on),
         }
     }
 }

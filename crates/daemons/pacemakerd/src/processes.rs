@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks, spawns and signals the subdaemons' processes.
 
-use crate::core::{Effect, Ending, Endpoint, Event, Look, Pacemakerd, StopSignal};
+use crate::core::{Effect, ProcessExit, Endpoint, Event, CheckResult, Pacemakerd, StopSignal};
 use crate::membership;
 use ipc::{ClientOptions, ConnectError};
 use messages::core::{EffectId, Service};
@@ -118,13 +118,13 @@ impl Effects<Pacemakerd> for Processes {
                     outcomes.send(id, Event::Signalled(membership::leave(address).await));
                 });
             }
-            Effect::Look { service, pid } => {
+            Effect::Check { service, pid } => {
                 let (options, program) = (self.options.clone(), self.program(service));
                 let outcomes = outcomes.clone();
                 tokio::task::spawn_local(async move {
                     let endpoint = find_endpoint(service, &options, &program).await;
                     let is_alive = pid.is_some_and(|pid| runs(pid, &program));
-                    outcomes.send(id, Event::Looked(Look { endpoint, is_alive }));
+                    outcomes.send(id, Event::Checked(CheckResult { endpoint, is_alive }));
                 });
             }
             Effect::Start { service, respawned } => {
@@ -219,16 +219,16 @@ fn start(
         let ending = match process.wait().await {
             Ok(status) => ending(status),
             // The exit status is not available.
-            Err(_) => Ending::Exited(ExitCode::ERROR),
+            Err(_) => ProcessExit::Exited(ExitCode::ERROR),
         };
         outcomes.send(id, Event::Ended(ending));
     });
 }
 
-fn ending(status: ExitStatus) -> Ending {
+fn ending(status: ExitStatus) -> ProcessExit {
     match status.signal() {
-        Some(signal) => Ending::Killed { signal, dumped: status.core_dumped() },
-        None => Ending::Exited(ExitCode::new(status.code().unwrap_or(ExitCode::ERROR.value()))),
+        Some(signal) => ProcessExit::Killed { signal, dumped: status.core_dumped() },
+        None => ProcessExit::Exited(ExitCode::new(status.code().unwrap_or(ExitCode::ERROR.value()))),
     }
 }
 
@@ -249,7 +249,7 @@ async fn find_endpoint(service: Service, options: &ClientOptions, program: &Path
     match ipc::probe(service.ipc_name(), options).await {
         Ok(server) => Endpoint::Trusted { pid: server.pid, is_program: runs(server.pid, program) },
         Err(ConnectError::Untrusted { pid, uid, .. }) => Endpoint::Unauthorized { pid, uid },
-        Err(_) => Endpoint::Nobody,
+        Err(_) => Endpoint::Unresponsive,
     }
 }
 
@@ -300,9 +300,9 @@ mod tests {
 
     #[test]
     fn exits_and_signals_are_distinguished() {
-        assert_eq!(ending(ExitStatus::from_raw(100 << 8)), Ending::Exited(ExitCode::FATAL));
-        assert_eq!(ending(ExitStatus::from_raw(9)), Ending::Killed { signal: 9, dumped: false });
-        assert_eq!(ending(ExitStatus::from_raw(11 | 0x80)), Ending::Killed { signal: 11, dumped: true });
+        assert_eq!(ending(ExitStatus::from_raw(100 << 8)), ProcessExit::Exited(ExitCode::FATAL));
+        assert_eq!(ending(ExitStatus::from_raw(9)), ProcessExit::Killed { signal: 9, dumped: false });
+        assert_eq!(ending(ExitStatus::from_raw(11 | 0x80)), ProcessExit::Killed { signal: 11, dumped: true });
     }
 
     #[tokio::test]

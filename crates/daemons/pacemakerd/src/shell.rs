@@ -133,7 +133,7 @@ fn run(environment: &Environment, address: cluster::Address, standby: bool) -> E
         std::env::var("PCMK_fail_fast").ok().as_deref().and_then(model::parse_bool).unwrap_or(false);
     let mut core = Pacemakerd::new(Config { compat: environment.level, fail_fast });
     if runtime::sbd::locate(&environment.paths).is_some() && runtime::sbd::syncs_startup() {
-        core = core.in_step_with_sbd();
+        core = core.with_sbd_sync();
     }
     let processes = Processes::new(libexec, environment, address, standby);
     runtime::run(Daemon::of(Service::Pacemakerd), environment, core, processes)

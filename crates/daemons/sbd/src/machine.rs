@@ -4,7 +4,7 @@
 //! A test node under `SYSTOLE_ROOT` only writes the action to a file in that directory.
 
 use crate::core::disk::Timeouts;
-use crate::core::inquisitor::Fate;
+use crate::core::inquisitor::PanicAction;
 use crate::core::settings::Settings;
 use crate::watchdog::Watchdog;
 use model::Level;
@@ -21,7 +21,7 @@ pub struct Machine {
     /// `SYSTOLE_ROOT`; empty on a real node.
     root: PathBuf,
     log: Log,
-    timeout_fate: Fate,
+    timeout_action: PanicAction,
     flushes: bool,
     crashdump_s: u32,
     debug: u8,
@@ -33,7 +33,7 @@ impl Machine {
         Machine {
             root: root.to_owned(),
             log: log.clone(),
-            timeout_fate: settings.timeout_fate,
+            timeout_action: settings.timeout_action,
             flushes: settings.flushes,
             crashdump_s: settings.crashdump_s,
             debug,
@@ -51,14 +51,14 @@ impl Machine {
     }
 
     /// Resets, powers off or crashes the machine at once.
-    pub fn end(&self, fate: Fate, watchdog: Option<Watchdog>) -> ! {
+    pub fn end(&self, fate: PanicAction, watchdog: Option<Watchdog>) -> ! {
         let (mut fate, flushes) = match fate {
-            Fate::Timeout => (self.timeout_fate, self.flushes),
+            PanicAction::Timeout => (self.timeout_action, self.flushes),
             fate => (fate, true),
         };
         match self.debug {
             0 => {}
-            1 => fate = Fate::Crashdump,
+            1 => fate = PanicAction::Crashdump,
             2 => {
                 self.log.write("sbd", Level::Warning, "Debug mode: exiting instead of self-fencing");
                 watchdog.into_iter().for_each(Watchdog::disarm);
@@ -70,9 +70,9 @@ impl Machine {
             }
         }
         let (letter, word) = match fate {
-            Fate::Off => ("o", "off"),
-            Fate::Crashdump => ("c", "crashdump"),
-            Fate::Reset | Fate::Timeout => ("b", "reboot"),
+            PanicAction::Off => ("o", "off"),
+            PanicAction::Crashdump => ("c", "crashdump"),
+            PanicAction::Reset | PanicAction::Timeout => ("b", "reboot"),
         };
         self.log.write("sbd", Level::Critical, &format!("Self-fencing this node: {word}"));
         if flushes {
@@ -80,9 +80,9 @@ impl Machine {
         }
         match watchdog {
             // A crash dump takes longer than the usual watchdog timeout.
-            Some(watchdog) if fate == Fate::Crashdump && self.crashdump_s == 0 => watchdog.disarm(),
+            Some(watchdog) if fate == PanicAction::Crashdump && self.crashdump_s == 0 => watchdog.disarm(),
             Some(watchdog) => {
-                if fate == Fate::Crashdump {
+                if fate == PanicAction::Crashdump {
                     watchdog.set_timeout(self.crashdump_s);
                 }
                 // Left armed, to reset the machine if all else fails.
@@ -93,8 +93,8 @@ impl Machine {
         if let Err(error) = std::fs::write(self.trigger(), format!("{letter}\n")) {
             self.log.write("sbd", Level::Error, &format!("{}: {error}", self.trigger().display()));
         }
-        if self.is_real() && fate != Fate::Crashdump {
-            let mode = if fate == Fate::Off { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
+        if self.is_real() && fate != PanicAction::Crashdump {
+            let mode = if fate == PanicAction::Off { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
             let Err(error) = reboot(mode);
             self.log.write("sbd", Level::Error, &format!("reboot: {}", error.desc()));
         }

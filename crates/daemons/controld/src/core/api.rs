@@ -52,7 +52,7 @@ pub enum Effect {
     /// Open a connection. The effect's ID identifies the connection in events until it is closed.
     Open(RemoteEnd),
     /// Send a message on a connection.
-    Say {
+    Send {
         /// The connection.
         on: EffectId,
         /// The message's number.
@@ -77,7 +77,7 @@ pub enum Event {
     /// The connection is established.
     Opened,
     /// A message has arrived.
-    Heard {
+    Received {
         /// The number of the request that it answers, on connections that have such numbers.
         answers: Option<i32>,
         /// The message.
@@ -88,7 +88,7 @@ pub enum Event {
         /// The cause, for the log.
         reason: String,
         /// A retry would fail in the same way.
-        is_hopeless: bool,
+        is_permanent: bool,
     },
 }
 

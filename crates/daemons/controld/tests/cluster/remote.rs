@@ -93,7 +93,7 @@ impl Remote {
                 Output::Effect { effect: remoted::Effect::Send { to, message }, .. } => {
                     let Some((node, effect)) = self.links.get(&to.0).copied() else { continue };
                     let message = xml::parse(&message.to_string()).unwrap();
-                    let event = Event::Heard { answers: None, message };
+                    let event = Event::Received { answers: None, message };
                     world.input(node, Input::Done { effect, event });
                 }
                 Output::Respond { client, message, .. } | Output::Event { client, message } => {
@@ -117,7 +117,7 @@ impl Remote {
                 Effect::Open(RemoteEnd::Executor { host, port }) => {
                     assert_eq!((host.as_str(), port.unwrap_or(3121)), ("10.0.0.9", 3121));
                     if self.is_off {
-                        let event = Event::Closed { reason: "nobody is there".into(), is_hopeless: false };
+                        let event = Event::Closed { reason: "nobody is there".into(), is_permanent: false };
                         world.input(node, Input::Done { effect: id, event });
                         continue;
                     }
@@ -131,15 +131,15 @@ impl Remote {
                     self.daemons.push((id, name));
                     world.input(node, Input::Done { effect: id, event: Event::Opened });
                 }
-                Effect::Say { on, message, number, .. } => match link_of(on) {
+                Effect::Send { on, message, number, .. } => match link_of(on) {
                     Some(link) => {
                         let message = xml::parse(&message.to_string()).unwrap();
-                        let event = remoted::Event::Said { link, message };
+                        let event = remoted::Event::Received { link, message };
                         self.feed(world, Input::Done { effect: EffectId(0), event });
                     }
                     None if self.daemons.iter().any(|(line, _)| *line == on) => {
                         self.asked.push(message);
-                        let event = Event::Heard { answers: Some(number), message: Element::new("answer") };
+                        let event = Event::Received { answers: Some(number), message: Element::new("answer") };
                         world.input(node, Input::Done { effect: on, event });
                     }
                     None => {}
@@ -147,7 +147,7 @@ impl Remote {
                 Effect::Close { on } => {
                     if let Some(link) = link_of(on) {
                         self.links.remove(&link.0);
-                        let event = remoted::Event::Gone { link, reason: "closed".into() };
+                        let event = remoted::Event::Disconnected { link, reason: "closed".into() };
                         self.feed(world, Input::Done { effect: EffectId(0), event });
                     }
                 }
@@ -280,7 +280,7 @@ fn what_is_watched_there_is_watched_after_the_connection_has_moved() {
     // Nobody is there any more who would hear of it.
     remote.is_off = true;
     for link in std::mem::take(&mut remote.links).into_keys() {
-        let event = remoted::Event::Gone { link: LinkId(link), reason: "cut".into() };
+        let event = remoted::Event::Disconnected { link: LinkId(link), reason: "cut".into() };
         remote.feed(&mut world, Input::Done { effect: EffectId(0), event });
     }
     remote.ran.clear();
@@ -349,7 +349,7 @@ fn a_node_that_does_not_answer_has_failed() {
 fn a_connection_that_breaks_has_failed_at_once() {
     let (mut world, mut remote) = connected();
     let (node, effect) = *remote.links.values().next().unwrap();
-    let event = Event::Closed { reason: "reset".into(), is_hopeless: false };
+    let event = Event::Closed { reason: "reset".into(), is_permanent: false };
     world.input(node, Input::Done { effect, event });
     remote.carry(&mut world);
     let failure = world.history(0, CONNECTION, "r1_last_failure_0").unwrap();

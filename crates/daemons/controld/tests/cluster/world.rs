@@ -405,7 +405,7 @@ impl World {
             }
             Output::Effect {
                 id,
-                effect: effect @ (Effect::Open(_) | Effect::Say { .. } | Effect::Close { .. }),
+                effect: effect @ (Effect::Open(_) | Effect::Send { .. } | Effect::Close { .. }),
             } => {
                 self.lines.push((index, id, effect));
             }

@@ -61,7 +61,7 @@ pub enum Effect {
         run: EffectId,
     },
     /// Wait until all processes of an orphan have exited. One [`Event::Exited`] follows.
-    Outlive { pid: u32 },
+    AwaitOrphan { pid: u32 },
     /// Run an alert agent. One [`Event::Exited`] follows.
     Alert(Alert),
 }

@@ -27,7 +27,7 @@ impl Executor {
             format!("{text}: killing it before any other operation of resource '{resource}'"),
         );
         let id = self.next_effect();
-        self.outputs.push_back(Output::Effect { id, effect: Effect::Outlive { pid } });
+        self.outputs.push_back(Output::Effect { id, effect: Effect::AwaitOrphan { pid } });
         self.occupied.insert(resource, Occupant { effect: id, number: OpNumber(0), stuck: Some(text) });
     }
 

@@ -36,7 +36,7 @@ pub enum Effect {
     /// Send a message on a connection.
     Send { to: LinkId, message: Element },
     /// Close a connection after its queued messages are sent.
-    HangUp { on: LinkId },
+    Close { on: LinkId },
 }
 
 /// The result of an [`Effect`], or an event on a connection.
@@ -60,9 +60,9 @@ pub enum Event {
         from: String,
     },
     /// A client has sent a message.
-    Said { link: LinkId, message: Element },
+    Received { link: LinkId, message: Element },
     /// A client has disconnected.
-    Gone { link: LinkId, reason: String },
+    Disconnected { link: LinkId, reason: String },
 }
 
 /// A local client's proxied IPC connection to a cluster daemon.
@@ -350,7 +350,7 @@ impl Remoted {
                     self.send(client, "notify", 0, message);
                 }
                 Output::Disconnect { client } if self.links.contains_key(&client) => {
-                    self.effect(Effect::HangUp { on: LinkId(client.0 & !FIRST_REMOTE_ID) });
+                    self.effect(Effect::Close { on: LinkId(client.0 & !FIRST_REMOTE_ID) });
                 }
                 other => self.outputs.push_back(other.map(Effect::Agent)),
             }
@@ -387,10 +387,10 @@ impl Core for Remoted {
                 self.announce_sbd(now, released);
             }
             Input::Done { event: Event::Connected { link, from }, .. } => self.connected(now, link, from),
-            Input::Done { event: Event::Said { link, message }, .. } => {
+            Input::Done { event: Event::Received { link, message }, .. } => {
                 self.remote_message(now, link, message)
             }
-            Input::Done { event: Event::Gone { link, reason }, .. } => self.gone(now, link, &reason),
+            Input::Done { event: Event::Disconnected { link, reason }, .. } => self.gone(now, link, &reason),
             other => {
                 let event = |event| if let Event::Agent(event) = event { Some(event) } else { None };
                 if let Some(input) = other.try_map(event) {

@@ -70,7 +70,7 @@ impl World {
                 }
                 Output::Effect { id, effect: Effect::Run(run) } => self.runs.push((id, run)),
                 Output::Effect { effect: Effect::Kill { run }, .. } => self.kills.push(run),
-                Output::Effect { id, effect: Effect::Outlive { pid } } => self.orphans.push((id, pid)),
+                Output::Effect { id, effect: Effect::AwaitOrphan { pid } } => self.orphans.push((id, pid)),
                 Output::Effect { id, effect: Effect::Alert(alert) } => self.alerts.push((id, alert)),
                 Output::Call { service: Service::Fenced, call, message, .. } => {
                     self.calls.push((call, fencer::Command::from_xml(&message).unwrap().request));

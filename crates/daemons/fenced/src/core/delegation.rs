@@ -239,7 +239,7 @@ impl Fencer {
         if first {
             self.timers.set(Timer::Total(id.to_owned()), now.instant, seconds(total_s));
             self.log(Level::Info, total);
-            self.tell_timeout(id, total_s);
+            self.notify_timeout(id, total_s);
         }
         self.log(Level::Notice, text);
         self.timers.set(Timer::OnePeer(id.to_owned()), now.instant, seconds(one_s));

@@ -139,7 +139,7 @@ impl Fencer {
         }
         self.configured_names = configuration.names;
         self.acls_are_enabled = configuration.acls_are_enabled;
-        self.heed_watchdog(configuration.watchdog_timeout.as_deref());
+        self.configure_watchdog(configuration.watchdog_timeout.as_deref());
         for device in configuration.devices {
             // A rejection has been logged already.
             let _ = self.register_device(device, Origin::Cib, now);

@@ -164,14 +164,14 @@ impl Fencer {
         operation.relay_of = relay_of;
         if operation.state == OpState::Duplicate {
             let timeout_s = operation.total_timeout_s;
-            self.tell_timeout(&id, timeout_s);
+            self.notify_timeout(&id, timeout_s);
             return;
         }
         self.broadcast_query(&id, now);
     }
 
     /// Sends the total timeout to an asynchronous client.
-    pub(super) fn tell_timeout(&mut self, id: &str, timeout_s: u32) {
+    pub(super) fn notify_timeout(&mut self, id: &str, timeout_s: u32) {
         let Some(operation) = self.operations.get(id) else { return };
         if operation.options & options::SYNC != 0 {
             return;

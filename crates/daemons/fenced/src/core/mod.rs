@@ -160,14 +160,14 @@ enum Purpose {
 }
 
 /// The local node name until the cluster layer provides it.
-const NOBODY: &str = "";
+const NO_NODE_NAME: &str = "";
 
 impl Fencer {
     /// Creates a fencer without a cluster connection, devices or clients.
     pub fn new(config: Config, now: Now) -> Fencer {
         Fencer {
             config,
-            ids: Ids::new("fenced", NOBODY),
+            ids: Ids::new("fenced", NO_NODE_NAME),
             local: None,
             peers: BTreeSet::new(),
             names: BTreeMap::new(),
@@ -205,7 +205,7 @@ impl Fencer {
     }
 
     fn local_name(&self) -> &str {
-        self.local.as_ref().map_or(NOBODY, |node| &node.name)
+        self.local.as_ref().map_or(NO_NODE_NAME, |node| &node.name)
     }
 
     fn is_local(&self, node: &str) -> bool {

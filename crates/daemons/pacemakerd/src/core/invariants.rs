@@ -8,7 +8,7 @@ use model::{Flaw, flaw};
 impl Pacemakerd {
     pub(super) fn check_state(&self) -> Result<(), String> {
         let is_check =
-            |asked: &&PendingEffect| matches!(asked, PendingEffect::Look { purpose: Purpose::Check, .. });
+            |asked: &&PendingEffect| matches!(asked, PendingEffect::Check { purpose: Purpose::Check, .. });
         let checks = self.asked.values().filter(is_check).count();
         if checks != usize::from(self.is_checking) {
             return Err(format!("{checks} liveness checks are pending (is_checking: {})", self.is_checking));

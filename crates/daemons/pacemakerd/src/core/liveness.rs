@@ -2,12 +2,12 @@
 //! Handles the results of liveness checks: adopts, kills or respawns subdaemons.
 
 use super::child::{Liveness, Process};
-use super::{CHECKS_MAX, Endpoint, Look, Pacemakerd, Phase, Purpose, StopSignal};
+use super::{CHECKS_MAX, Endpoint, CheckResult, Pacemakerd, Phase, Purpose, StopSignal};
 use messages::core::{Level, Output};
 use model::{ExitCode, Now};
 
 impl Pacemakerd {
-    pub(super) fn looked(&mut self, now: Now, index: usize, purpose: Purpose, look: Look) {
+    pub(super) fn looked(&mut self, now: Now, index: usize, purpose: Purpose, look: CheckResult) {
         let liveness = self.interpret_check(index, look);
         match purpose {
             Purpose::Startup => self.found(now, index, liveness),
@@ -21,7 +21,7 @@ impl Pacemakerd {
     }
 
     /// Interprets a check, and adopts a process that serves the endpoint in place of the known one.
-    fn interpret_check(&mut self, index: usize, look: Look) -> Liveness {
+    fn interpret_check(&mut self, index: usize, look: CheckResult) -> Liveness {
         let Some(child) = self.children.get_mut(index) else { return Liveness::Gone };
         let process = child.process;
         match (look.endpoint, process) {

@@ -56,8 +56,8 @@ pub enum Effect {
     /// Shut down the local cluster layer. Outcome: [`Event::Signalled`].
     LeaveCluster,
     /// Check which process serves a subdaemon's IPC endpoint, and whether its known process exists. Outcome:
-    /// [`Event::Looked`].
-    Look {
+    /// [`Event::Checked`].
+    Check {
         service: Service,
         /// The subdaemon's known process, if any.
         pid: Option<u32>,
@@ -110,20 +110,20 @@ pub enum Event {
     /// Corosync asked whether it may shut down, and was refused.
     ClusterWantsToStop,
     /// The result of a liveness check.
-    Looked(Look),
+    Checked(CheckResult),
     /// The subdaemon's process was spawned.
     Started { pid: u32, uid: u32, gid: u32 },
     /// The subdaemon could not be spawned.
     NotStarted { reason: String },
     /// The subdaemon has exited.
-    Ended(Ending),
+    Ended(ProcessExit),
     /// The signal was sent, or failed with this error.
     Signalled(Result<(), String>),
 }
 
 /// The result of a liveness check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Look {
+pub struct CheckResult {
     pub endpoint: Endpoint,
     /// Whether the known process exists and runs the subdaemon's program.
     pub is_alive: bool,
@@ -133,7 +133,7 @@ pub struct Look {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Endpoint {
     /// No process responds.
-    Nobody,
+    Unresponsive,
     /// An authorized process serves the endpoint.
     Trusted {
         pid: u32,
@@ -146,7 +146,7 @@ pub enum Endpoint {
 
 /// A process's exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum ProcessExit {
     Exited(ExitCode),
     Killed {
         signal: i32,
@@ -171,7 +171,7 @@ enum Purpose {
 enum PendingEffect {
     Watch,
     Leave,
-    Look { child: usize, purpose: Purpose },
+    Check { child: usize, purpose: Purpose },
     Start { child: usize },
     Signal { child: usize, signal: StopSignal, pid: u32 },
 }
@@ -288,8 +288,8 @@ impl Pacemakerd {
         if purpose == Purpose::Respawn {
             *respawn_at = None;
         }
-        let effect = Effect::Look { service: *service, pid: process.pid() };
-        self.ask(Some(PendingEffect::Look { child, purpose }), effect);
+        let effect = Effect::Check { service: *service, pid: process.pid() };
+        self.ask(Some(PendingEffect::Check { child, purpose }), effect);
     }
 
     fn start(&mut self, child: usize, respawned: bool) {
@@ -319,7 +319,7 @@ impl Pacemakerd {
         match (asked, event) {
             (PendingEffect::Leave, Event::Signalled(result)) => self.has_left(result),
             (PendingEffect::Watch, event) => self.cluster_changed(event),
-            (PendingEffect::Look { child, purpose }, Event::Looked(look)) => {
+            (PendingEffect::Check { child, purpose }, Event::Checked(look)) => {
                 self.looked(now, child, purpose, look)
             }
             (PendingEffect::Start { child }, Event::Started { pid, uid, gid }) => {
@@ -328,7 +328,7 @@ impl Pacemakerd {
             (PendingEffect::Start { child }, Event::NotStarted { reason }) => {
                 let name = self.name(child);
                 self.log(Level::Critical, format!("Could not execute subdaemon {name}: {reason}"));
-                self.ended(now, child, id, Ending::Exited(ExitCode::FATAL));
+                self.ended(now, child, id, ProcessExit::Exited(ExitCode::FATAL));
             }
             (PendingEffect::Start { child }, Event::Ended(ending)) => self.ended(now, child, id, ending),
             (PendingEffect::Signal { child, signal, pid }, Event::Signalled(result)) => {
@@ -399,25 +399,25 @@ impl Pacemakerd {
         self.continue_shutdown(now);
     }
 
-    fn ended(&mut self, now: Now, index: usize, by: EffectId, ending: Ending) {
+    fn ended(&mut self, now: Now, index: usize, by: EffectId, ending: ProcessExit) {
         let Some(child) = self.children.get(index) else { return };
         let (name, pid) = (child.service.program(), child.process.pid().unwrap_or(0));
         // The exit of a process that an adopted one has replaced is only logged.
         let is_current = child.process.is_started_by(by);
         match ending {
-            Ending::Killed { signal, dumped } => {
+            ProcessExit::Killed { signal, dumped } => {
                 let core = if dumped { " and dumped core" } else { "" };
                 let level = if signal == StopSignal::Kill.number() { Level::Warning } else { Level::Error };
                 let text = format!("{name}[{pid}] terminated with signal {signal}{core}");
                 self.log(level, text);
             }
-            Ending::Exited(ExitCode::OK) => {
+            ProcessExit::Exited(ExitCode::OK) => {
                 self.log(Level::Info, format!("{name}[{pid}] exited with status 0 (OK)"));
             }
-            Ending::Exited(code @ (ExitCode::FATAL | ExitCode::PANIC)) if is_current => {
+            ProcessExit::Exited(code @ (ExitCode::FATAL | ExitCode::PANIC)) if is_current => {
                 self.give_up(index, code);
             }
-            Ending::Exited(code) => {
+            ProcessExit::Exited(code) => {
                 let text = format!("{name}[{pid}] exited with status {} ({})", code.value(), code.as_str());
                 self.log(Level::Error, text);
             }

@@ -11,7 +11,7 @@ use model::Now;
 
 impl Pacemakerd {
     /// Enables start-up and shutdown synchronization with the local SBD.
-    pub fn in_step_with_sbd(mut self) -> Pacemakerd {
+    pub fn with_sbd_sync(mut self) -> Pacemakerd {
         self.waits_for_sbd = true;
         self
     }

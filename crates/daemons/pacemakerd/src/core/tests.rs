@@ -73,13 +73,13 @@ impl Machine {
                 self.watch = Some(id);
                 self.feed(id, Event::ClusterUp);
             }
-            Effect::Look { service, pid } => {
+            Effect::Check { service, pid } => {
                 let found = self.running.get(&service).copied();
                 let serving = found.filter(|_| !self.deaf.contains(&service));
                 let endpoint =
-                    serving.map_or(Endpoint::Nobody, |(pid, _)| Endpoint::Trusted { pid, is_program: true });
+                    serving.map_or(Endpoint::Unresponsive, |(pid, _)| Endpoint::Trusted { pid, is_program: true });
                 let is_alive = pid.is_some() && found.map(|(pid, _)| pid) == pid;
-                self.feed(id, Event::Looked(Look { endpoint, is_alive }));
+                self.feed(id, Event::Checked(CheckResult { endpoint, is_alive }));
             }
             Effect::Start { service, .. } if self.slow.contains(&service) => {}
             Effect::Start { service, respawned } => {
@@ -95,8 +95,8 @@ impl Machine {
                 let ends = signal != StopSignal::Term || !self.stubborn.contains(&service);
                 if ends && self.running.get(&service).is_some_and(|(running, _)| *running == pid) {
                     let ending = match signal {
-                        StopSignal::Term => Ending::Exited(ExitCode::OK),
-                        other => Ending::Killed { signal: other.number(), dumped: false },
+                        StopSignal::Term => ProcessExit::Exited(ExitCode::OK),
+                        other => ProcessExit::Killed { signal: other.number(), dumped: false },
                     };
                     self.end(service, ending);
                 }
@@ -114,7 +114,7 @@ impl Machine {
         self.core.check_invariants().unwrap();
     }
 
-    fn end(&mut self, service: Service, ending: Ending) {
+    fn end(&mut self, service: Service, ending: ProcessExit) {
         self.deaf.retain(|deaf| *deaf != service);
         if let Some((_, Some(by))) = self.running.remove(&service) {
             self.feed(by, Event::Ended(ending));
@@ -238,18 +238,18 @@ fn an_adopted_daemon_is_stopped_and_its_end_noticed() {
 #[test]
 fn a_daemon_that_ends_is_started_again_a_hundred_times() {
     let mut machine = Machine::booted();
-    machine.end(Service::Attrd, Ending::Killed { signal: 9, dumped: false });
+    machine.end(Service::Attrd, ProcessExit::Killed { signal: 9, dumped: false });
     assert!(machine.has_said("terminated with signal 9"));
     assert_eq!(machine.did("start"), ["start pacemaker-attrd again"]);
     // Each respawn affects the whole cluster, so a crash loop causes a backoff.
     for _ in 0..3 {
-        machine.end(Service::Attrd, Ending::Exited(ExitCode::ERROR));
+        machine.end(Service::Attrd, ProcessExit::Exited(ExitCode::ERROR));
     }
     assert_eq!(machine.did("start").len(), 3);
     machine.wait(1);
     assert_eq!(machine.did("start").len(), 4);
     for _ in 0..97 {
-        machine.end(Service::Attrd, Ending::Exited(ExitCode::ERROR));
+        machine.end(Service::Attrd, ProcessExit::Exited(ExitCode::ERROR));
         machine.wait(1);
     }
     assert_eq!(machine.did("start").len(), 100);
@@ -262,7 +262,7 @@ fn a_replaced_subdaemon_is_not_respawned() {
     let mut machine = Machine::booted();
     let (_, by) = machine.running[&Service::Based];
     machine.running.insert(Service::Based, (500, None));
-    machine.feed(by.unwrap(), Event::Ended(Ending::Exited(ExitCode::ERROR)));
+    machine.feed(by.unwrap(), Event::Ended(ProcessExit::Exited(ExitCode::ERROR)));
     machine.settle();
     assert!(machine.has_said("Not respawning subdaemon pacemaker-based because IPC endpoint cib_rw is OK"));
     assert!(machine.did("start").is_empty());
@@ -271,7 +271,7 @@ fn a_replaced_subdaemon_is_not_respawned() {
 #[test]
 fn fatal_takes_the_node_down_and_keeps_it_down() {
     let mut machine = Machine::booted();
-    machine.end(Service::Controld, Ending::Exited(ExitCode::FATAL));
+    machine.end(Service::Controld, ProcessExit::Exited(ExitCode::FATAL));
     assert!(machine.has_said("Shutting cluster down because pacemaker-controld["));
     assert_eq!(machine.did("signal").len(), 5);
     assert_eq!(machine.exit, Some(ExitCode::FATAL));
@@ -289,7 +289,7 @@ fn a_node_that_is_shut_down_stays_a_member() {
 #[test]
 fn panic_takes_the_machine_down() {
     let mut machine = Machine::booted();
-    machine.end(Service::Controld, Ending::Exited(ExitCode::PANIC));
+    machine.end(Service::Controld, ProcessExit::Exited(ExitCode::PANIC));
     assert!(machine.panicked);
     assert_eq!(machine.exit, Some(ExitCode::FATAL));
 }
@@ -303,8 +303,8 @@ fn one_that_cannot_be_started_is_fatal() {
             Output::Effect { id, effect } => {
                 let event = match effect {
                     Effect::WatchCluster => Event::ClusterUp,
-                    Effect::Look { .. } => {
-                        Event::Looked(Look { endpoint: Endpoint::Nobody, is_alive: false })
+                    Effect::Check { .. } => {
+                        Event::Checked(CheckResult { endpoint: Endpoint::Unresponsive, is_alive: false })
                     }
                     Effect::Start { .. } => Event::NotStarted { reason: "no such file".into() },
                     Effect::LeaveCluster => Event::Signalled(Err("it refuses".into())),
@@ -327,8 +327,8 @@ fn an_unauthorized_ipc_server_is_fatal() {
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
     core.handle(Now::default(), Input::Done { effect: id, event: Event::ClusterUp });
     let Some(Output::Effect { id, .. }) = core.poll() else { panic!() };
-    let look = Look { endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 }, is_alive: false };
-    core.handle(Now::default(), Input::Done { effect: id, event: Event::Looked(look) });
+    let look = CheckResult { endpoint: Endpoint::Unauthorized { pid: 9, uid: 1234 }, is_alive: false };
+    core.handle(Now::default(), Input::Done { effect: id, event: Event::Checked(look) });
     assert!(matches!(core.poll(), Some(Output::Log { level: Level::Critical, .. })));
     assert!(matches!(core.poll(), Some(Output::Exit { code: ExitCode::FATAL })));
 }
@@ -354,7 +354,7 @@ fn one_that_does_not_stop_is_forced_but_the_controller_waited_for() {
     machine.wait(600);
     assert_eq!(machine.did("signal"), ["signal pacemaker-controld Term"]);
     assert!(machine.has_said("Still waiting for subdaemon pacemaker-controld to terminate"));
-    machine.end(Service::Controld, Ending::Exited(ExitCode::OK));
+    machine.end(Service::Controld, ProcessExit::Exited(ExitCode::OK));
     machine.wait(179);
     assert!(!machine.has_said("forcing"));
     machine.wait(1);
@@ -367,7 +367,7 @@ fn one_that_does_not_stop_is_forced_but_the_controller_waited_for() {
 fn one_that_is_being_started_while_all_stop_is_waited_for() {
     let mut machine = Machine::booted();
     machine.slow.push(Service::Based);
-    machine.end(Service::Based, Ending::Killed { signal: 9, dumped: false });
+    machine.end(Service::Based, ProcessExit::Killed { signal: 9, dumped: false });
     machine.shut_down();
     assert_eq!(machine.running.len(), 0);
     machine.wait(600);
@@ -424,9 +424,9 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
     let watch = machine.watch.unwrap();
     machine.feed(watch, Event::ClusterDown { reason: "gone".into() });
     for service in [Service::Controld, Service::Based] {
-        machine.end(service, Ending::Exited(ExitCode::DISCONNECT));
+        machine.end(service, ProcessExit::Exited(ExitCode::DISCONNECT));
     }
-    machine.end(Service::Execd, Ending::Killed { signal: 9, dumped: false });
+    machine.end(Service::Execd, ProcessExit::Killed { signal: 9, dumped: false });
     assert_eq!(machine.did("start"), ["start pacemaker-execd again"]);
     machine.feed(watch, Event::ClusterUp);
     machine.settle();
@@ -438,7 +438,7 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
 fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
     let mut machine = Machine::off();
     machine.core =
-        Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).in_step_with_sbd();
+        Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).with_sbd_sync();
     machine.ask_as("7_sbd:pcmk", "ping", true);
     assert_eq!(machine.did("start").len(), SUBDAEMONS.len());
 }
@@ -447,7 +447,7 @@ fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
 fn startup_and_shutdown_are_synchronized_with_sbd() {
     let mut machine = Machine::off();
     let core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false });
-    machine.core = core.in_step_with_sbd();
+    machine.core = core.with_sbd_sync();
     machine.settle();
     let state = |said: Vec<(String, Element)>| {
         let reply = Envelope::from_xml(&said.last().unwrap().1).unwrap();

@@ -9,18 +9,18 @@ use scheduler::{Cluster, QuorumPolicy};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Health {
     /// The check passed.
-    Well,
+    Healthy,
     /// Undecided. Nothing is reported, so the last healthy report eventually expires.
-    Open,
+    Undecided,
     /// The check failed.
-    Unwell,
+    Unhealthy,
 }
 
 /// A health result, with its reason for the log.
-pub type Opinion = (Health, &'static str);
+pub type HealthReport = (Health, &'static str);
 
 /// The result for a node that the CIB does not have under SBD's name for it.
-pub const UNKNOWN_NODE: Opinion = (Health::Unwell, "this node is not in the CIB");
+pub const UNKNOWN_NODE: HealthReport = (Health::Unhealthy, "this node is not in the CIB");
 
 /// Facts about this node from earlier versions of the CIB.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,9 +33,9 @@ pub struct Past {
 
 /// Returns a node's health according to the CIB. With `has_disks`, other nodes can fence it through a disk; otherwise
 /// it has to self-fence when it loses quorum, subject to the configuration.
-pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) -> Opinion {
+pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) -> HealthReport {
     if cluster.dc.is_none() {
-        return (Health::Open, "there is no DC");
+        return (Health::Undecided, "there is no DC");
     }
     let Some(id) = cluster.node_named(node) else {
         return UNKNOWN_NODE;
@@ -45,27 +45,27 @@ pub fn of_node(cluster: &Cluster, node: &str, has_disks: bool, past: &mut Past) 
     let may_go_on = state.online && cluster.node(id).is_reached_through_connection();
     past.stops = state.shutdown || (past.stops && !may_go_on);
     if !state.online {
-        return (Health::Unwell, "this node is offline");
+        return (Health::Unhealthy, "this node is offline");
     }
     if state.unclean {
-        return (Health::Unwell, "this node is unclean and about to be fenced");
+        return (Health::Unhealthy, "this node is unclean and about to be fenced");
     }
     if state.pending {
-        return (Health::Open, "this node is pending");
+        return (Health::Undecided, "this node is pending");
     }
     if cluster.quorate {
         past.had_quorum = true;
-        return (Health::Well, "online");
+        return (Health::Healthy, "online");
     }
     if has_disks {
-        return (Health::Unwell, "quorum is lost");
+        return (Health::Unhealthy, "quorum is lost");
     }
     if !past.had_quorum {
-        return (Health::Well, "there is no quorum yet");
+        return (Health::Healthy, "there is no quorum yet");
     }
     match cluster.options.quorum_policy {
-        QuorumPolicy::Fence => (Health::Unwell, "quorum is lost, and no-quorum-policy is to fence"),
-        _ => (Health::Open, "quorum is lost"),
+        QuorumPolicy::Fence => (Health::Unhealthy, "quorum is lost, and no-quorum-policy is to fence"),
+        _ => (Health::Undecided, "quorum is lost"),
     }
 }
 
@@ -85,7 +85,7 @@ pub fn has_stopped_cleanly(cluster: &Cluster, node: &str, past: Past) -> bool {
 
 /// Corosync's quorum settings.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Layer {
+pub struct QuorumSettings {
     /// `two_node`: each of two has quorum by itself.
     pub two_node: bool,
     /// `quorum.device.sync_timeout` in seconds; `None` without a quorum device.
@@ -93,21 +93,21 @@ pub struct Layer {
 }
 
 /// Returns the health according to the membership. `saw_both`: the group has had more than one member.
-pub fn of_layer(layer: Layer, members: usize, saw_both: bool, watchdog_s: u32) -> Opinion {
+pub fn of_layer(layer: QuorumSettings, members: usize, saw_both: bool, watchdog_s: u32) -> HealthReport {
     if members == 0 {
-        return (Health::Unwell, "the process group has no members, not even this node");
+        return (Health::Unhealthy, "the process group has no members, not even this node");
     }
     if layer.two_node && saw_both && members == 1 {
         // Both would have quorum, and each would treat the other as dead.
-        return (Health::Unwell, "two_node is set, and the other node is missing");
+        return (Health::Unhealthy, "two_node is set, and the other node is missing");
     }
     if layer.device_s.is_some_and(|wait_s| wait_s > watchdog_s) {
         return (
-            Health::Unwell,
+            Health::Unhealthy,
             "quorum.device.sync_timeout exceeds the watchdog timeout: quorum loss would be reported too late",
         );
     }
-    (Health::Well, "connected")
+    (Health::Healthy, "connected")
 }
 
 #[cfg(test)]
@@ -132,14 +132,14 @@ mod tests {
         let mut past = Past::default();
         let mut judge =
             |quorum, policy, disks| of_node(&cluster(quorum, policy, "", ""), "N1", disks, &mut past).0;
-        assert_eq!(judge(0, "fence", false), Health::Well, "not yet");
-        assert_eq!(judge(0, "fence", true), Health::Unwell);
-        assert_eq!(judge(1, "fence", false), Health::Well);
+        assert_eq!(judge(0, "fence", false), Health::Healthy, "not yet");
+        assert_eq!(judge(0, "fence", true), Health::Unhealthy);
+        assert_eq!(judge(1, "fence", false), Health::Healthy);
         // Without reports the node is reset too, only later.
-        assert_eq!(judge(0, "suicide", false), Health::Open);
-        assert_eq!(judge(0, "stop", false), Health::Open);
-        assert_eq!(of_node(&cluster(1, "stop", "", ""), "n7", false, &mut past).0, Health::Unwell);
-        assert_eq!(of_node(&cluster(1, "stop", "", ""), "n2", false, &mut past).0, Health::Unwell, "offline");
+        assert_eq!(judge(0, "suicide", false), Health::Undecided);
+        assert_eq!(judge(0, "stop", false), Health::Undecided);
+        assert_eq!(of_node(&cluster(1, "stop", "", ""), "n7", false, &mut past).0, Health::Unhealthy);
+        assert_eq!(of_node(&cluster(1, "stop", "", ""), "n2", false, &mut past).0, Health::Unhealthy, "offline");
     }
 
     #[test]
@@ -156,13 +156,13 @@ mod tests {
 
     #[test]
     fn of_two_nodes_none_stays_alone() {
-        let two = Layer { two_node: true, device_s: None };
-        assert_eq!(of_layer(two, 1, false, 5).0, Health::Well, "the other has not been there yet");
+        let two = QuorumSettings { two_node: true, device_s: None };
+        assert_eq!(of_layer(two, 1, false, 5).0, Health::Healthy, "the other has not been there yet");
         assert_eq!(
             (of_layer(two, 2, true, 5).0, of_layer(two, 1, true, 5).0),
-            (Health::Well, Health::Unwell)
+            (Health::Healthy, Health::Unhealthy)
         );
-        assert_eq!(of_layer(Layer { device_s: Some(30), two_node: false }, 3, true, 5).0, Health::Unwell);
-        assert_eq!(of_layer(Layer::default(), 0, true, 5).0, Health::Unwell);
+        assert_eq!(of_layer(QuorumSettings { device_s: Some(30), two_node: false }, 3, true, 5).0, Health::Unhealthy);
+        assert_eq!(of_layer(QuorumSettings::default(), 0, true, 5).0, Health::Unhealthy);
     }
 }

@@ -39,7 +39,7 @@ impl Subject {
 
 /// The inquisitor's configuration.
 #[derive(Clone, Debug)]
-pub struct Terms {
+pub struct InquisitorConfig {
     /// The monitored components, with one servant each.
     pub subjects: Vec<Subject>,
     /// Whether Pacemaker's health matters only while the disks are unreadable. Otherwise both must be healthy.
@@ -58,14 +58,14 @@ pub struct Terms {
     pub restarts_max: u32,
 }
 
-impl Terms {
+impl InquisitorConfig {
     /// Derives the configuration from the settings.
-    pub fn of(settings: &Settings) -> Terms {
+    pub fn of(settings: &Settings) -> InquisitorConfig {
         let span = |seconds: u32| Duration::from_secs(seconds.into());
         let mut subjects: Vec<Subject> = settings.disks.iter().cloned().map(Subject::Disk).collect();
         subjects.extend(settings.checks_pacemaker.then_some(Subject::Pacemaker));
         subjects.extend(settings.checks_cluster.then_some(Subject::Cluster));
-        Terms {
+        InquisitorConfig {
             subjects,
             disks_decide: settings.disks_decide,
             has_watchdog: settings.watchdog.is_some(),
@@ -80,7 +80,7 @@ impl Terms {
 
 /// A self-fencing action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum PanicAction {
     /// Restart.
     Reset,
     /// Power off.
@@ -93,9 +93,9 @@ pub enum Fate {
 
 /// The reason for a servant's exit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum ServantExit {
     /// The servant read a fencing message from its disk.
-    Told(Fate),
+    FenceRequested(PanicAction),
     /// Pacemaker has shut down cleanly.
     CleanStop,
     /// Any other exit. The servant is restarted.
@@ -108,9 +108,9 @@ pub enum Event {
     /// Time has passed.
     Tick,
     /// A servant's health check passed.
-    Well(usize),
+    Healthy(usize),
     /// A servant's health check failed.
-    Unwell(usize),
+    Unhealthy(usize),
     /// A servant has seen the cluster formed: with quorum (Pacemaker), or with more than one member (cluster layer).
     Formed(usize),
     /// The CIB has no node with the name that SBD uses.
@@ -120,7 +120,7 @@ pub enum Event {
     /// Whether the CIB shows resources as active on this node.
     Active(bool),
     /// A servant has exited.
-    Ended(usize, Ending),
+    Ended(usize, ServantExit),
     /// The watchdog cannot be armed.
     NotArmed,
     /// A signal or a servant requests the daemon's exit.
@@ -131,7 +131,7 @@ pub enum Event {
 
 /// An action for the inquisitor's process to perform.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Order {
+pub enum Action {
     /// Start a servant.
     Start {
         /// The index of its subject.
@@ -151,7 +151,7 @@ pub enum Order {
         is_good: bool,
     },
     /// Self-fence.
-    Panic(Fate),
+    Panic(PanicAction),
     Log(Level, String),
 }
 
@@ -171,7 +171,7 @@ struct Servant {
 /// The state machine that controls the watchdog.
 #[derive(Debug)]
 pub struct Inquisitor {
-    terms: Terms,
+    terms: InquisitorConfig,
     servants: Vec<Servant>,
     /// The watchdog is armed.
     is_armed: bool,
@@ -196,7 +196,7 @@ struct Verdict {
 
 impl Inquisitor {
     /// Creates an inquisitor. The first [`Event::Tick`] starts the servants.
-    pub fn new(terms: Terms, now: Instant) -> Inquisitor {
+    pub fn new(terms: InquisitorConfig, now: Instant) -> Inquisitor {
         let servants = vec![Servant::default(); terms.subjects.len()];
         Inquisitor {
             terms,
@@ -215,7 +215,7 @@ impl Inquisitor {
     }
 
     /// Handles an event, and returns the actions to perform in order.
-    pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Order> {
+    pub fn handle(&mut self, now: Instant, event: Event) -> Vec<Action> {
         let mut orders = Vec::new();
         if self.is_over {
             return orders;
@@ -226,15 +226,15 @@ impl Inquisitor {
             return orders;
         }
         self.note_freshness(now, &mut orders);
-        let verdict = self.judge(&mut orders);
+        let verdict = self.evaluate(&mut orders);
         if verdict.feed {
             self.fed_at = now;
             self.has_warned = false;
-            orders.push(Order::Feed);
+            orders.push(Action::Feed);
         }
         if verdict.arm && !self.is_armed {
             self.is_armed = true;
-            orders.push(Order::Arm);
+            orders.push(Action::Arm);
         }
         if let Some(order) = self.check_watchdog_timeout(now, &mut orders) {
             self.is_over = true;
@@ -312,43 +312,43 @@ impl Inquisitor {
     }
 
     /// Applies an event. Returns the final action if the inquisitor has to exit or self-fence.
-    fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Order>) -> Option<Order> {
+    fn take(&mut self, now: Instant, event: Event, orders: &mut Vec<Action>) -> Option<Action> {
         match event {
             Event::Tick => {}
             Event::Stop if self.owes_reset() => {
                 let text =
                     "Not disarming: resources are active, and the cluster may be waiting for this watchdog";
-                orders.push(Order::Log(Level::Critical, text.to_owned()));
-                return Some(Order::Panic(Fate::Timeout));
+                orders.push(Action::Log(Level::Critical, text.to_owned()));
+                return Some(Action::Panic(PanicAction::Timeout));
             }
             Event::Active(is_active) => self.has_resources = is_active,
             Event::RemoteNode => self.is_remote_node = true,
             Event::Stop => {
                 if self.must_watch_disks() {
-                    orders.push(Order::Log(
+                    orders.push(Action::Log(
                         Level::Notice,
                         "Waiting for resources to stop before exiting".to_owned(),
                     ));
                 }
                 self.is_stopping = true;
             }
-            Event::NotArmed => return Some(Order::End { is_good: false }),
+            Event::NotArmed => return Some(Action::End { is_good: false }),
             Event::StartAll => {
                 self.servants
                     .iter_mut()
                     .for_each(|servant| (servant.restarts, servant.is_blocked) = (0, false));
             }
-            Event::Well(index) => {
+            Event::Healthy(index) => {
                 let servant = self.servants.get_mut(index)?;
                 (servant.healthy_at, servant.was_healthy) = (Some(now), true);
             }
             Event::Formed(index) => self.servants.get_mut(index)?.was_formed = true,
             Event::UnknownNode => self.is_unknown_node = true,
-            Event::Unwell(index) => {
+            Event::Unhealthy(index) => {
                 let name = self.name(index);
                 let servant = self.servants.get_mut(index)?;
                 if servant.is_fresh {
-                    orders.push(Order::Log(Level::Warning, format!("{name} health check: UNHEALTHY")));
+                    orders.push(Action::Log(Level::Warning, format!("{name} health check: UNHEALTHY")));
                 }
                 servant.healthy_at = None;
             }
@@ -357,44 +357,44 @@ impl Inquisitor {
                 let servant = self.servants.get_mut(index)?;
                 servant.runs = false;
                 match ending {
-                    Ending::Told(fate) => {
+                    ServantExit::FenceRequested(fate) => {
                         let text = format!("{name} requested self-fencing: {fate:?}");
-                        orders.push(Order::Log(Level::Warning, text));
-                        return Some(Order::Panic(fate));
+                        orders.push(Action::Log(Level::Warning, text));
+                        return Some(Action::Panic(fate));
                     }
-                    Ending::CleanStop => {
+                    ServantExit::CleanStop => {
                         // Forget that the cluster was ever up.
                         *servant = Servant { started_at: servant.started_at, ..Servant::default() };
                         (self.has_cluster, self.is_unknown_node) = (false, false);
                         let text = "Pacemaker has shut down cleanly";
-                        orders.push(Order::Log(Level::Notice, text.to_owned()));
+                        orders.push(Action::Log(Level::Notice, text.to_owned()));
                     }
-                    Ending::Failed => {
-                        orders.push(Order::Log(Level::Warning, format!("Servant for {name} has terminated")));
+                    ServantExit::Failed => {
+                        orders.push(Action::Log(Level::Warning, format!("Servant for {name} has terminated")));
                     }
                 }
             }
         }
-        (self.is_stopping && !self.must_watch_disks()).then_some(Order::End { is_good: true })
+        (self.is_stopping && !self.must_watch_disks()).then_some(Action::End { is_good: true })
     }
 
     fn name(&self, index: usize) -> String {
         self.terms.subjects.get(index).map(Subject::name).unwrap_or_default().to_owned()
     }
 
-    fn note_freshness(&mut self, now: Instant, orders: &mut Vec<Order>) {
+    fn note_freshness(&mut self, now: Instant, orders: &mut Vec<Action>) {
         for (servant, subject) in self.servants.iter_mut().zip(&self.terms.subjects) {
             let is_fresh = servant.healthy_at.is_some_and(|at| now.since(at) < self.terms.report_timeout);
             if is_fresh != servant.is_fresh {
                 let (level, word) =
                     if is_fresh { (Level::Notice, "healthy") } else { (Level::Warning, "outdated") };
-                orders.push(Order::Log(level, format!("Servant {} is {word}", subject.name())));
+                orders.push(Action::Log(level, format!("Servant {} is {word}", subject.name())));
             }
             servant.is_fresh = is_fresh;
         }
     }
 
-    fn judge(&mut self, orders: &mut Vec<Order>) -> Verdict {
+    fn evaluate(&mut self, orders: &mut Vec<Action>) -> Verdict {
         let of_kind = |is_disk: bool| {
             let all = self.servants.iter().zip(&self.terms.subjects);
             let such = all.filter(|(_, subject)| subject.is_disk() == is_disk);
@@ -416,7 +416,7 @@ impl Inquisitor {
             let survives = !most_disks && cluster_is_healthy;
             if survives && !self.survives_on_cluster {
                 let text = "Majority of devices lost - surviving on pacemaker";
-                orders.push(Order::Log(Level::Warning, text.to_owned()));
+                orders.push(Action::Log(Level::Warning, text.to_owned()));
             }
             self.survives_on_cluster = survives;
             return Verdict { feed: most_disks || survives, arm: most_disks };
@@ -426,26 +426,26 @@ impl Inquisitor {
     }
 
     /// Returns the final action if the watchdog timeout has passed without feeding.
-    fn check_watchdog_timeout(&mut self, now: Instant, orders: &mut Vec<Order>) -> Option<Order> {
+    fn check_watchdog_timeout(&mut self, now: Instant, orders: &mut Vec<Action>) -> Option<Action> {
         let since_fed = now.since(self.fed_at);
         if since_fed > self.terms.watchdog {
             if self.is_armed {
-                return Some(Order::Panic(Fate::Timeout));
+                return Some(Action::Panic(PanicAction::Timeout));
             }
             let text = "Not enough disks or daemons are healthy: exiting without arming the watchdog";
-            orders.push(Order::Log(Level::Error, text.to_owned()));
-            return Some(Order::End { is_good: false });
+            orders.push(Action::Log(Level::Error, text.to_owned()));
+            return Some(Action::End { is_good: false });
         }
         if !self.terms.warn.is_zero() && since_fed > self.terms.warn && !self.has_warned {
             self.has_warned = true;
             let (since, limit) = (since_fed.as_secs(), self.terms.watchdog.as_secs());
             let text = format!("Unhealthy for {since}s: the watchdog resets this node after {limit}s");
-            orders.push(Order::Log(Level::Warning, text));
+            orders.push(Action::Log(Level::Warning, text));
         }
         None
     }
 
-    fn restart(&mut self, now: Instant, orders: &mut Vec<Order>) {
+    fn restart(&mut self, now: Instant, orders: &mut Vec<Action>) {
         for (index, servant) in self.servants.iter_mut().enumerate() {
             if servant.started_at.is_some_and(|at| now.since(at) > self.terms.restart_interval) {
                 (servant.restarts, servant.is_blocked) = (0, false);
@@ -459,7 +459,7 @@ impl Inquisitor {
             }
             servant.restarts += 1;
             (servant.runs, servant.started_at) = (true, Some(now));
-            orders.push(Order::Start {
+            orders.push(Action::Start {
                 servant: index,
                 is_first: !servant.was_healthy,
                 was_formed: servant.was_formed,

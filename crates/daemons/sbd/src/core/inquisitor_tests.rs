@@ -12,7 +12,7 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
     if with_cluster {
         subjects.extend([Subject::Pacemaker, Subject::Cluster]);
     }
-    let terms = Terms {
+    let terms = InquisitorConfig {
         subjects,
         disks_decide,
         has_watchdog: true,
@@ -26,22 +26,22 @@ fn inquisitor(disks: usize, with_cluster: bool, disks_decide: bool) -> Inquisito
 }
 
 /// Advances time while these servants are healthy. Returns all actions except logging.
-fn pass(inquisitor: &mut Inquisitor, from: u64, to: u64, well: &[usize]) -> Vec<(u64, Order)> {
+fn pass(inquisitor: &mut Inquisitor, from: u64, to: u64, well: &[usize]) -> Vec<(u64, Action)> {
     let mut orders = Vec::new();
     for second in from..to {
-        let events = std::iter::once(Event::Tick).chain(well.iter().map(|servant| Event::Well(*servant)));
+        let events = std::iter::once(Event::Tick).chain(well.iter().map(|servant| Event::Healthy(*servant)));
         for event in events {
             let new = inquisitor.handle(seconds(second), event);
             orders.extend(
-                new.into_iter().filter(|order| !matches!(order, Order::Log(..))).map(|order| (second, order)),
+                new.into_iter().filter(|order| !matches!(order, Action::Log(..))).map(|order| (second, order)),
             );
         }
     }
     orders
 }
 
-fn end(orders: &[(u64, Order)]) -> Option<(u64, &Order)> {
-    let last = orders.iter().find(|(_, order)| matches!(order, Order::Panic(_) | Order::End { .. }));
+fn end(orders: &[(u64, Action)]) -> Option<(u64, &Action)> {
+    let last = orders.iter().find(|(_, order)| matches!(order, Action::Panic(_) | Action::End { .. }));
     last.map(|(second, order)| (*second, order))
 }
 
@@ -49,19 +49,19 @@ fn end(orders: &[(u64, Order)]) -> Option<(u64, &Order)> {
 fn the_watchdog_is_armed_when_a_disk_can_be_read() {
     let mut one = inquisitor(1, false, true);
     let orders = pass(&mut one, 0, 2, &[]);
-    assert_eq!(orders, [(0, Order::Start { servant: 0, is_first: true, was_formed: false })]);
+    assert_eq!(orders, [(0, Action::Start { servant: 0, is_first: true, was_formed: false })]);
     let orders = pass(&mut one, 2, 30, &[0]);
-    assert_eq!(orders.iter().filter(|(_, order)| *order == Order::Arm).count(), 1);
+    assert_eq!(orders.iter().filter(|(_, order)| *order == Action::Arm).count(), 1);
     assert!(end(&orders).is_none());
     // The disk fails: its last report is valid for four seconds, then the watchdog expires after five.
-    assert_eq!(end(&pass(&mut one, 30, 60, &[])), Some((38, &Order::Panic(Fate::Timeout))));
-    assert!(one.handle(seconds(61), Event::Well(0)).is_empty(), "it is over");
+    assert_eq!(end(&pass(&mut one, 30, 60, &[])), Some((38, &Action::Panic(PanicAction::Timeout))));
+    assert!(one.handle(seconds(61), Event::Healthy(0)).is_empty(), "it is over");
 }
 
 #[test]
 fn a_failed_startup_does_not_self_fence() {
     let mut one = inquisitor(1, false, true);
-    assert_eq!(end(&pass(&mut one, 0, 60, &[])), Some((6, &Order::End { is_good: false })));
+    assert_eq!(end(&pass(&mut one, 0, 60, &[])), Some((6, &Action::End { is_good: false })));
 }
 
 #[test]
@@ -82,8 +82,8 @@ fn without_disks_a_healthy_cluster_saves_the_node() {
     pass(&mut one, 0, 10, &[0, 1, 2]);
     assert!(end(&pass(&mut one, 10, 60, &[1, 2])).is_none());
     // The node does not survive if Pacemaker is unhealthy too.
-    one.handle(seconds(60), Event::Unwell(1));
-    assert_eq!(end(&pass(&mut one, 60, 90, &[2])), Some((65, &Order::Panic(Fate::Timeout))));
+    one.handle(seconds(60), Event::Unhealthy(1));
+    assert_eq!(end(&pass(&mut one, 60, 90, &[2])), Some((65, &Action::Panic(PanicAction::Timeout))));
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn diskless_nodes_live_as_long_as_their_cluster() {
     let mut none = inquisitor(0, true, true);
     assert!(end(&pass(&mut none, 0, 60, &[])).is_none(), "nothing is up yet");
     let orders = pass(&mut none, 60, 90, &[1]);
-    assert!(orders.contains(&(60, Order::Arm)) && end(&orders).is_none());
+    assert!(orders.contains(&(60, Action::Arm)) && end(&orders).is_none());
     assert!(end(&pass(&mut none, 90, 120, &[0, 1])).is_none());
     assert!(end(&pass(&mut none, 120, 150, &[0])).is_some());
 }
@@ -108,7 +108,7 @@ fn diskless_nodes_live_as_long_as_their_cluster() {
 fn an_orderly_stop_of_pacemaker_is_no_reason_to_die() {
     let mut none = inquisitor(0, true, true);
     pass(&mut none, 0, 20, &[0, 1]);
-    none.handle(seconds(20), Event::Ended(0, Ending::CleanStop));
+    none.handle(seconds(20), Event::Ended(0, ServantExit::CleanStop));
     assert!(end(&pass(&mut none, 20, 90, &[1])).is_none());
     // After a clean stop, Pacemaker's health counts again when it returns.
     pass(&mut none, 90, 100, &[0, 1]);
@@ -119,8 +119,8 @@ fn an_orderly_stop_of_pacemaker_is_no_reason_to_die() {
 fn a_message_ends_the_machine_at_once() {
     let mut one = inquisitor(1, false, true);
     pass(&mut one, 0, 10, &[0]);
-    let orders = one.handle(seconds(10), Event::Ended(0, Ending::Told(Fate::Off)));
-    assert_eq!(orders.last(), Some(&Order::Panic(Fate::Off)));
+    let orders = one.handle(seconds(10), Event::Ended(0, ServantExit::FenceRequested(PanicAction::Off)));
+    assert_eq!(orders.last(), Some(&Action::Panic(PanicAction::Off)));
 }
 
 #[test]
@@ -129,12 +129,12 @@ fn servants_are_started_again_but_not_all_the_time() {
     pass(&mut one, 0, 10, &[0, 1]);
     let mut starts = Vec::new();
     for second in 10..30 {
-        let ended = one.handle(seconds(second), Event::Ended(0, Ending::Failed));
+        let ended = one.handle(seconds(second), Event::Ended(0, ServantExit::Failed));
         let orders = pass(&mut one, second, second + 1, &[1]).into_iter().map(|(_, order)| order);
-        starts.extend(ended.into_iter().chain(orders).filter(|order| matches!(order, Order::Start { .. })));
+        starts.extend(ended.into_iter().chain(orders).filter(|order| matches!(order, Action::Start { .. })));
     }
     assert!(
-        starts.iter().all(|order| *order == Order::Start { servant: 0, is_first: false, was_formed: false })
+        starts.iter().all(|order| *order == Action::Start { servant: 0, is_first: false, was_formed: false })
     );
     assert!((3..=5).contains(&starts.len()), "{starts:?}");
 }
@@ -144,8 +144,8 @@ fn a_restarted_servant_remembers_that_the_cluster_was_formed() {
     let mut diskless = inquisitor(0, true, true);
     pass(&mut diskless, 0, 10, &[0, 1]);
     diskless.handle(seconds(10), Event::Formed(1));
-    let orders = diskless.handle(seconds(10), Event::Ended(1, Ending::Failed));
-    assert!(orders.contains(&Order::Start { servant: 1, is_first: false, was_formed: true }), "{orders:?}");
+    let orders = diskless.handle(seconds(10), Event::Ended(1, ServantExit::Failed));
+    assert!(orders.contains(&Action::Start { servant: 1, is_first: false, was_formed: true }), "{orders:?}");
 }
 
 #[test]
@@ -157,7 +157,7 @@ fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
     assert_eq!(diskless.state(), SbdState::UnknownNode);
     pass(&mut diskless, 5, 10, &[0, 1]);
     assert_eq!(diskless.state(), SbdState::Armed { timeout_s: 5 });
-    diskless.handle(seconds(10), Event::Ended(0, Ending::CleanStop));
+    diskless.handle(seconds(10), Event::Ended(0, ServantExit::CleanStop));
     assert_eq!(diskless.state(), SbdState::Starting);
     let mut with_disk = inquisitor(1, true, true);
     pass(&mut with_disk, 0, 5, &[0, 1, 2]);
@@ -167,9 +167,9 @@ fn it_counts_as_armed_only_while_a_lost_cluster_resets_the_node() {
 #[test]
 fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
     for (is_active, well, last) in [
-        (true, &[1][..], Order::Panic(Fate::Timeout)),
-        (true, &[0, 1], Order::End { is_good: true }),
-        (false, &[1], Order::End { is_good: true }),
+        (true, &[1][..], Action::Panic(PanicAction::Timeout)),
+        (true, &[0, 1], Action::End { is_good: true }),
+        (false, &[1], Action::End { is_good: true }),
     ] {
         let mut diskless = inquisitor(0, true, true);
         pass(&mut diskless, 0, 10, &[0, 1]);
@@ -181,12 +181,12 @@ fn a_node_that_has_lost_the_cluster_does_not_disarm_with_active_resources() {
 
 #[test]
 fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
-    let exit = Order::End { is_good: true };
+    let exit = Action::End { is_good: true };
     for (is_remote, then, last) in [
         (false, Event::Stop, exit.clone()),
         (true, Event::Active(false), exit.clone()),
-        (true, Event::Ended(1, Ending::CleanStop), exit),
-        (true, Event::Ended(0, Ending::Told(Fate::Reset)), Order::Panic(Fate::Reset)),
+        (true, Event::Ended(1, ServantExit::CleanStop), exit),
+        (true, Event::Ended(0, ServantExit::FenceRequested(PanicAction::Reset)), Action::Panic(PanicAction::Reset)),
     ] {
         let mut sbd = inquisitor(1, true, true);
         pass(&mut sbd, 0, 10, &[0, 1, 2]);

@@ -3,7 +3,7 @@
 //!
 //! Their processes (`watch`) and the simulator do the I/O.
 
-use super::health::{self, Health, Layer, Opinion, Past};
+use super::health::{self, Health, QuorumSettings, HealthReport, Past};
 use messages::pacemakerd::{PingResponse, State};
 use model::{Flaw, Instant, Now, WallTime, flaw};
 use std::time::Duration;
@@ -18,7 +18,7 @@ pub const CLIENT_NAME: &str = "sbd:pcmk";
 
 /// The settings of the Pacemaker servant.
 #[derive(Clone, Debug)]
-pub struct PacemakerTerms {
+pub struct PacemakerConfig {
     /// This node's name in the CIB.
     pub node: String,
     /// Other nodes can fence this one through a disk.
@@ -53,29 +53,29 @@ pub struct Findings {
     /// Resources are active on the node.
     pub is_active: bool,
     /// The node's health and its reason, if changed.
-    pub new_opinion: Option<Opinion>,
+    pub new_opinion: Option<HealthReport>,
 }
 
 /// The servant that monitors Pacemaker.
 #[derive(Clone, Debug)]
 pub struct PacemakerServant {
-    terms: PacemakerTerms,
+    terms: PacemakerConfig,
     /// The time until which pacemakerd's last report is evidence that its daemons work.
     good_until: Option<Instant>,
     past: Past,
     stopped_cleanly: bool,
-    opinion: Opinion,
+    opinion: HealthReport,
 }
 
 impl PacemakerServant {
     /// Starts unconnected. `had_quorum`: a predecessor has seen quorum.
-    pub fn new(terms: PacemakerTerms, had_quorum: bool) -> PacemakerServant {
+    pub fn new(terms: PacemakerConfig, had_quorum: bool) -> PacemakerServant {
         PacemakerServant {
             terms,
             good_until: None,
             past: Past { had_quorum, stops: false },
             stopped_cleanly: false,
-            opinion: (Health::Open, "not connected yet"),
+            opinion: (Health::Undecided, "not connected yet"),
         }
     }
 
@@ -90,7 +90,7 @@ impl PacemakerServant {
     }
 
     /// Evaluates a new version of the CIB.
-    pub fn judge(&mut self, cib: &Element, now: WallTime) -> Findings {
+    pub fn evaluate(&mut self, cib: &Element, now: WallTime) -> Findings {
         let (cluster, _) = scheduler::unpack(cib, now);
         let node = &self.terms.node;
         let opinion = health::of_node(&cluster, node, self.terms.has_disks, &mut self.past);
@@ -121,7 +121,7 @@ impl PacemakerServant {
         let is_remote_running = stack == Stack::Remote { is_running: true };
         let daemons_work = is_remote_running || self.good_until.is_some_and(|until| now < until);
         let is_in_touch = cib_has_replied || (is_remote_running && flaw::has(Flaw::RemoteSilenceIsHealth));
-        if daemons_work && is_in_touch { self.opinion.0 } else { Health::Open }
+        if daemons_work && is_in_touch { self.opinion.0 } else { Health::Undecided }
     }
 }
 
@@ -154,7 +154,7 @@ impl ClusterServant {
 
     /// Returns the size of the group and the health for one loop; `None` if the size is unknown, or if `layer` is
     /// `None` because Corosync has not replied.
-    pub fn opinion(&self, layer: Option<Layer>, watchdog_s: u32) -> Option<(usize, Opinion)> {
+    pub fn health_report(&self, layer: Option<QuorumSettings>, watchdog_s: u32) -> Option<(usize, HealthReport)> {
         let (members, layer) = self.members.zip(layer)?;
         Some((members, health::of_layer(layer, members, self.saw_peers, watchdog_s)))
     }
@@ -166,21 +166,21 @@ mod tests {
 
     #[test]
     fn a_reconnect_does_not_forget_the_other_node() {
-        let layer = Some(Layer { two_node: true, device_s: None });
+        let layer = Some(QuorumSettings { two_node: true, device_s: None });
         let mut servant = ClusterServant::new(false);
         assert!(servant.membership(2));
         servant.disconnected();
-        assert_eq!(servant.opinion(layer, 5), None);
+        assert_eq!(servant.health_report(layer, 5), None);
         assert!(!servant.membership(1));
-        assert_eq!(servant.opinion(layer, 5).map(|(_, opinion)| opinion.0), Some(Health::Unwell));
+        assert_eq!(servant.health_report(layer, 5).map(|(_, opinion)| opinion.0), Some(Health::Unhealthy));
     }
 
     #[test]
     fn health_needs_a_reply_and_a_recent_report_of_pacemakerd() {
         let watchdog = Duration::from_secs(5);
-        let terms = PacemakerTerms { node: "n1".into(), has_disks: false, syncs_startup: true, watchdog };
+        let terms = PacemakerConfig { node: "n1".into(), has_disks: false, syncs_startup: true, watchdog };
         let mut servant = PacemakerServant::new(terms, false);
-        servant.opinion = (Health::Well, "online");
+        servant.opinion = (Health::Healthy, "online");
         let now = Now { wall: WallTime::from_secs(100), ..Now::default() };
         let last_good = WallTime::from_secs(98);
         assert!(
@@ -190,9 +190,9 @@ mod tests {
         let health = |after_s, stack, replied| {
             servant.health(now.instant + Duration::from_secs(after_s), stack, replied)
         };
-        assert_eq!(health(2, Stack::Cluster, true), Health::Well);
-        assert_eq!(health(3, Stack::Cluster, true), Health::Open);
-        assert_eq!(health(9, Stack::Remote { is_running: true }, true), Health::Well);
-        assert_eq!(health(0, Stack::Remote { is_running: true }, false), Health::Open);
+        assert_eq!(health(2, Stack::Cluster, true), Health::Healthy);
+        assert_eq!(health(3, Stack::Cluster, true), Health::Undecided);
+        assert_eq!(health(9, Stack::Remote { is_running: true }, true), Health::Healthy);
+        assert_eq!(health(0, Stack::Remote { is_running: true }, false), Health::Undecided);
     }
 }

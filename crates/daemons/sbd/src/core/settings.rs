@@ -2,7 +2,7 @@
 //! Parses the command line and the `SBD_*` variables of /etc/default/sbd, and merges them into the settings.
 
 use super::disk::Timeouts;
-use super::inquisitor::Fate;
+use super::inquisitor::PanicAction;
 use model::{lenient, parse_bool};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -152,7 +152,7 @@ pub struct Settings {
     /// Whether readable disks alone keep the node alive.
     pub disks_decide: bool,
     /// The action when the node has been unhealthy for the watchdog timeout.
-    pub timeout_fate: Fate,
+    pub timeout_action: PanicAction,
     /// Whether to sync file systems before that action.
     pub flushes: bool,
     /// The file for the inquisitor's process ID; `None` if none is configured.
@@ -215,8 +215,8 @@ impl Settings {
         let watchdog = watchdog.unwrap_or_else(|| "/dev/watchdog".to_owned());
         let is_used =
             counted(line.uses_watchdog, truth("SBD_WATCHDOG").unwrap_or(true)) && watchdog != "/dev/null";
-        let (flushes, timeout_fate) =
-            timeout_action(line.timeout_action.clone().or_else(|| word("SBD_TIMEOUT_ACTION")).as_deref())?;
+        let (flushes, timeout_action) =
+            parse_timeout_action(line.timeout_action.clone().or_else(|| word("SBD_TIMEOUT_ACTION")).as_deref())?;
         Ok(Settings {
             disks,
             disks_are_asked_for,
@@ -237,7 +237,7 @@ impl Settings {
             checks_pacemaker,
             checks_cluster: counted(line.checks_cluster, pacemaker),
             disks_decide: !line.both_count,
-            timeout_fate,
+            timeout_action,
             flushes,
             pid_file: line.pid_file.clone().or_else(|| word("SBD_PIDFILE")),
             delay: word("SBD_DELAY_START").and_then(|value| delay(&value)),
@@ -296,14 +296,14 @@ fn delay(value: &str) -> Option<Duration> {
     }
 }
 
-fn timeout_action(text: Option<&str>) -> Result<(bool, Fate), String> {
-    let (mut flushes, mut fate) = (true, Fate::Reset);
+fn parse_timeout_action(text: Option<&str>) -> Result<(bool, PanicAction), String> {
+    let (mut flushes, mut fate) = (true, PanicAction::Reset);
     let words: Vec<&str> = text.map(|text| text.split(',').collect()).unwrap_or_default();
     for word in &words {
         match *word {
-            "reboot" => fate = Fate::Reset,
-            "crashdump" => fate = Fate::Crashdump,
-            "off" => fate = Fate::Off,
+            "reboot" => fate = PanicAction::Reset,
+            "crashdump" => fate = PanicAction::Crashdump,
+            "off" => fate = PanicAction::Off,
             "flush" => flushes = true,
             "noflush" => flushes = false,
             _ => {
@@ -342,7 +342,7 @@ mod tests {
         assert!(
             both.starts_clean_only && !both.flushes && !both.checks_pacemaker && !both.disks_are_asked_for
         );
-        assert_eq!((both.timeout_fate, both.delay), (Fate::Off, Some(Duration::from_secs(35))));
+        assert_eq!((both.timeout_action, both.delay), (PanicAction::Off, Some(Duration::from_secs(35))));
         assert_eq!(both.warn_after(), Duration::from_secs(12));
         let line = settings("-d /dev/c -1 7 -4 9 -S 0 -P -r reboot create", file).unwrap();
         assert_eq!((line.disks, line.timeouts.msgwait), (vec!["/dev/c".to_owned()], 9));

@@ -3,7 +3,7 @@
 
 use super::reporter::Reporter;
 use crate::Context;
-use crate::core::health::{Health, Layer};
+use crate::core::health::{Health, QuorumSettings};
 use crate::core::servants::{ClusterServant, REPLY_TIMEOUT};
 use cluster::corosync::Map;
 use cluster::{Address, Cluster, ClusterEvent};
@@ -22,7 +22,7 @@ const DEVICE_MS: u32 = 30_000;
 pub fn watch(context: &Context, reporter: &Reporter<'_>, saw_both: bool) -> ! {
     let mut core = ClusterServant::new(saw_both);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let Ok(runtime) = runtime else { reporter.end(crate::core::inquisitor::Ending::Failed) };
+    let Ok(runtime) = runtime else { reporter.end(crate::core::inquisitor::ServantExit::Failed) };
     loop {
         runtime.block_on(async {
             match cluster::join(&context.cluster, &context.node, GROUP).await {
@@ -31,7 +31,7 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, saw_both: bool) -> ! {
                     monitor_membership(context, reporter, group, &mut core).await;
                     core.disconnected();
                     context.log.write("sbd", Level::Error, "Cluster connection terminated");
-                    reporter.report(Health::Unwell);
+                    reporter.report(Health::Unhealthy);
                 }
                 Err(error) => {
                     if let Some(pid) = remoted() {
@@ -39,7 +39,7 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, saw_both: bool) -> ! {
                     } else if !error.is_temporary() {
                         context.log.write("sbd", Level::Error, &error.to_string());
                     }
-                    reporter.report(Health::Open);
+                    reporter.report(Health::Undecided);
                 }
             }
         });
@@ -74,15 +74,15 @@ async fn monitor_membership(
         }
         let layer = match context.cluster {
             Address::Corosync => timeout(REPLY_TIMEOUT, read(&mut map)).await.ok().flatten(),
-            _ => Some(Layer::default()),
+            _ => Some(QuorumSettings::default()),
         };
         // Leaving the group over a stall would make the other node of two believe that it is alone.
-        let Some((members, (health, why))) = core.opinion(layer, times.watchdog) else {
-            reporter.report(Health::Open);
+        let Some((members, (health, why))) = core.health_report(layer, times.watchdog) else {
+            reporter.report(Health::Undecided);
             continue;
         };
         if std::mem::replace(&mut last, why) != why {
-            let level = if health == Health::Unwell { Level::Warning } else { Level::Notice };
+            let level = if health == Health::Unhealthy { Level::Warning } else { Level::Notice };
             context.log.write("sbd", level, &format!("Cluster layer ({members} members): {why}"));
         }
         reporter.report(health);
@@ -90,7 +90,7 @@ async fn monitor_membership(
 }
 
 /// Reads the settings, which also shows that Corosync answers. Keeps the connection only if it does.
-async fn read(connection: &mut Option<Map>) -> Option<Layer> {
+async fn read(connection: &mut Option<Map>) -> Option<QuorumSettings> {
     let mut map = match connection.take() {
         Some(map) => map,
         None => Map::open().await.ok()?,
@@ -105,7 +105,7 @@ async fn read(connection: &mut Option<Map>) -> Option<Layer> {
         }
     };
     *connection = Some(map);
-    Some(Layer { two_node, device_s })
+    Some(QuorumSettings { two_node, device_s })
 }
 
 /// Returns the PID of `pacemaker-remoted`, which runs only on remote nodes.
@@ -128,9 +128,9 @@ pub fn is_remoted(pid: u32) -> bool {
 async fn monitor_remoted(context: &Context, reporter: &Reporter<'_>, pid: u32) {
     context.log.write("sbd", Level::Notice, &format!("Monitoring Pacemaker Remote {pid}"));
     while is_remoted(pid) {
-        reporter.report(Health::Well);
+        reporter.report(Health::Healthy);
         tokio::time::sleep(Duration::from_secs(context.settings.timeouts.every.into())).await;
     }
     context.log.write("sbd", Level::Warning, &format!("Connection to Pacemaker Remote {pid} lost"));
-    reporter.report(Health::Unwell);
+    reporter.report(Health::Unhealthy);
 }

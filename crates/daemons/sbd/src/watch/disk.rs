@@ -5,7 +5,7 @@ use super::reporter::Reporter;
 use crate::Context;
 use crate::core::disk::{Header, MessageType};
 use crate::core::health::Health;
-use crate::core::inquisitor::{Ending, Fate};
+use crate::core::inquisitor::{ServantExit, PanicAction};
 use crate::device::{Disk, DiskError};
 use crate::work::allocate;
 use crate::workers::Progress;
@@ -29,7 +29,7 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, path: &str, is_first: b
         Ok(ending) => reporter.end(ending),
         Err(problem) => {
             context.report_error(&problem);
-            reporter.end(Ending::Failed)
+            reporter.end(ServantExit::Failed)
         }
     }
 }
@@ -77,7 +77,7 @@ impl Slot {
         true
     }
 
-    fn keep_watching(&mut self, context: &Context, reporter: &Reporter<'_>) -> Result<Ending, String> {
+    fn keep_watching(&mut self, context: &Context, reporter: &Reporter<'_>) -> Result<ServantExit, String> {
         let warn = context.settings.warn_after();
         loop {
             let begin = Instant::now();
@@ -95,16 +95,16 @@ impl Slot {
             }
             match word {
                 MessageType::Clear => {}
-                MessageType::Reset => return Ok(Ending::Told(Fate::Reset)),
-                MessageType::Off => return Ok(Ending::Told(Fate::Off)),
-                MessageType::Crashdump => return Ok(Ending::Told(Fate::Crashdump)),
+                MessageType::Reset => return Ok(ServantExit::FenceRequested(PanicAction::Reset)),
+                MessageType::Off => return Ok(ServantExit::FenceRequested(PanicAction::Off)),
+                MessageType::Crashdump => return Ok(ServantExit::FenceRequested(PanicAction::Crashdump)),
                 MessageType::Exit => reporter.stop(),
                 // Clearing answers a test, and discards a partly written message.
                 MessageType::Test | MessageType::Undefined(_) => {
                     self.disk.clear(self.number).map_err(error_text)?
                 }
             }
-            reporter.report(Health::Well);
+            reporter.report(Health::Healthy);
             if !warn.is_zero() && begin.elapsed() > warn {
                 let text = format!("{}: reading took {}s", self.path, begin.elapsed().as_secs());
                 context.log.write("sbd", Level::Warning, &text);

@@ -4,7 +4,7 @@
 use super::pid_file::{self, PidFile};
 use super::{DOWN, UP, reporter};
 use crate::core::disk::Timeouts;
-use crate::core::inquisitor::{Event, Fate, Inquisitor, Order, Subject, Terms};
+use crate::core::inquisitor::{Event, PanicAction, Inquisitor, Action, Subject, InquisitorConfig};
 use crate::role::Role;
 use crate::watchdog::Watchdog;
 use crate::workers::{self, Outcome};
@@ -60,7 +60,7 @@ pub fn run(mut context: Context) -> bool {
     };
     let (events, incoming) = channel();
     listen(signals, events.clone());
-    let subjects = Terms::of(&context.settings).subjects;
+    let subjects = InquisitorConfig::of(&context.settings).subjects;
     let servants = vec![None; subjects.len()];
     Process { context, subjects, servants, events, watchdog: None, pid_file, is_up: false }.watch(&incoming)
 }
@@ -120,7 +120,7 @@ impl Process {
     fn watch(mut self, incoming: &Receiver<Event>) -> bool {
         let settings = &self.context.settings;
         let every = Duration::from_secs(settings.timeouts.every.into());
-        let terms = Terms::of(settings);
+        let terms = InquisitorConfig::of(settings);
         let clock = runtime::Clock::default();
         let mut core = Inquisitor::new(terms, clock.now().instant);
         let (mut event, mut published) = (Event::Tick, None);
@@ -128,14 +128,14 @@ impl Process {
             let mut follows = None;
             for order in core.handle(clock.now().instant, event) {
                 match order {
-                    Order::Log(level, text) => self.log(level, &text),
-                    Order::Start { servant, is_first, was_formed } => {
+                    Action::Log(level, text) => self.log(level, &text),
+                    Action::Start { servant, is_first, was_formed } => {
                         self.start(servant, is_first, was_formed)
                     }
-                    Order::Feed => self.feed(),
-                    Order::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
-                    Order::Panic(fate) => self.self_fence(fate),
-                    Order::End { is_good } => return self.end(is_good),
+                    Action::Feed => self.feed(),
+                    Action::Arm => follows = (!self.arm()).then_some(Event::NotArmed),
+                    Action::Panic(fate) => self.self_fence(fate),
+                    Action::End { is_good } => return self.end(is_good),
                 }
             }
             let state = core.state();
@@ -229,7 +229,7 @@ impl Process {
         });
     }
 
-    fn self_fence(&mut self, fate: Fate) -> ! {
+    fn self_fence(&mut self, fate: PanicAction) -> ! {
         self.context.machine.end(fate, self.watchdog.take())
     }
 

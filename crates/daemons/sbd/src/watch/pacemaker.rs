@@ -5,8 +5,8 @@ use super::cluster::{is_remoted, remoted};
 use super::reporter::Reporter;
 use crate::Context;
 use crate::core::health::Health;
-use crate::core::inquisitor::Ending;
-use crate::core::servants::{CLIENT_NAME, PacemakerServant, PacemakerTerms, REPLY_TIMEOUT, Stack};
+use crate::core::inquisitor::ServantExit;
+use crate::core::servants::{CLIENT_NAME, PacemakerServant, PacemakerConfig, REPLY_TIMEOUT, Stack};
 use ipc::blocking::Client;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::controller::{Envelope, References};
@@ -41,7 +41,7 @@ struct Servant<'c> {
 pub fn watch(context: &Context, reporter: &Reporter<'_>, had_quorum: bool) -> ! {
     context.log.write("sbd", Level::Notice, "Monitoring Pacemaker health");
     let settings = &context.settings;
-    let terms = PacemakerTerms {
+    let terms = PacemakerConfig {
         node: context.node.clone(),
         has_disks: !settings.disks.is_empty(),
         syncs_startup: settings.syncs_startup,
@@ -60,16 +60,16 @@ pub fn watch(context: &Context, reporter: &Reporter<'_>, had_quorum: bool) -> ! 
     loop {
         let next = Instant::now() + every;
         if servant.ping().is_some_and(|reply| servant.core.pinged(servant.clock.now(), &reply)) {
-            reporter.end(Ending::CleanStop);
+            reporter.end(ServantExit::CleanStop);
         }
         servant.follow_cib(next, reporter);
         let stack = servant.stack();
         if servant.source.is_none() && servant.core.disconnect_is_clean(stack) {
-            reporter.end(Ending::CleanStop);
+            reporter.end(ServantExit::CleanStop);
         }
         let now = servant.clock.now().instant;
         // The query can block, so it is made only if its reply can change the report or the connection.
-        let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Open;
+        let matters = stack != Stack::Cluster || servant.core.health(now, stack, true) != Health::Undecided;
         let has_replied = matters && servant.cib_answers(stack);
         reporter.report(servant.core.health(now, stack, has_replied));
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
@@ -139,7 +139,7 @@ impl Servant<'_> {
             let is_connected = source.follow(until);
             // The last changes before a disconnect tell whether it is a clean stop.
             if std::mem::take(&mut source.is_new) {
-                self.judge(&source.cib, reporter);
+                self.evaluate(&source.cib, reporter);
             }
             if is_connected {
                 self.source = Some(source);
@@ -149,8 +149,8 @@ impl Servant<'_> {
         }
     }
 
-    fn judge(&mut self, cib: &Element, reporter: &Reporter<'_>) {
-        let findings = self.core.judge(cib, self.context.now().wall);
+    fn evaluate(&mut self, cib: &Element, reporter: &Reporter<'_>) {
+        let findings = self.core.evaluate(cib, self.context.now().wall);
         if findings.is_formed {
             reporter.formed();
         }
@@ -162,7 +162,7 @@ impl Servant<'_> {
         }
         reporter.active(findings.is_active);
         if let Some(opinion) = findings.new_opinion {
-            let level = if opinion.0 == Health::Unwell { Level::Warning } else { Level::Notice };
+            let level = if opinion.0 == Health::Unhealthy { Level::Warning } else { Level::Notice };
             self.context.log.write("sbd", level, &format!("Node state: {}", opinion.1));
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::Context;
 use crate::core::health::Health;
-use crate::core::inquisitor::{Ending, Event, Fate};
+use crate::core::inquisitor::{ServantExit, Event, PanicAction};
 use std::io::{self, Write as _};
 use std::process::ExitStatus;
 
@@ -17,19 +17,19 @@ const ACTIVE: u8 = b'a';
 const IDLE: u8 = b'i';
 
 /// Exit codes, as in the servants of ClusterLabs' sbd.
-const CODES: [(i32, Ending); 4] = [
-    (21, Ending::Told(Fate::Reset)),
-    (22, Ending::Told(Fate::Off)),
-    (23, Ending::Told(Fate::Crashdump)),
-    (30, Ending::CleanStop),
+const CODES: [(i32, ServantExit); 4] = [
+    (21, ServantExit::FenceRequested(PanicAction::Reset)),
+    (22, ServantExit::FenceRequested(PanicAction::Off)),
+    (23, ServantExit::FenceRequested(PanicAction::Crashdump)),
+    (30, ServantExit::CleanStop),
 ];
 const FAILED: i32 = 20;
 
 /// Decodes a servant's report; `None` for a byte that carries none.
 pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
     match letter {
-        HEALTHY => Some(Event::Well(servant)),
-        UNHEALTHY => Some(Event::Unwell(servant)),
+        HEALTHY => Some(Event::Healthy(servant)),
+        UNHEALTHY => Some(Event::Unhealthy(servant)),
         STOP => Some(Event::Stop),
         FORMED => Some(Event::Formed(servant)),
         UNKNOWN_NODE => Some(Event::UnknownNode),
@@ -40,9 +40,9 @@ pub fn decode_report(servant: usize, letter: u8) -> Option<Event> {
 }
 
 /// Decodes a servant's exit status.
-pub fn ending(status: Option<ExitStatus>) -> Ending {
+pub fn ending(status: Option<ExitStatus>) -> ServantExit {
     let code = status.and_then(|status| status.code());
-    CODES.iter().find(|(known, _)| Some(*known) == code).map_or(Ending::Failed, |(_, ending)| *ending)
+    CODES.iter().find(|(known, _)| Some(*known) == code).map_or(ServantExit::Failed, |(_, ending)| *ending)
 }
 
 /// A servant's channel to the inquisitor.
@@ -64,17 +64,17 @@ impl<'c> Reporter<'c> {
         // The inquisitor has died. Other nodes rely on this one being reset.
         if sent.is_err() || nix::unistd::getppid().as_raw() != self.parent {
             self.context.log.write("sbd", model::Level::Warning, "The inquisitor is dead");
-            self.context.machine.end(Fate::Timeout, None);
+            self.context.machine.end(PanicAction::Timeout, None);
         }
     }
 
     /// Reports the result of a health check.
     pub fn report(&self, health: Health) {
         match health {
-            Health::Well => self.send(HEALTHY),
-            Health::Unwell => self.send(UNHEALTHY),
+            Health::Healthy => self.send(HEALTHY),
+            Health::Unhealthy => self.send(UNHEALTHY),
             // Only checks that the inquisitor is alive.
-            Health::Open => self.send(b'-'),
+            Health::Undecided => self.send(b'-'),
         }
     }
 
@@ -104,7 +104,7 @@ impl<'c> Reporter<'c> {
     }
 
     /// Exits with the code for this reason.
-    pub fn end(&self, ending: Ending) -> ! {
+    pub fn end(&self, ending: ServantExit) -> ! {
         let code = CODES.iter().find(|(_, known)| *known == ending).map_or(FAILED, |(code, _)| *code);
         std::process::exit(code)
     }

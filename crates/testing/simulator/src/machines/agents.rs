@@ -36,7 +36,7 @@ impl Machines {
             }
             // Simulated agents cannot be killed before their time: they end by themselves, and are waited for.
             Effect::Kill { .. } => Vec::new(),
-            Effect::Outlive { pid } => {
+            Effect::AwaitOrphan { pid } => {
                 let left = self.agents.get(&pid).map_or(Duration::ZERO, |(end, ..)| end.since(now.instant));
                 vec![(left, exited(said(OcfCode::OK, ExecStatus::Cancelled)))]
             }

@@ -6,7 +6,7 @@ use super::supervisor::pid_of;
 use super::{Caller, IPC_DELAY, Place, Process, World};
 use crate::timeline::Event;
 use messages::core::{ClientId, Credentials, EffectId, Input, Service};
-use pacemakerd::core::Ending;
+use pacemakerd::core::ProcessExit;
 use std::sync::Arc;
 
 impl World {
@@ -37,7 +37,7 @@ impl World {
     }
 
     /// A process is no more.
-    pub(super) fn end(&mut self, place: Place, ending: Ending) {
+    pub(super) fn end(&mut self, place: Place, ending: ProcessExit) {
         let Some(process) = self.processes.remove(&place) else { return };
         self.witness(place.0, || Event::Ended(place.1));
         let ended: Vec<ClientId> = self

@@ -12,7 +12,7 @@ use controld::core::{self as controller, RemoteEnd};
 use execd::core::remoted::{self, LinkId};
 use messages::core::{EffectId, Input, Service};
 use model::ExitCode;
-use pacemakerd::core::Ending;
+use pacemakerd::core::ProcessExit;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -57,11 +57,11 @@ enum Traffic {
 }
 
 pub(super) fn closed(reason: &str) -> controller::Event {
-    controller::Event::Closed { reason: reason.to_owned(), is_hopeless: false }
+    controller::Event::Closed { reason: reason.to_owned(), is_permanent: false }
 }
 
 fn gone(link: u64) -> Traffic {
-    Traffic::ToRemote(remoted::Event::Gone { link: LinkId(link), reason: "connection closed".to_owned() })
+    Traffic::ToRemote(remoted::Event::Disconnected { link: LinkId(link), reason: "connection closed".to_owned() })
 }
 
 impl World {
@@ -95,10 +95,10 @@ impl World {
         }
     }
 
-    pub(super) fn remoted_has_ended(&mut self, node: u32, ending: Ending) {
+    pub(super) fn remoted_has_ended(&mut self, node: u32, ending: ProcessExit) {
         self.witness(node, || Event::Ended(Service::Pacemakerd));
         if self.links.restarting.remove(&node)
-            || !matches!(ending, Ending::Exited(ExitCode::OK | ExitCode::FATAL))
+            || !matches!(ending, ProcessExit::Exited(ExitCode::OK | ExitCode::FATAL))
         {
             self.schedule(RESTART_DELAY, Delivery::PowerOn { node });
         }
@@ -154,7 +154,7 @@ impl World {
                     if client.is_some() { controller::Event::Opened } else { closed("connection refused") };
                 self.tell_controller(IPC_DELAY, place.0, id, event);
             }
-            controller::Effect::Say { on, number, wants_response, message } => {
+            controller::Effect::Send { on, number, wants_response, message } => {
                 if let Some((client, server)) = self.proxied(place.0, on) {
                     self.deliver(
                         IPC_DELAY,
@@ -165,7 +165,7 @@ impl World {
                     self.overhear(place.0, &message, Service::Execd);
                     self.transmit(
                         link,
-                        Traffic::ToRemote(remoted::Event::Said { link: LinkId(link), message }),
+                        Traffic::ToRemote(remoted::Event::Received { link: LinkId(link), message }),
                     );
                 }
             }
@@ -205,9 +205,9 @@ impl World {
             remoted::Effect::StopListening => _ = self.links.listeners.remove(&place.0),
             remoted::Effect::Send { to, message } => {
                 self.overhear(place.0, &message, Service::Execd);
-                self.transmit(to.0, Traffic::ToHost(controller::Event::Heard { answers: None, message }));
+                self.transmit(to.0, Traffic::ToHost(controller::Event::Received { answers: None, message }));
             }
-            remoted::Effect::HangUp { on } => {
+            remoted::Effect::Close { on } => {
                 self.transmit(on.0, Traffic::ToHost(closed("connection closed")));
                 self.arrive_by_link(on.0, gone(on.0));
             }
@@ -294,7 +294,7 @@ impl World {
                 (&mut link.host, matches!(event, controller::Event::Closed { .. }), Box::new(event))
             }
             Traffic::ToRemote(event) => {
-                (&mut link.remote, matches!(event, remoted::Event::Gone { .. }), Box::new(event))
+                (&mut link.remote, matches!(event, remoted::Event::Disconnected { .. }), Box::new(event))
             }
         };
         let End { place, incarnation, effect, is_open } = *end;

@@ -7,7 +7,7 @@ use crate::erased::{AnyEffect, AnyEvent};
 use crate::timeline::{Event, Order};
 use messages::core::{ClientId, EffectId, Input, Output, Service};
 use model::{ExitCode, Instant};
-use pacemakerd::core::Ending;
+use pacemakerd::core::ProcessExit;
 use xml::Element;
 
 /// More than any daemon has to say at once.
@@ -73,7 +73,7 @@ impl World {
                         IPC_DELAY,
                         node,
                         effect,
-                        controld::core::Event::Heard { answers: None, message },
+                        controld::core::Event::Received { answers: None, message },
                     );
                 }
                 None => {}
@@ -119,7 +119,7 @@ impl World {
                     let text = format!("{} on {name}, at {:.3?}", place.1.program(), self.clock);
                     self.ended_uncalled.push(text);
                 }
-                self.end(place, Ending::Exited(code));
+                self.end(place, ProcessExit::Exited(code));
                 self.announce_membership();
             }
         }
@@ -175,7 +175,7 @@ impl World {
                 self.deliver_to_sbd(node, SbdInput::Response(service, request, message))
             }
             Some(&(Caller::Proxy(node, effect), _)) => {
-                let event = controld::core::Event::Heard { answers: Some(request), message };
+                let event = controld::core::Event::Received { answers: Some(request), message };
                 self.tell_controller(IPC_DELAY, node, effect, event);
             }
             Some((Caller::Outside, _)) | None => {}

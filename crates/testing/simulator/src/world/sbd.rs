@@ -6,10 +6,10 @@
 
 use super::{Caller, Delivery, IPC_DELAY, Place, World};
 use crate::topology::Feature;
-use ::sbd::core::health::{Health, Layer};
-use ::sbd::core::inquisitor::{Ending, Event, Fate, Inquisitor, Order, Subject, Terms};
+use ::sbd::core::health::{Health, QuorumSettings};
+use ::sbd::core::inquisitor::{ServantExit, Event, PanicAction, Inquisitor, Action, Subject, InquisitorConfig};
 use ::sbd::core::servants::{
-    CLIENT_NAME, ClusterServant, PacemakerServant, PacemakerTerms, REPLY_TIMEOUT, Stack,
+    CLIENT_NAME, ClusterServant, PacemakerServant, PacemakerConfig, REPLY_TIMEOUT, Stack,
 };
 use ::sbd::core::settings::{CommandLine, Settings};
 use messages::cib::{self, Command, DIFF_NOTIFY, Reply, option};
@@ -77,7 +77,7 @@ impl World {
         let line = CommandLine { devices, watchdog_s: Some(WATCHDOG_S), ..CommandLine::default() };
         let settings =
             Settings::new(&line, |_| None).ok().filter(|_| !has_disk || self.physics.reaches_sbd_disk(&name));
-        let Some(terms) = settings.as_ref().map(Terms::of) else { return false };
+        let Some(terms) = settings.as_ref().map(InquisitorConfig::of) else { return false };
         let (life, subjects) = (self.next_incarnation, terms.subjects.clone());
         self.next_incarnation += 1;
         let inquisitor = Inquisitor::new(terms, self.now_on(node).instant);
@@ -108,7 +108,7 @@ impl World {
             return;
         };
         for subject in [Subject::Cluster, Subject::Pacemaker] {
-            self.end_servant(id, &subject, Ending::Failed);
+            self.end_servant(id, &subject, ServantExit::Failed);
         }
     }
 
@@ -168,10 +168,10 @@ impl World {
         for order in orders {
             let Some(sbd) = self.sbds.get_mut(&node) else { return };
             match order {
-                Order::Log(level, text) => self.note(&name, format_args!("sbd {level:?}: {text}")),
-                Order::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + WATCHDOG),
-                Order::Arm => sbd.fires_at = Some(self.clock + WATCHDOG),
-                Order::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
+                Action::Log(level, text) => self.note(&name, format_args!("sbd {level:?}: {text}")),
+                Action::Feed => sbd.fires_at = sbd.fires_at.map(|_| self.clock + WATCHDOG),
+                Action::Arm => sbd.fires_at = Some(self.clock + WATCHDOG),
+                Action::Start { servant, is_first, was_formed } => match sbd.subjects.get(servant) {
                     Some(Subject::Disk(_)) => {
                         sbd.watches_disk = true;
                         if is_first {
@@ -181,7 +181,7 @@ impl World {
                     Some(Subject::Cluster) => sbd.cluster = Some(ClusterServant::new(was_formed)),
                     Some(Subject::Pacemaker) => {
                         let has_disks = self.physics.topology.has(Feature::SbdDisk);
-                        let terms = PacemakerTerms {
+                        let terms = PacemakerConfig {
                             node: self.physics.uname(&name),
                             has_disks,
                             syncs_startup: true,
@@ -193,11 +193,11 @@ impl World {
                     }
                     None => {}
                 },
-                Order::Panic(_) => {
+                Action::Panic(_) => {
                     self.note(&name, "is reset by SBD");
                     self.reset(&name);
                 }
-                Order::End { .. } => {
+                Action::End { .. } => {
                     let restarts = sbd.is_start_queued;
                     self.hang_up_servant(node);
                     self.sbds.remove(&node);
@@ -219,13 +219,13 @@ impl World {
 
     fn report_health(&mut self, node: u32, subject: &Subject, health: Health) {
         match health {
-            Health::Well => self.report(node, subject, Event::Well),
-            Health::Unwell => self.report(node, subject, Event::Unwell),
-            Health::Open => {}
+            Health::Healthy => self.report(node, subject, Event::Healthy),
+            Health::Unhealthy => self.report(node, subject, Event::Unhealthy),
+            Health::Undecided => {}
         }
     }
 
-    fn end_servant(&mut self, node: u32, subject: &Subject, ending: Ending) {
+    fn end_servant(&mut self, node: u32, subject: &Subject, ending: ServantExit) {
         let Some(sbd) = self.sbds.get_mut(&node) else { return };
         let was_running = match subject {
             Subject::Disk(_) => std::mem::take(&mut sbd.watches_disk),
@@ -248,11 +248,11 @@ impl World {
         }
         let (name, disk) = (self.name(node), Subject::Disk(String::new()));
         if !self.physics.reaches_sbd_disk(&name) {
-            self.end_servant(node, &disk, Ending::Failed);
+            self.end_servant(node, &disk, ServantExit::Failed);
         } else if self.physics.poisoned.contains(&name) {
-            self.end_servant(node, &disk, Ending::Told(Fate::Reset));
+            self.end_servant(node, &disk, ServantExit::FenceRequested(PanicAction::Reset));
         } else {
-            self.report_health(node, &disk, Health::Well);
+            self.report_health(node, &disk, Health::Healthy);
         }
     }
 
@@ -263,7 +263,7 @@ impl World {
             return self.report_health(
                 node,
                 &Subject::Cluster,
-                if is_running { Health::Well } else { Health::Unwell },
+                if is_running { Health::Healthy } else { Health::Unhealthy },
             );
         }
         let Some(corosync) =
@@ -273,15 +273,15 @@ impl World {
         };
         let Some(members) = corosync.ring_size(node) else {
             servant.disconnected();
-            return self.report_health(node, &Subject::Cluster, Health::Unwell);
+            return self.report_health(node, &Subject::Cluster, Health::Unhealthy);
         };
         let topology = &self.physics.topology;
-        let layer = Layer {
+        let layer = QuorumSettings {
             two_node: topology.has(Feature::TwoNode),
             device_s: topology.has(Feature::QuorumDevice).then_some(SYNC_TIMEOUT_S),
         };
         let is_formed = servant.membership(members);
-        let health = servant.opinion(Some(layer), WATCHDOG_S).map_or(Health::Open, |(_, opinion)| opinion.0);
+        let health = servant.health_report(Some(layer), WATCHDOG_S).map_or(Health::Undecided, |(_, opinion)| opinion.0);
         if is_formed {
             self.report(node, &Subject::Cluster, Event::Formed);
         }
@@ -371,7 +371,7 @@ impl World {
         let reply =
             Envelope::from_xml(message).ok().and_then(|reply| PingResponse::from_xml(&reply.payload?).ok());
         if self.servant(node).zip(reply).is_some_and(|(servant, reply)| servant.core.pinged(now, &reply)) {
-            self.end_servant(node, &Subject::Pacemaker, Ending::CleanStop);
+            self.end_servant(node, &Subject::Pacemaker, ServantExit::CleanStop);
         }
     }
 
@@ -391,7 +391,7 @@ impl World {
         self.conclude_loop(node, false);
         let stack = self.stack(node);
         if self.servant(node).is_some_and(|servant| servant.core.disconnect_is_clean(stack)) {
-            self.end_servant(node, &Subject::Pacemaker, Ending::CleanStop);
+            self.end_servant(node, &Subject::Pacemaker, ServantExit::CleanStop);
         }
     }
 
@@ -400,7 +400,7 @@ impl World {
         let Some(servant) = self.servant(node) else { return };
         servant.asked_at = None;
         let unjudged = servant.cib.as_ref().filter(|_| !std::mem::replace(&mut servant.is_judged, true));
-        let findings = unjudged.map(|cib| servant.core.judge(cib, now.wall));
+        let findings = unjudged.map(|cib| servant.core.evaluate(cib, now.wall));
         let health = servant.core.health(now.instant, stack, has_replied);
         if let Some(findings) = findings {
             if findings.is_formed {

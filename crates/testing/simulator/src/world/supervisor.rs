@@ -5,7 +5,7 @@ use super::{Delivery, IPC_DELAY, Place, World};
 use crate::AnyEvent;
 use messages::core::{EffectId, Input, Service};
 use model::ExitCode;
-use pacemakerd::core::{Effect, Ending, Endpoint, Event, Look, StopSignal};
+use pacemakerd::core::{Effect, ProcessExit, Endpoint, Event, CheckResult, StopSignal};
 use std::time::Duration;
 
 /// How long a daemon takes to come up.
@@ -21,13 +21,13 @@ impl World {
                 self.tell_supervisor(place.0, id, Event::Signalled(Ok(())));
                 self.schedule(SPAWN, Delivery::Detected { node: place.0 });
             }
-            Effect::Look { service, pid } => {
+            Effect::Check { service, pid } => {
                 let serving =
                     self.processes.get(&(place.0, service)).map(|process| pid_of(process.incarnation));
                 let endpoint =
-                    serving.map_or(Endpoint::Nobody, |pid| Endpoint::Trusted { pid, is_program: true });
-                let look = Look { endpoint, is_alive: pid.is_some() && serving == pid };
-                self.tell_supervisor(place.0, id, Event::Looked(look));
+                    serving.map_or(Endpoint::Unresponsive, |pid| Endpoint::Trusted { pid, is_program: true });
+                let look = CheckResult { endpoint, is_alive: pid.is_some() && serving == pid };
+                self.tell_supervisor(place.0, id, Event::Checked(look));
             }
             Effect::Start { service, respawned } => {
                 let parent = self.processes.get(&place).map(|process| (process.incarnation, id));
@@ -43,7 +43,7 @@ impl World {
                     _ if !is_it => {}
                     StopSignal::Term => self.deliver(IPC_DELAY, target, Input::Shutdown),
                     StopSignal::Segv | StopSignal::Kill => {
-                        self.end(target, Ending::Killed { signal: signal.number(), dumped: false });
+                        self.end(target, ProcessExit::Killed { signal: signal.number(), dumped: false });
                         self.schedule(IPC_DELAY, Delivery::Announce);
                     }
                 }
@@ -63,7 +63,7 @@ impl World {
         if self.processes.contains_key(&(id, service)) {
             self.note(node, format_args!("{} is killed", service.program()));
             self.late.insert((id, service), comes_back_after.max(SPAWN));
-            self.end((id, service), Ending::Killed { signal: StopSignal::Kill.number(), dumped: false });
+            self.end((id, service), ProcessExit::Killed { signal: StopSignal::Kill.number(), dumped: false });
             self.schedule(IPC_DELAY, Delivery::Announce);
         }
     }
@@ -117,20 +117,20 @@ impl World {
         let parent = self.processes.get(&place).and_then(|process| process.parent);
         self.tell_parent(place, parent, event);
         if self.doomed.contains(&place) {
-            self.end(place, Ending::Exited(ExitCode::ERROR));
+            self.end(place, ProcessExit::Exited(ExitCode::ERROR));
             self.schedule(IPC_DELAY, Delivery::Announce);
         }
     }
 
     /// A process has ended: its parent is told. Pacemakerd's is the service manager.
-    pub(super) fn has_ended(&mut self, place: Place, parent: Option<(u64, EffectId)>, ending: Ending) {
+    pub(super) fn has_ended(&mut self, place: Place, parent: Option<(u64, EffectId)>, ending: ProcessExit) {
         if self.is_remote(place.0) {
             return self.remoted_has_ended(place.0, ending);
         }
         if place.1 != Service::Pacemakerd {
             return self.tell_parent(place, parent, Event::Ended(ending));
         }
-        if !matches!(ending, Ending::Exited(ExitCode::OK | ExitCode::FATAL)) {
+        if !matches!(ending, ProcessExit::Exited(ExitCode::OK | ExitCode::FATAL)) {
             self.schedule(RESTART, Delivery::Spawn { place, parent: None, respawned: true });
         }
     }

@@ -350,17 +350,17 @@ impl Connections<'_> {
     }
 
     /// Retries after a failed attempt to connect, or fails the start.
-    fn start_failed(&mut self, name: &str, reason: &str, is_hopeless: bool) {
+    fn start_failed(&mut self, name: &str, reason: &str, is_permanent: bool) {
         let now = self.io.now.instant;
         let Some(remote) = self.remotes.get_mut(name) else { return };
         let Some(start) = &mut remote.agent.start else { return };
-        if !is_hopeless && start.deadline.since(now) > RETRY_TIME_MIN {
+        if !is_permanent && start.deadline.since(now) > RETRY_TIME_MIN {
             start.stage = Stage::RetryAt(now + RETRY_INTERVAL);
             return self.log_remote(Level::Info, name, &format!("{reason} (will try again)"));
         }
         let op = start.op.clone();
         remote.agent.start = None;
-        let (rc, status, reason) = if is_hopeless {
+        let (rc, status, reason) = if is_permanent {
             (OcfCode::INVALID_PARAM, ExecStatus::Error, reason.to_owned())
         } else {
             (OcfCode::UNKNOWN_ERROR, ExecStatus::Timeout, format!("{reason} without enough time to retry"))
@@ -407,11 +407,11 @@ impl Connections<'_> {
     }
 
     /// Handles a connection that has ended unexpectedly, or could not be established.
-    pub(super) fn link_lost(&mut self, name: &Arc<str>, reason: &str, is_hopeless: bool) {
+    pub(super) fn link_lost(&mut self, name: &Arc<str>, reason: &str, is_permanent: bool) {
         let Some(Remote { agent, .. }) = self.remotes.get_mut(name) else { return };
         if agent.start.is_some() {
             self.close(name);
-            self.start_failed(name, reason, is_hopeless);
+            self.start_failed(name, reason, is_permanent);
         } else if agent.is_taken_over() {
             self.disconnect(name);
         } else if agent.is_in_maintenance && !flaw::has(Flaw::RemoteRestartIsFailure) {

@@ -147,8 +147,8 @@ impl Connections<'_> {
         let Some(name) = found.map(|remote| Arc::clone(&remote.name)) else { return };
         match event {
             Event::Opened => self.register(&name, effect),
-            Event::Heard { message, .. } => self.received(&name, effect, &message),
-            Event::Closed { reason, is_hopeless } => self.link_lost(&name, &reason, is_hopeless),
+            Event::Received { message, .. } => self.received(&name, effect, &message),
+            Event::Closed { reason, is_permanent } => self.link_lost(&name, &reason, is_permanent),
             Event::Load(_) => {}
         }
     }
@@ -249,5 +249,5 @@ impl Connections<'_> {
 /// Returns the effect that sends a request to a remote executor.
 fn request(on: EffectId, call: i32, message: Element) -> Effect {
     let message = message.with_attr("lrmd_remote_msg_id", call).with_attr("lrmd_remote_msg_type", "request");
-    Effect::Say { on, number: call, wants_response: true, message }
+    Effect::Send { on, number: call, wants_response: true, message }
 }

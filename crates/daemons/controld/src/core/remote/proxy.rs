@@ -159,7 +159,7 @@ impl Proxy<'_> {
             message.set_attr("attr_is_remote", 1);
         }
         if proxied.is_open {
-            self.remotes.emit(self.io, Effect::Say { on: link, number: id, wants_response, message });
+            self.remotes.emit(self.io, Effect::Send { on: link, number: id, wants_response, message });
         } else {
             proxied.waiting.push_back((id, wants_response, message));
         }
@@ -229,13 +229,13 @@ impl Proxy<'_> {
             Event::Opened => {
                 proxied.is_open = true;
                 for (id, wants_response, message) in std::mem::take(&mut proxied.waiting) {
-                    self.remotes.emit(self.io, Effect::Say { on: link, number: id, wants_response, message });
+                    self.remotes.emit(self.io, Effect::Send { on: link, number: id, wants_response, message });
                 }
             }
-            Event::Heard { answers: Some(id), message } => {
+            Event::Received { answers: Some(id), message } => {
                 self.send_to_program(by, &session, ProxiedWhat::Response { id, message });
             }
-            Event::Heard { answers: None, message } => {
+            Event::Received { answers: None, message } => {
                 self.send_to_program(by, &session, ProxiedWhat::Event { message });
             }
             Event::Closed { .. } => self.end_and_notify(link),

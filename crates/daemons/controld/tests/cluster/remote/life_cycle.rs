@@ -103,7 +103,7 @@ impl Site {
     /// Closes the sockets as the kernel does when the remote daemon exits.
     fn drop_connections(&mut self) {
         for (node, effect) in std::mem::take(&mut self.remote.links).into_values() {
-            let event = Event::Closed { reason: "closed".into(), is_hopeless: false };
+            let event = Event::Closed { reason: "closed".into(), is_permanent: false };
             self.world.input(node, Input::Done { effect, event });
         }
     }

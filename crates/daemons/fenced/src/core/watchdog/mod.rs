@@ -13,7 +13,7 @@ mod withdrawal;
 
 use super::device::Capabilities;
 use super::devices::{Agent, Origin};
-use super::{Fencer, NOBODY};
+use super::{Fencer, NO_NODE_NAME};
 use evidence::Timeout;
 use exchange::Exchange;
 use messages::core::{Level, Output};
@@ -71,7 +71,7 @@ impl Fencer {
     }
 
     /// Reads `fencing-watchdog-timeout`. Below zero, it is twice what the node's own watchdog waits.
-    pub(super) fn heed_watchdog(&mut self, option: Option<&str>) {
+    pub(super) fn configure_watchdog(&mut self, option: Option<&str>) {
         let ms = option.and_then(lenient::timeout_ms).unwrap_or(0);
         let own = self.watchdog.own.unwrap_or_default();
         let timeout = match u64::try_from(ms) {
@@ -120,7 +120,7 @@ impl Fencer {
     /// not be in the cluster: the others would take it for dead, and it would live.
     pub(super) fn add_watchdog(&mut self, now: Now) {
         let local = self.local_name().to_owned();
-        if local == NOBODY || !self.watchdog.is_for(&local) {
+        if local == NO_NODE_NAME || !self.watchdog.is_for(&local) {
             return;
         }
         let timeout_s = self.watchdog.timeout.seconds;

@@ -110,7 +110,7 @@ impl Fencer {
         self.timers.clear(&Timer::OnePeer(id.to_owned()));
         self.timers.set(Timer::SelfFencing(id.to_owned()), now.instant, Duration::from_secs(wait_s.into()));
         self.timers.set(Timer::Total(id.to_owned()), now.instant, Duration::from_secs(left_s.into()));
-        self.tell_timeout(id, total_s);
+        self.notify_timeout(id, total_s);
         true
     }
 

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Connections that the controller has for remote nodes: to their executors, and to daemons of this node for programs there.
-//!
-//! Decides: how long a try to connect may take, and whether another one makes sense. Leaves to others: who is to be connected to,
-//! and what is said (the core).
+//! The I/O for remote nodes: connections to their executors, and to local daemons on behalf of their proxied clients.
 
 use crate::core::{Effect, Event, RemoteEnd};
 use ::remote::{Connection, LinkError, Settings, TlsSide};
@@ -16,64 +13,63 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 use xml::Element;
 
-/// How long a try to connect to a remote node may take, as with Pacemaker, and its introduction.
-const CONNECT: Duration = Duration::from_secs(10);
-const INTRODUCE: Duration = Duration::from_secs(5);
-/// Who is hung up on may take so long to hear the last words.
-const FAREWELL: Duration = Duration::from_secs(2);
+/// The timeout of a TCP connection attempt, as in Pacemaker.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time allowed for flushing a connection that is being closed.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What is to be said on a line.
-struct Words {
+/// A queued message.
+struct Outgoing {
     number: i32,
     wants_response: bool,
     message: Element,
 }
 
-/// All lines.
-pub(crate) struct Lines {
+pub(crate) struct RemoteConnections {
     settings: Settings,
     options: ClientOptions,
-    mouths: BTreeMap<EffectId, mpsc::UnboundedSender<Words>>,
+    senders: BTreeMap<EffectId, mpsc::UnboundedSender<Outgoing>>,
 }
 
-impl Lines {
-    pub fn new(options: ClientOptions) -> Lines {
-        Lines { settings: Settings::load(), options, mouths: BTreeMap::new() }
+impl RemoteConnections {
+    pub fn new(options: ClientOptions) -> RemoteConnections {
+        RemoteConnections { settings: Settings::load(), options, senders: BTreeMap::new() }
     }
 
     pub fn start(&mut self, id: EffectId, effect: Effect, outcomes: &Outcomes<Event>) {
         match effect {
             Effect::Open(end) => {
-                self.mouths.retain(|_, mouth| !mouth.is_closed());
-                let (mouth, words) = mpsc::unbounded_channel();
-                self.mouths.insert(id, mouth);
+                self.senders.retain(|_, sender| !sender.is_closed());
+                let (sender, outgoing) = mpsc::unbounded_channel();
+                self.senders.insert(id, sender);
                 let (settings, options, outcomes) =
                     (self.settings.clone(), self.options.clone(), outcomes.clone());
                 tokio::spawn(async move {
                     let ended = match end {
                         RemoteEnd::Executor { host, port } => {
-                            to_executor(id, &host, port, &settings, words, &outcomes).await
+                            to_executor(id, &host, port, &settings, outgoing, &outcomes).await
                         }
-                        RemoteEnd::Daemon { name } => to_daemon(id, &name, &options, words, &outcomes).await,
+                        RemoteEnd::Daemon { name } => to_daemon(id, &name, &options, outgoing, &outcomes).await,
                     };
-                    if let Err((reason, is_hopeless)) = ended {
-                        outcomes.send(id, Event::Closed { reason, is_hopeless });
+                    if let Err((reason, is_permanent)) = ended {
+                        outcomes.send(id, Event::Closed { reason, is_permanent });
                     }
                 });
             }
-            Effect::Say { on, number, wants_response, message } => {
-                if let Some(mouth) = self.mouths.get(&on) {
-                    // If it has ended, that is told.
-                    let _ = mouth.send(Words { number, wants_response, message });
+            Effect::Send { on, number, wants_response, message } => {
+                if let Some(sender) = self.senders.get(&on) {
+                    // A closed connection is reported by its task.
+                    let _ = sender.send(Outgoing { number, wants_response, message });
                 }
             }
-            Effect::Close { on } => drop(self.mouths.remove(&on)),
+            Effect::Close { on } => drop(self.senders.remove(&on)),
             Effect::MeasureLoad => {}
         }
     }
 }
 
-/// Why a line has ended although nobody here wanted that, and whether another try would end so, too.
+/// The reason for an unexpected disconnection, and whether a retry would fail in the same way.
 type End = (String, bool);
 
 async fn to_executor(
@@ -81,7 +77,7 @@ async fn to_executor(
     host: &str,
     port: Option<u16>,
     settings: &Settings,
-    mut words: mpsc::UnboundedReceiver<Words>,
+    mut outgoing: mpsc::UnboundedReceiver<Outgoing>,
     outcomes: &Outcomes<Event>,
 ) -> Result<(), End> {
     // Read for each connection: a key that was missing may be there now.
@@ -89,26 +85,26 @@ async fn to_executor(
     let port = port.unwrap_or_else(|| settings.port());
     let where_to = format!("{host}:{port}");
     let to = (host.trim_matches(['[', ']']), port);
-    let stream = match timeout(CONNECT, TcpStream::connect(to)).await {
+    let stream = match timeout(CONNECT_TIMEOUT, TcpStream::connect(to)).await {
         Ok(Ok(stream)) => stream,
         Ok(Err(error)) => return Err((format!("cannot connect to {where_to}: {error}"), false)),
         Err(_) => return Err((format!("connection to {where_to} timed out"), false)),
     };
-    let agreed = Connection::agree(stream, TlsSide::Client, &credentials, settings, INTRODUCE).await;
+    let agreed = Connection::agree(stream, TlsSide::Client, &credentials, settings, HANDSHAKE_TIMEOUT).await;
     let mut connection = agreed.map_err(|error| (explain(&where_to, &error), false))?;
     outcomes.send(id, Event::Opened);
     loop {
         tokio::select! {
             message = connection.next_message() => match message {
-                Ok(message) => outcomes.send(id, Event::Heard { answers: None, message }),
+                Ok(message) => outcomes.send(id, Event::Received { answers: None, message }),
                 Err(error) => return Err((explain(&where_to, &error), false)),
             },
-            said = words.recv() => match said {
-                Some(words) => {
-                    connection.send(&words.message).map_err(|error| (explain(&where_to, &error), false))?;
+            next = outgoing.recv() => match next {
+                Some(outgoing) => {
+                    connection.send(&outgoing.message).map_err(|error| (explain(&where_to, &error), false))?;
                 }
                 None => {
-                    let _ = timeout(FAREWELL, connection.close()).await;
+                    let _ = timeout(CLOSE_TIMEOUT, connection.close()).await;
                     return Ok(());
                 }
             },
@@ -129,22 +125,22 @@ async fn to_daemon(
     id: EffectId,
     name: &str,
     options: &ClientOptions,
-    mut words: mpsc::UnboundedReceiver<Words>,
+    mut outgoing: mpsc::UnboundedReceiver<Outgoing>,
     outcomes: &Outcomes<Event>,
 ) -> Result<(), End> {
     let mut client = Client::connect(name, options).await.map_err(|error| (error.to_string(), false))?;
     outcomes.send(id, Event::Opened);
     loop {
         tokio::select! {
-            said = client.next() => match said {
+            next = client.next() => match next {
                 Ok(ClientEvent::Response { request, message }) => {
-                    outcomes.send(id, Event::Heard { answers: Some(request), message });
+                    outcomes.send(id, Event::Received { answers: Some(request), message });
                 }
-                Ok(ClientEvent::Event(message)) => outcomes.send(id, Event::Heard { answers: None, message }),
+                Ok(ClientEvent::Event(message)) => outcomes.send(id, Event::Received { answers: None, message }),
                 Err(error) => return Err((error.to_string(), false)),
             },
-            said = words.recv() => match said {
-                Some(Words { number, wants_response, message }) => {
+            next = outgoing.recv() => match next {
+                Some(Outgoing { number, wants_response, message }) => {
                     let sent = client.send_numbered(number, wants_response, &message).await;
                     sent.map_err(|error| (error.to_string(), false))?;
                 }
