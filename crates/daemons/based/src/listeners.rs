@@ -7,8 +7,8 @@
 use ipc::ServerEvent;
 use messages::cib;
 use messages::core::{ClientId, Credentials};
-use remote::{CIB_KEYS, Connection, Guests, Host, Settings, TlsTrust, login};
-use runtime::FIRST_GUEST;
+use remote::{CIB_KEYS, Connection, RemoteListener, ClientHandler, Settings, TlsTrust, login};
+use runtime::FIRST_REMOTE_CLIENT;
 use std::ffi::CString;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ const LOGIN_BYTES_MAX: usize = 16 << 10;
 /// Limit on concurrent password checks. PAM blocks a thread for each, for seconds if the password is wrong.
 const PAM_CHECKS_MAX: usize = 4;
 /// The first client ID of unencrypted connections.
-const FIRST_IN_CLEAR: u64 = FIRST_GUEST + (1 << 60);
+const FIRST_IN_CLEAR: u64 = FIRST_REMOTE_CLIENT + (1 << 60);
 
 /// Authenticates a user name and password, or returns the reason for the refusal.
 type Authenticator = fn(&str, &str) -> Result<login::User, String>;
@@ -34,7 +34,7 @@ type Authenticator = fn(&str, &str) -> Result<login::User, String>;
 /// The TLS listener and the clear-text listener.
 pub(crate) struct RemoteListeners {
     ports: [Option<u16>; 2],
-    guests: [Guests; 2],
+    guests: [RemoteListener; 2],
     keys: PathBuf,
     check_password: Authenticator,
     events: Option<mpsc::Sender<ServerEvent>>,
@@ -85,7 +85,7 @@ impl RemoteListeners {
                 {
                     *now = port;
                     guests.stop_listening();
-                    guests.hang_up_on_all();
+                    guests.disconnect_all();
                 }
                 self.open(endpoint);
             }
@@ -97,10 +97,10 @@ impl RemoteListeners {
             return;
         };
         let Some(guests) = self.guests.get_mut(endpoint) else { return };
-        let (encrypted, first) = if endpoint == 0 { (true, FIRST_GUEST) } else { (false, FIRST_IN_CLEAR) };
+        let (encrypted, first) = if endpoint == 0 { (true, FIRST_REMOTE_CLIENT) } else { (false, FIRST_IN_CLEAR) };
         let (keys, pam_slots) = (self.keys.clone(), Arc::clone(&self.pam_slots));
         let settings = Settings::load();
-        guests.receive(
+        guests.listen(
             None,
             port,
             first,
@@ -108,7 +108,7 @@ impl RemoteListeners {
         );
     }
 
-    fn of(&self, guest: ClientId) -> &Guests {
+    fn of(&self, guest: ClientId) -> &RemoteListener {
         let [encrypted, clear] = &self.guests;
         if guest.0 >= FIRST_IN_CLEAR { clear } else { encrypted }
     }
@@ -122,7 +122,7 @@ impl RemoteListeners {
     }
 
     pub fn disconnect(&self, guest: ClientId) {
-        self.of(guest).hang_up(guest.0);
+        self.of(guest).disconnect(guest.0);
     }
 }
 
@@ -144,7 +144,7 @@ impl Listener {
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
         let agreed =
-            Connection::agree(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
+            Connection::establish(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
         agreed.await.map_err(|error| error.to_string())
     }
 
@@ -160,8 +160,8 @@ impl Listener {
     }
 }
 
-impl Host for Listener {
-    type Guest = login::User;
+impl ClientHandler for Listener {
+    type Identity = login::User;
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
         match outcome {
@@ -213,7 +213,7 @@ impl Host for Listener {
         }
     }
 
-    async fn said(&self, link: u64, mut message: Element) {
+    async fn on_message(&self, link: u64, mut message: Element) {
         if message.attr("cib_op") == Some("register") {
             // Older clients register again, and expect no reply.
             return;
@@ -226,7 +226,7 @@ impl Host for Listener {
         let _ = self.events.send(event).await;
     }
 
-    async fn gone(&self, link: u64, reason: String) {
+    async fn disconnected(&self, link: u64, reason: String) {
         tracing::debug!("Remote client {link} disconnected: {reason}");
         let _ = self.events.send(ServerEvent::Gone { client: ClientId(link) }).await;
     }

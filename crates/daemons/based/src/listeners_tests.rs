@@ -45,7 +45,7 @@ async fn call_in_private(port: u16) -> Connection {
     let settings = Settings::default();
     let credentials = settings.cib_client("nobody", None).unwrap();
     let stream = call(port).await;
-    Connection::agree(stream, TlsSide::Client, &credentials, &settings, LOGIN_TIMEOUT).await.unwrap()
+    Connection::establish(stream, TlsSide::Client, &credentials, &settings, LOGIN_TIMEOUT).await.unwrap()
 }
 
 fn login(password: &str) -> Element {

@@ -56,11 +56,11 @@ impl Effects<Based> for Writer {
         self.listeners.begin(guests);
     }
 
-    fn tell_guest(&mut self, guest: ClientId, message: Element) {
+    fn send_to_remote_client(&mut self, guest: ClientId, message: Element) {
         self.listeners.send_to(guest, message);
     }
 
-    fn dismiss_guest(&mut self, guest: ClientId) {
+    fn disconnect_remote_client(&mut self, guest: ClientId) {
         self.listeners.disconnect(guest);
     }
 }

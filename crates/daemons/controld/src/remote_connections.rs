@@ -90,7 +90,7 @@ async fn to_executor(
         Ok(Err(error)) => return Err((format!("cannot connect to {where_to}: {error}"), false)),
         Err(_) => return Err((format!("connection to {where_to} timed out"), false)),
     };
-    let agreed = Connection::agree(stream, TlsSide::Client, &credentials, settings, HANDSHAKE_TIMEOUT).await;
+    let agreed = Connection::establish(stream, TlsSide::Client, &credentials, settings, HANDSHAKE_TIMEOUT).await;
     let mut connection = agreed.map_err(|error| (explain(&where_to, &error), false))?;
     outcomes.send(id, Event::Opened);
     loop {

@@ -3,8 +3,8 @@
 
 use crate::core::{Effect, Event, Orphan};
 use crate::machine::Machine;
-use agents::run::{Ledger, Remains};
-use agents::{Ended, Finder, Surroundings, Verdict};
+use agents::run::{Ledger, KilledAgent};
+use agents::{CallResult, Finder, AgentEnvironment, Verdict};
 use messages::core::EffectId;
 use messages::execd::ParameterLists;
 use model::{ExecStatus, OcfCode};
@@ -18,7 +18,7 @@ pub(crate) struct Agents {
     /// The cancellation channels of running agents.
     running: BTreeMap<EffectId, oneshot::Sender<()>>,
     /// Agents left by an earlier executor, by PID.
-    orphans: BTreeMap<u32, Remains>,
+    orphans: BTreeMap<u32, KilledAgent>,
 }
 
 impl Agents {
@@ -35,17 +35,17 @@ impl Agents {
             ..Finder::default()
         };
         let log = &environment.log;
-        let mut surroundings = Surroundings::of_daemon(program, log.file.as_deref(), log.debug);
+        let mut surroundings = AgentEnvironment::of_daemon(program, log.file.as_deref(), log.debug);
         let (mut orphans, mut told) = (BTreeMap::new(), Vec::new());
         // Outside the daemons' runtime directory, which users other than root can write.
         let folder = environment.paths.run.with_file_name("systole-agents");
         match Ledger::open(folder.clone()) {
             Ok(ledger) => {
-                for one in ledger.end_orphans() {
+                for one in ledger.kill_orphans() {
                     orphans.insert(one.pid, one.remains);
                     told.push(Orphan { pid: one.pid, action: one.action, resource: one.resource });
                 }
-                surroundings = surroundings.kept_in(ledger);
+                surroundings = surroundings.with_ledger(ledger);
             }
             Err(error) => tracing::warn!(
                 "Cannot record running agents, so a respawned executor will not find them: {}: {error}",
@@ -71,7 +71,7 @@ impl Agents {
                 let remains = self.orphans.remove(&pid);
                 tokio::spawn(async move {
                     if let Some(mut remains) = remains {
-                        remains.gone().await;
+                        remains.wait().await;
                     }
                     let nobody_asked =
                         Verdict { rc: OcfCode::OK, status: ExecStatus::Cancelled, reason: None };
@@ -97,10 +97,10 @@ impl Agents {
                         }
                     };
                     let (mut ended, lists) = machine.run(&wanted, cancel).await;
-                    if let Some(mut left) = ended.left.take() {
+                    if let Some(mut survivors) = ended.survivors.take() {
                         let Verdict { status, reason, .. } = ended.verdict.clone();
                         report(id, Event::Stuck { pid: ended.pid, status, reason });
-                        left.gone().await;
+                        survivors.wait().await;
                     }
                     report(id, exited(ended, lists));
                 });
@@ -109,7 +109,7 @@ impl Agents {
     }
 }
 
-fn exited(ended: Ended, lists: ParameterLists) -> Event {
-    let Ended { verdict: Verdict { rc, status, reason }, pid, stdout, stderr, .. } = ended;
+fn exited(ended: CallResult, lists: ParameterLists) -> Event {
+    let CallResult { verdict: Verdict { rc, status, reason }, pid, stdout, stderr, .. } = ended;
     Event::Exited { pid, rc, status, reason, stdout, stderr, lists }
 }

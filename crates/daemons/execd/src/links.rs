@@ -4,7 +4,7 @@
 use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
 use nix::sys::socket::{setsockopt, sockopt};
-use remote::{Connection, Guests, Host, LinkError, Settings, TlsSide};
+use remote::{Connection, RemoteListener, ClientHandler, LinkError, Settings, TlsSide};
 use runtime::{Outcomes, Paths};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,13 +19,13 @@ const KEEPALIVE_TIMEOUT_MIN: Duration = Duration::from_secs(5);
 
 /// All connections.
 #[derive(Default)]
-pub(crate) struct Links(Guests);
+pub(crate) struct Links(RemoteListener);
 
 impl Links {
     /// Starts accepting connections.
     pub fn listen(&mut self, id: EffectId, settings: Settings, paths: Paths, outcomes: &Outcomes<Event>) {
         let (address, port) = (settings.address.clone(), settings.port());
-        self.0.receive(address, port, 1, Listener { id, settings, paths, outcomes: outcomes.clone() });
+        self.0.listen(address, port, 1, Listener { id, settings, paths, outcomes: outcomes.clone() });
     }
 
     pub fn stop_listening(&mut self) {
@@ -37,8 +37,8 @@ impl Links {
     }
 
     /// Closes a connection after its queued messages are sent.
-    pub fn hang_up(&self, on: LinkId) {
-        self.0.hang_up(on.0);
+    pub fn disconnect(&self, on: LinkId) {
+        self.0.disconnect(on.0);
     }
 }
 
@@ -60,8 +60,8 @@ struct Listener {
     outcomes: Outcomes<Event>,
 }
 
-impl Host for Listener {
-    type Guest = ();
+impl ClientHandler for Listener {
+    type Identity = ();
 
     fn listening(&self, outcome: Result<SocketAddr, String>) {
         let event = match outcome {
@@ -85,7 +85,7 @@ impl Host for Listener {
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
         let agreed =
-            Connection::agree(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT).await;
+            Connection::establish(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT).await;
         let connection = agreed.map_err(|error| match error {
             LinkError::Tls(_) => format!("{error} (do both nodes have the same /etc/pacemaker/authkey?)"),
             error => error.to_string(),
@@ -97,11 +97,11 @@ impl Host for Listener {
         self.outcomes.send(self.id, Event::Connected { link: LinkId(link), from: from.to_string() });
     }
 
-    async fn said(&self, link: u64, message: Element) {
+    async fn on_message(&self, link: u64, message: Element) {
         self.outcomes.send(self.id, Event::Received { link: LinkId(link), message });
     }
 
-    async fn gone(&self, link: u64, reason: String) {
+    async fn disconnected(&self, link: u64, reason: String) {
         self.outcomes.send(self.id, Event::Disconnected { link: LinkId(link), reason });
     }
 }

@@ -4,7 +4,7 @@
 use crate::core::Run;
 use crate::metadata_errors::MetadataErrors;
 use agents::secrets::Secrets;
-use agents::{Call, Catalogue, Ended, Finder, Reload, Standard, Surroundings, Verdict, alert};
+use agents::{Call, Catalogue, CallResult, Finder, Reload, Standard, AgentEnvironment, Verdict, alert};
 use messages::execd::{Agent, Alert, ParameterLists, Parameters};
 use model::{ExecStatus, OcfCode};
 use std::future::Future;
@@ -19,7 +19,7 @@ const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct Machine {
     finder: Finder,
     catalogue: Arc<Catalogue>,
-    surroundings: Surroundings,
+    surroundings: AgentEnvironment,
     secrets: Secrets,
     metadata_errors: Arc<MetadataErrors>,
     /// Whether this is a real node, and not one under `SYSTOLE_ROOT`.
@@ -27,7 +27,7 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    pub fn new(finder: Finder, surroundings: Surroundings, is_real: bool) -> Machine {
+    pub fn new(finder: Finder, surroundings: AgentEnvironment, is_real: bool) -> Machine {
         let catalogue = Arc::new(Catalogue::new(finder.clone()));
         let metadata_errors = Arc::default();
         Machine {
@@ -41,7 +41,7 @@ impl Machine {
     }
 
     /// Sends an alert.
-    pub async fn send(&self, alert: &Alert) -> Ended {
+    pub async fn send(&self, alert: &Alert) -> CallResult {
         let Alert { path, variables, timeout_ms, .. } = alert;
         // Under `SYSTOLE_ROOT`, agents need files that the current user owns.
         let as_cluster_user = self.is_real && nix::unistd::geteuid().is_root();
@@ -50,11 +50,11 @@ impl Machine {
     }
 
     /// Runs an action. Returns its result, and the parameter lists from the agent's metadata.
-    pub async fn run(&self, wanted: &Run, cancel: impl Future<Output = ()>) -> (Ended, ParameterLists) {
+    pub async fn run(&self, wanted: &Run, cancel: impl Future<Output = ()>) -> (CallResult, ParameterLists) {
         let Agent { class, provider, kind } = &wanted.agent;
         let Some(standard) = Standard::named(class) else {
             let reason = format!("Resource standard '{class}' is not supported by this executor");
-            let refusal = Ended::refused(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
+            let refusal = CallResult::refused(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
             return (refusal, ParameterLists::default());
         };
         let parameters = match self.parameters(standard, wanted) {
@@ -144,7 +144,7 @@ mod tests {
     fn machine(folder: &Path) -> Machine {
         let finder =
             Finder { ocf_root: folder.join("ocf"), init: folder.join("init.d"), ..Finder::default() };
-        let surroundings = Surroundings::of_daemon("pacemaker-execd", None, false);
+        let surroundings = AgentEnvironment::of_daemon("pacemaker-execd", None, false);
         Machine { secrets: Secrets::in_folder(folder), ..Machine::new(finder, surroundings, false) }
     }
 

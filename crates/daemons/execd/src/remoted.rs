@@ -9,10 +9,10 @@ use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use remote::Settings;
-use runtime::{Daemon, Effects, Environment, Guise, Outcomes, Paths, command_line};
+use runtime::{Daemon, Effects, Environment, DaemonNames, Outcomes, Paths, command_line};
 use std::ffi::OsString;
 
-const GUISE: Guise = Guise {
+const GUISE: DaemonNames = DaemonNames {
     program: "pacemaker-remoted",
     description: "remote executor",
     ipc_names: &["lrmd", "cib_ro", "cib_rw", "cib_shm", "attrd", "stonith-ng", "crmd", "pacemakerd"],
@@ -72,7 +72,7 @@ impl Effects<Remoted> for Machine {
             Effect::Listen => self.links.listen(id, self.settings.clone(), self.paths.clone(), outcomes),
             Effect::StopListening => self.links.stop_listening(),
             Effect::Send { to, message } => self.links.send(to, message),
-            Effect::Close { on } => self.links.hang_up(on),
+            Effect::Close { on } => self.links.disconnect(on),
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::redaction::masked;
 use crate::watchdog_file::WatchdogFile;
 use agents::option_list;
 use agents::secrets::Secrets;
-use agents::{Catalogue, Finder, Standard, Surroundings, fence, run};
+use agents::{Catalogue, Finder, Standard, AgentEnvironment, fence, run};
 use messages::core::{EffectId, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;
@@ -42,7 +42,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
         ..Finder::default()
     };
     let log = &environment.log;
-    let surroundings = Surroundings::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
+    let surroundings = AgentEnvironment::of_daemon(Service::Fenced.program(), log.file.as_deref(), log.debug);
     let agents = Agents { finder, surroundings, secrets: Secrets::of_this_node() };
     runtime::run(daemon, &environment, core, Machine { agents, paths: environment.paths.clone() })
 }
@@ -57,7 +57,7 @@ struct Machine {
 #[derive(Clone)]
 struct Agents {
     finder: Finder,
-    surroundings: Surroundings,
+    surroundings: AgentEnvironment,
     secrets: Secrets,
 }
 
@@ -89,7 +89,7 @@ impl Agents {
             return not_done(ExecStatus::NoSecrets, format!("Failed to get CIB secrets: {error}"));
         }
         let invocation = match fence::invocation(&self.finder, &wanted.call(&parameters)) {
-            Ok(invocation) => self.surroundings.around(invocation),
+            Ok(invocation) => self.surroundings.apply(invocation),
             Err(error) => return not_done(ExecStatus::NotInstalled, error.to_string()),
         };
         let mut outcome = run::run(&invocation, std::future::pending()).await;
@@ -120,7 +120,7 @@ mod tests {
         std::fs::set_permissions(&agent, std::fs::Permissions::from_mode(0o755)).unwrap();
         let agents = Agents {
             finder: Finder { fence_path: vec![folder.path().to_owned()], ..Finder::default() },
-            surroundings: Surroundings::of_daemon("pacemaker-fenced", None, false),
+            surroundings: AgentEnvironment::of_daemon("pacemaker-fenced", None, false),
             secrets: Secrets::in_folder(&folder.path().join("secrets")),
         };
         let wanted = Run {

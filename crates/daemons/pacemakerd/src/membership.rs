@@ -39,7 +39,7 @@ pub async fn leave(address: Address) -> Result<(), String> {
     if address != Address::Corosync {
         return Ok(());
     }
-    let ordered = tokio::time::timeout(COROSYNC_SHUTDOWN_TIMEOUT, Shutdown::order()).await;
+    let ordered = tokio::time::timeout(COROSYNC_SHUTDOWN_TIMEOUT, Shutdown::force()).await;
     ordered.map_err(|_| "Corosync does not answer".to_owned())?.map_err(|error| error.to_string())
 }
 
@@ -60,7 +60,7 @@ async fn follow(
     *last_error = None;
     report(Event::ClusterUp);
     loop {
-        shutdown.asked().await?;
+        shutdown.next_request().await?;
         shutdown.answer(false).await?;
         report(Event::ClusterWantsToStop);
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Parses `<alerts>` as Pacemaker does: a recipient inherits its alert's settings unless it overrides them.
 
-use crate::event::What;
+use crate::event::EventKind;
 use messages::execd::Parameters;
 use model::Interval;
 use rules::{DateTime, Input, unpack_blocks};
@@ -45,12 +45,12 @@ impl Selected {
 }
 
 impl Recipient {
-    pub fn wants(&self, what: &What<'_>) -> bool {
-        match what {
-            What::Node { .. } => self.selected.nodes,
-            What::Fencing { .. } => self.selected.fencing,
-            What::Resource { .. } => self.selected.resources,
-            What::Attribute { name, .. } => {
+    pub fn wants(&self, kind: &EventKind<'_>) -> bool {
+        match kind {
+            EventKind::Node { .. } => self.selected.nodes,
+            EventKind::Fencing { .. } => self.selected.fencing,
+            EventKind::Resource { .. } => self.selected.resources,
+            EventKind::Attribute { name, .. } => {
                 let named = self.selected.named.as_ref();
                 self.selected.attributes
                     && named.is_none_or(|named| named.iter().any(|wanted| wanted == name))

@@ -13,12 +13,12 @@ use model::{CompatLevel, ExecStatus, OcfCode, WallTime};
 pub struct Event<'a> {
     /// The node's name.
     pub node: &'a str,
-    pub what: What<'a>,
+    pub kind: EventKind<'a>,
 }
 
 /// The type and details of an [`Event`].
 #[derive(Clone, Copy, Debug)]
-pub enum What<'a> {
+pub enum EventKind<'a> {
     /// The node joined or left the cluster.
     Node {
         /// The cluster-layer node ID; 0 if the node has none.
@@ -44,21 +44,21 @@ pub enum What<'a> {
     },
 }
 
-impl What<'_> {
+impl EventKind<'_> {
     const fn kind(&self) -> &'static str {
         match self {
-            What::Node { .. } => "node",
-            What::Fencing(_) => "fencing",
-            What::Resource { .. } => "resource",
-            What::Attribute { .. } => "attribute",
+            EventKind::Node { .. } => "node",
+            EventKind::Fencing(_) => "fencing",
+            EventKind::Resource { .. } => "resource",
+            EventKind::Attribute { .. } => "attribute",
         }
     }
 }
 
 impl Event<'_> {
     /// Whether the event triggers alerts. Probes with the expected result do not.
-    pub fn is_news(&self) -> bool {
-        let What::Resource { result, target_rc } = &self.what else { return true };
+    pub fn triggers_alerts(&self) -> bool {
+        let EventKind::Resource { result, target_rc } = &self.kind else { return true };
         !(result.action == "monitor" && result.interval.is_zero() && result.rc == *target_rc)
     }
 
@@ -71,7 +71,7 @@ impl Event<'_> {
     ) -> Parameters {
         let mut pairs = self.own(compat);
         let micros = now.nanos / 1000;
-        pairs.push(("kind", self.what.kind().to_owned()));
+        pairs.push(("kind", self.kind.kind().to_owned()));
         pairs.push(("version", compat.release().to_owned()));
         pairs.push(("recipient", recipient.recipient.clone().unwrap_or_default()));
         let timestamp = timestamp::format(&recipient.timestamp_format, &local.date_time(now), micros);
@@ -93,17 +93,17 @@ impl Event<'_> {
     /// The variables specific to this event type.
     fn own(&self, compat: CompatLevel) -> Vec<(&'static str, String)> {
         let mut pairs = vec![("node", self.node.to_owned())];
-        match &self.what {
-            What::Node { id, is_member } => {
+        match &self.kind {
+            EventKind::Node { id, is_member } => {
                 pairs.push(("nodeid", id.to_string()));
                 pairs.push(("desc", if *is_member { "member" } else { "lost" }.to_owned()));
             }
-            What::Fencing(notice) => {
+            EventKind::Fencing(notice) => {
                 pairs.push(("task", "st_notify_fence".to_owned()));
                 pairs.push(("desc", description(notice)));
                 pairs.push(("rc", notice.result.legacy().value().to_string()));
             }
-            What::Resource { result, target_rc } => {
+            EventKind::Resource { result, target_rc } => {
                 let timed_out = result.status == ExecStatus::Timeout && result.exec_time_ms == 0;
                 let exec_time_ms = if timed_out { result.timeout_ms } else { result.exec_time_ms };
                 let desc = match result.status {
@@ -119,7 +119,7 @@ impl Event<'_> {
                 pairs.push(("exec_time", exec_time_ms.to_string()));
                 pairs.push(("desc", desc.to_owned()));
             }
-            What::Attribute { id, name, value } => {
+            EventKind::Attribute { id, name, value } => {
                 pairs.push(("nodeid", id.to_string()));
                 pairs.push(("attribute_name", (*name).to_owned()));
                 pairs.push(("attribute_value", value.unwrap_or_default().to_owned()));

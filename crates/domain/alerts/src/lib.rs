@@ -9,7 +9,7 @@ mod event;
 mod local_time;
 mod timestamp;
 
-pub use event::{Event, What};
+pub use event::{Event, EventKind};
 pub use local_time::LocalTime;
 
 use configured::Recipient;
@@ -40,7 +40,7 @@ impl Alerts {
 
     /// Reloads the alerts from the result of a CIB query, and returns warnings. A failed query keeps the current
     /// alerts.
-    pub fn renew(
+    pub fn reload(
         &mut self,
         rc: LegacyRc,
         found: Option<&Element>,
@@ -63,7 +63,7 @@ impl Alerts {
 
     /// Returns the executor requests for an event, one for each matching recipient.
     pub fn of(&self, event: &Event<'_>, now: WallTime, local: &LocalTime, compat: CompatLevel) -> Vec<Alert> {
-        let wanting = self.recipients.iter().filter(|recipient| recipient.wants(&event.what));
+        let wanting = self.recipients.iter().filter(|recipient| recipient.wants(&event.kind));
         let mut alerts = Vec::new();
         for recipient in wanting {
             let variables = event.variables(recipient, now, local, compat);
@@ -79,7 +79,7 @@ impl Alerts {
 }
 
 /// Whether a CIB change with this path and content may affect alerts.
-pub fn are_touched(path: &str, content: &Element) -> bool {
+pub fn affects_alerts(path: &str, content: &Element) -> bool {
     path.starts_with("/cib/configuration/alerts")
         || matches!(path, "/cib" | "/cib/configuration")
             && content.descendants().any(|inner| inner.name() == "alerts")

@@ -13,17 +13,17 @@ fn read(inside: &str) -> (Alerts, Vec<String>) {
     Alerts::read(Some(&alerts), NOW, &LocalTime::default())
 }
 
-fn told(alerts: &Alerts, what: What<'_>) -> Vec<Alert> {
-    alerts.of(&Event { node: "n1", what }, NOW, &LocalTime::default(), CompatLevel::NEWEST)
+fn told(alerts: &Alerts, kind: EventKind<'_>) -> Vec<Alert> {
+    alerts.of(&Event { node: "n1", kind }, NOW, &LocalTime::default(), CompatLevel::NEWEST)
 }
 
-fn recipients(alerts: &Alerts, what: What<'_>) -> Vec<String> {
-    told(alerts, what).into_iter().map(|alert| alert.variables["CRM_alert_recipient"].clone()).collect()
+fn recipients(alerts: &Alerts, kind: EventKind<'_>) -> Vec<String> {
+    told(alerts, kind).into_iter().map(|alert| alert.variables["CRM_alert_recipient"].clone()).collect()
 }
 
-const NODE: What<'static> = What::Node { id: 1, is_member: false };
-const LOAD: What<'static> = What::Attribute { id: 1, name: "load", value: Some("5") };
-const PING: What<'static> = What::Attribute { id: 1, name: "ping", value: None };
+const NODE: EventKind<'static> = EventKind::Node { id: 1, is_member: false };
+const LOAD: EventKind<'static> = EventKind::Attribute { id: 1, name: "load", value: Some("5") };
+const PING: EventKind<'static> = EventKind::Attribute { id: 1, name: "ping", value: None };
 
 #[test]
 fn a_recipient_has_what_its_alert_has_unless_it_says_otherwise() {
@@ -108,8 +108,8 @@ fn result(action: &str, interval_ms: u64) -> OpResult {
 fn agents_are_told_by_all_names_they_may_know() {
     let (alerts, _) = read("<alert id='a' path='/a.sh'/>");
     let failed = result("monitor", 10_000);
-    let event = Event { node: "n1", what: What::Resource { result: &failed, target_rc: OcfCode::OK } };
-    assert!(event.is_news());
+    let event = Event { node: "n1", kind: EventKind::Resource { result: &failed, target_rc: OcfCode::OK } };
+    assert!(event.triggers_alerts());
     let variables = |compat| alerts.of(&event, NOW, &LocalTime::default(), compat).remove(0).variables;
     let new = variables(CompatLevel::NEWEST);
     let text: Vec<String> = new.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -143,10 +143,10 @@ fn agents_are_told_by_all_names_they_may_know() {
 #[test]
 fn probes_that_find_what_they_should_are_no_news() {
     let probe = result("monitor", 0);
-    let is_news =
-        |target_rc| Event { node: "n1", what: What::Resource { result: &probe, target_rc } }.is_news();
-    assert!(!is_news(OcfCode::NOT_RUNNING));
-    assert!(is_news(OcfCode::OK));
+    let triggers_alerts =
+        |target_rc| Event { node: "n1", kind: EventKind::Resource { result: &probe, target_rc } }.triggers_alerts();
+    assert!(!triggers_alerts(OcfCode::NOT_RUNNING));
+    assert!(triggers_alerts(OcfCode::OK));
 }
 
 #[test]
@@ -157,12 +157,12 @@ fn clocks_are_changed_when_the_table_says() {
 }
 
 /// The variables of an event, without those common to all alerts.
-fn own(what: What<'_>) -> String {
+fn own(kind: EventKind<'_>) -> String {
     let (alerts, _) = read(
         "<alert id='a' path='/a.sh'><select><select_nodes/><select_fencing/><select_resources/>\
                             <select_attributes/></select></alert>",
     );
-    let variables = told(&alerts, what).remove(0).variables;
+    let variables = told(&alerts, kind).remove(0).variables;
     let own = variables.iter().filter_map(|(name, value)| {
         let name = name.strip_prefix("CRM_alert_")?;
         let common = name == "recipient" || name == "version" || name.starts_with("timestamp");
@@ -193,7 +193,7 @@ fn agents_are_told_what_pacemaker_tells() {
             "desc=Not installed exec_time=30 interval=0 kind=resource node=n1 rc=5 rsc=web status=7 target_rc=7 task=monitor",
         ),
     ] {
-        assert_eq!(own(What::Resource { result: &result, target_rc }), line);
+        assert_eq!(own(EventKind::Resource { result: &result, target_rc }), line);
     }
     let notice = |delegate: Option<&str>, result| FenceNotice {
         remote_op: "71cd1404".into(),
@@ -220,7 +220,7 @@ fn agents_are_told_what_pacemaker_tells() {
              node=n1 rc=-19 task=st_notify_fence",
         ),
     ] {
-        assert_eq!(own(What::Fencing(&notice)), line);
+        assert_eq!(own(EventKind::Fencing(&notice)), line);
     }
     assert_eq!(own(NODE), "desc=lost kind=node node=n1 nodeid=1");
     assert_eq!(own(PING), "attribute_name=ping attribute_value= kind=attribute node=n1 nodeid=1");

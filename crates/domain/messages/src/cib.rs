@@ -168,7 +168,7 @@ pub fn registered(client_id: &str, compat: CompatLevel) -> Element {
 const SERVER: &str = "systole";
 
 /// Whether the response to [`register`] is from Systole. Pacemaker's CIB manager does not identify itself.
-pub fn is_ours(answer: &Element) -> bool {
+pub fn is_systole_server(answer: &Element) -> bool {
     answer.attr("cib_server") == Some(SERVER)
 }
 

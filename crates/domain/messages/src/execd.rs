@@ -7,7 +7,7 @@ mod proxy;
 
 pub use alert::Alert;
 pub use lists::ParameterLists;
-pub use proxy::{IS_PROXIED, Proxied, ProxiedWhat, WANTS_RESPONSE};
+pub use proxy::{IS_PROXIED, Proxied, ProxiedBody, WANTS_RESPONSE};
 
 use model::{ExecStatus, Interval, LegacyRc, OcfCode, WallTime};
 use std::collections::BTreeMap;
@@ -155,7 +155,7 @@ impl Request {
     }
 
     /// Whether unprivileged clients may send this request.
-    pub const fn is_for_everybody(&self) -> bool {
+    pub const fn allows_unprivileged(&self) -> bool {
         matches!(self, Request::Register { .. } | Request::Poke)
     }
 

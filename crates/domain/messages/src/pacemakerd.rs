@@ -118,7 +118,7 @@ pub struct PingResponse {
 
 /// An error from parsing a pacemakerd reply.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AnswerError {
+pub enum ReplyError {
     #[error("expected <{expected}>, got <{found}>")]
     Element { expected: &'static str, found: String },
     /// A required attribute is missing or invalid.
@@ -141,14 +141,14 @@ impl PingResponse {
             .with_attr("result", "ok")
     }
 
-    pub fn from_xml(payload: &Element) -> Result<PingResponse, AnswerError> {
+    pub fn from_xml(payload: &Element) -> Result<PingResponse, ReplyError> {
         expect(payload, PingResponse::NAME)?;
-        let required = |name| payload.attr(name).ok_or(AnswerError::Attribute(name));
+        let required = |name| payload.attr(name).ok_or(ReplyError::Attribute(name));
         if required("result")? != "ok" {
-            return Err(AnswerError::Attribute("result"));
+            return Err(ReplyError::Attribute("result"));
         }
         let last_good =
-            required("crm-timestamp")?.parse().map_err(|_| AnswerError::Attribute("crm-timestamp"))?;
+            required("crm-timestamp")?.parse().map_err(|_| ReplyError::Attribute("crm-timestamp"))?;
         Ok(PingResponse {
             subsystem: required("crm_subsystem")?.to_owned(),
             state: required("pacemakerd_state")?.parse()?,
@@ -172,18 +172,18 @@ impl QuitResponse {
         Element::new(QuitResponse::NAME).with_attr("op-status", self.status.value())
     }
 
-    pub fn from_xml(payload: &Element) -> Result<QuitResponse, AnswerError> {
+    pub fn from_xml(payload: &Element) -> Result<QuitResponse, ReplyError> {
         expect(payload, QuitResponse::NAME)?;
         let status = payload.attr("op-status").and_then(|text| text.parse().ok());
-        Ok(QuitResponse { status: ExitCode::new(status.ok_or(AnswerError::Attribute("op-status"))?) })
+        Ok(QuitResponse { status: ExitCode::new(status.ok_or(ReplyError::Attribute("op-status"))?) })
     }
 }
 
-fn expect(payload: &Element, expected: &'static str) -> Result<(), AnswerError> {
+fn expect(payload: &Element, expected: &'static str) -> Result<(), ReplyError> {
     if payload.name() == expected {
         return Ok(());
     }
-    Err(AnswerError::Element { expected, found: payload.name().to_owned() })
+    Err(ReplyError::Element { expected, found: payload.name().to_owned() })
 }
 
 #[cfg(test)]

@@ -29,13 +29,13 @@ machines! {
         WaitsForDc, "waits for a DC";
         Follows, "follows a DC";
         Leads, "is DC";
-        WantsToLeave, "requests shutdown";
+        RequestsShutdown, "requests shutdown";
         Ending, "ends";
     }
     "election" {
         NoVote, "no vote";
         Votes, "votes";
-        DcStandsAgain, "the DC votes again";
+        DcVotesAgain, "the DC votes again";
         Won, "won";
         Lost, "lost";
     }
@@ -58,7 +58,7 @@ machines! {
         Finalized, "finalized";
         Confirmed, "confirmed";
         Refused, "refused";
-        Silent, "silent";
+        Unresponsive, "silent";
     }
     "planning" {
         WaitsForUpdates, "waits to begin";

@@ -20,7 +20,7 @@ pub fn online_since(crmd: &str) -> i64 {
 }
 
 /// Whether a node's `join` and `expected` attributes are both `down`.
-pub fn is_called_down(join: Option<&str>, expected: Option<&str>) -> bool {
+pub fn is_recorded_down(join: Option<&str>, expected: Option<&str>) -> bool {
     [join, expected] == [Some("down"); 2]
 }
 

@@ -2,8 +2,8 @@
 //! Runs alert agents, as specified under "Alert Agents" in Pacemaker Administration. Unlike resource agents, they
 //! take no action argument.
 
-use crate::standard::Ended;
-use crate::{End, Invocation, Outcome, Surroundings, Verdict, run, verdict_without_code};
+use crate::standard::CallResult;
+use crate::{End, Invocation, Outcome, AgentEnvironment, Verdict, run, verdict_without_code};
 use model::{ExecStatus, OcfCode};
 use nix::unistd::{Gid, Uid, User};
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ fn cluster_user() -> Result<(Uid, Gid), String> {
     }
 }
 
-fn invocation(call: &Call<'_>, surroundings: &Surroundings) -> Result<Invocation, String> {
+fn invocation(call: &Call<'_>, surroundings: &AgentEnvironment) -> Result<Invocation, String> {
     let is_valid_variable = |(name, value): &(&String, &String)| {
         let can = !name.is_empty() && !name.contains(['=', '\0']) && !value.contains('\0');
         if !can {
@@ -41,14 +41,14 @@ fn invocation(call: &Call<'_>, surroundings: &Surroundings) -> Result<Invocation
         can
     };
     let variables = call.variables.iter().filter(is_valid_variable);
-    let around = surroundings.around(Invocation {
+    let around = surroundings.apply(Invocation {
         program: call.path.into(),
         arguments: Vec::new(),
         environment: variables.map(|(name, value)| (name.clone(), value.clone())).collect(),
         folder: "/".into(),
         stdin: String::new(),
         timeout_ms: call.timeout_ms,
-        dies_alone: false,
+        spares_process_group: false,
         user: if call.as_cluster_user { Some(cluster_user()?) } else { None },
     });
     // Do not search `PATH` for a name without a directory.
@@ -65,13 +65,13 @@ fn verdict(invocation: &Invocation, outcome: &Outcome) -> Verdict {
 }
 
 /// Runs an alert agent, and waits for it to exit.
-pub async fn send(call: &Call<'_>, surroundings: &Surroundings) -> Ended {
+pub async fn send(call: &Call<'_>, surroundings: &AgentEnvironment) -> CallResult {
     let invocation = match invocation(call, surroundings) {
         Ok(invocation) => invocation,
-        Err(reason) => return Ended::refused(OcfCode::INSUFFICIENT_PRIV, ExecStatus::Error, reason),
+        Err(reason) => return CallResult::refused(OcfCode::INSUFFICIENT_PRIV, ExecStatus::Error, reason),
     };
     let outcome = run::run(&invocation, std::future::pending()).await;
     let verdict = verdict(&invocation, &outcome);
     let Outcome { pid, stdout, stderr, .. } = outcome;
-    Ended { verdict, pid, stdout, stderr, left: None }
+    CallResult { verdict, pid, stdout, stderr, survivors: None }
 }

@@ -94,7 +94,7 @@ pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadNam
         folder: "/".into(),
         stdin,
         timeout_ms: call.timeout_ms,
-        dies_alone: false,
+        spares_process_group: false,
         user: None,
     })
 }

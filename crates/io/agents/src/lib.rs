@@ -35,7 +35,7 @@ pub mod run;
 pub mod secrets;
 mod service_metadata;
 pub mod standard;
-pub mod surroundings;
+pub mod environment;
 pub mod systemd;
 
 pub use catalogue::{Catalogue, DescribeError};
@@ -43,8 +43,8 @@ pub use changes::Reload;
 pub use describe::{Description, MetadataError};
 pub use find::Finder;
 pub use run::{End, Invocation, OUTPUT_LIMIT, Outcome};
-pub use standard::{Call, Ended, Standard, Way};
-pub use surroundings::Surroundings;
+pub use standard::{Call, CallResult, Standard, Execution};
+pub use environment::AgentEnvironment;
 
 use model::{ExecStatus, Interval, OcfCode};
 

@@ -31,7 +31,7 @@ pub fn invocation(finder: &Finder, call: &Call<'_>) -> Result<Invocation, BadNam
         folder: "/".into(),
         stdin: String::new(),
         timeout_ms: call.timeout_ms,
-        dies_alone: call.dies_alone(),
+        spares_process_group: call.spares_process_group(),
         user: None,
     })
 }

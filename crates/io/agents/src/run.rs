@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs an agent in its own process group, with a timeout and bounded output capture.
 //!
-//! Processes that survive SIGKILL are returned as [`Remains`], and the caller must hold back conflicting actions
+//! Processes that survive SIGKILL are returned as [`KilledAgent`], and the caller must hold back conflicting actions
 //! until they exit. Agents outlive a daemon that exits; the optional [`Ledger`] lets its successor find them.
 
 mod ledger;
 mod process;
-mod remains;
+mod killed_agent;
 
 pub use ledger::{Ledger, Orphan};
-pub use remains::Remains;
+pub use killed_agent::KilledAgent;
 
 use crate::standard::Call;
-use crate::surroundings::PRIVATE;
+use crate::environment::PRIVATE;
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Pid, Uid};
 use std::future::Future;
@@ -51,7 +51,7 @@ pub struct Invocation {
     /// The timeout; zero means none.
     pub timeout_ms: u64,
     /// Whether a timeout or cancellation kills only the agent, not its process group.
-    pub dies_alone: bool,
+    pub spares_process_group: bool,
     /// The user and group to run as, without supplementary groups; `None` keeps the caller's.
     pub user: Option<(Uid, Gid)>,
 }
@@ -92,7 +92,7 @@ pub async fn watch(
     invocation: &Invocation,
     ledger: Option<(&Ledger, &Call<'_>)>,
     cancel: impl Future<Output = ()>,
-) -> (Outcome, Option<Remains>) {
+) -> (Outcome, Option<KilledAgent>) {
     let mut command = Command::new(&invocation.program);
     command
         .args(&invocation.arguments)
@@ -152,8 +152,8 @@ pub async fn watch(
     let mut left = None;
     if matches!(end, End::TimedOut | End::Cancelled) {
         let entry = entry.take().map(ledger::Entry::killed);
-        let mut remains = Remains::killed(child, invocation.dies_alone, entry);
-        if tokio::time::timeout(KILL_WAIT, remains.gone()).await.is_err() {
+        let mut remains = KilledAgent::killed(child, invocation.spares_process_group, entry);
+        if tokio::time::timeout(KILL_WAIT, remains.wait()).await.is_err() {
             tracing::error!("{} (process {pid:?}) did not exit after SIGKILL", invocation.program.display());
             left = Some(remains);
         }

@@ -3,9 +3,9 @@
 //! resolves `service` to `lsb` or `systemd`.
 
 use crate::find::BadName;
-use crate::run::{self, Remains};
+use crate::run::{self, KilledAgent};
 use crate::{
-    DescribeError, Description, End, Finder, Invocation, Outcome, Surroundings, Verdict, fence, lsb, ocf,
+    DescribeError, Description, End, Finder, Invocation, Outcome, AgentEnvironment, Verdict, fence, lsb, ocf,
     verdict_without_code,
 };
 use model::{ExecStatus, OcfCode};
@@ -47,7 +47,7 @@ pub struct Call<'a> {
 
 impl Call<'_> {
     /// Whether to spare the agent's process group when killing it, because the operation has `on-fail=block`.
-    pub(crate) fn dies_alone(&self) -> bool {
+    pub(crate) fn spares_process_group(&self) -> bool {
         let on_fail = self.parameters.get("CRM_meta_on_fail");
         on_fail.is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block"))
     }
@@ -55,26 +55,26 @@ impl Call<'_> {
 
 /// The result and output of a [`Call`].
 #[derive(Debug)]
-pub struct Ended {
+pub struct CallResult {
     pub verdict: Verdict,
     /// `None` if no process was spawned.
     pub pid: Option<u32>,
     pub stdout: String,
     pub stderr: String,
     /// Processes that have survived SIGKILL so far.
-    pub left: Option<Remains>,
+    pub survivors: Option<KilledAgent>,
 }
 
-impl Ended {
+impl CallResult {
     /// The result of a call that was rejected without running an agent.
-    pub fn refused(rc: OcfCode, status: ExecStatus, reason: impl Into<String>) -> Ended {
+    pub fn refused(rc: OcfCode, status: ExecStatus, reason: impl Into<String>) -> CallResult {
         Verdict::refusal(rc, status, reason).into()
     }
 }
 
-impl From<Verdict> for Ended {
-    fn from(verdict: Verdict) -> Ended {
-        Ended { verdict, pid: None, stdout: String::new(), stderr: String::new(), left: None }
+impl From<Verdict> for CallResult {
+    fn from(verdict: Verdict) -> CallResult {
+        CallResult { verdict, pid: None, stdout: String::new(), stderr: String::new(), survivors: None }
     }
 }
 
@@ -92,7 +92,7 @@ impl From<BadName> for Verdict {
 
 /// The execution method for a [`Call`].
 #[derive(Debug)]
-pub enum Way {
+pub enum Execution {
     /// Run a command. The function takes the action name and interprets the outcome.
     Program(Invocation, fn(&str, &Invocation, &Outcome) -> Verdict),
     /// Control a systemd unit over D-Bus.
@@ -131,12 +131,12 @@ impl Standard {
     }
 
     /// Whether administrators may run the agents directly, bypassing the cluster.
-    pub const fn is_for_people(self) -> bool {
+    pub const fn allows_direct_execution(self) -> bool {
         matches!(self, Standard::Ocf | Standard::Lsb)
     }
 
     /// Whether the class is available on this host. `ocf`, `lsb` and `service` always are.
-    pub async fn is_here(self, finder: &Finder) -> bool {
+    pub async fn is_available(self, finder: &Finder) -> bool {
         match self {
             Standard::Ocf | Standard::Service | Standard::Lsb => true,
             Standard::Systemd => !finder.units.names().await.is_empty(),
@@ -222,7 +222,7 @@ impl Standard {
 
     /// Returns the execution method for a call, or the result with which it is rejected. Resolve `service` first,
     /// with [`Standard::resolved`].
-    pub fn way(self, finder: &Finder, call: &Call<'_>) -> Result<Way, Verdict> {
+    pub fn execution(self, finder: &Finder, call: &Call<'_>) -> Result<Execution, Verdict> {
         match self {
             Standard::Ocf if call.provider.is_empty() => {
                 let reason = format!("Resource agent ocf:{} has no provider", call.agent);
@@ -231,12 +231,12 @@ impl Standard {
             Standard::Ocf => {
                 let judge =
                     |_: &str, invocation: &Invocation, outcome: &Outcome| ocf::verdict(invocation, outcome);
-                Ok(Way::Program(ocf::invocation(finder, call)?, judge))
+                Ok(Execution::Program(ocf::invocation(finder, call)?, judge))
             }
             Standard::Lsb | Standard::Service => {
-                Ok(Way::Program(lsb::invocation(finder, call)?, lsb::verdict))
+                Ok(Execution::Program(lsb::invocation(finder, call)?, lsb::verdict))
             }
-            Standard::Systemd => Ok(Way::Unit),
+            Standard::Systemd => Ok(Execution::Unit),
             Standard::Stonith => {
                 let reason = "Fence devices are used by the fencer only";
                 Err(Verdict::refusal(OcfCode::UNIMPLEMENT_FEATURE, ExecStatus::NotSupported, reason))
@@ -248,20 +248,20 @@ impl Standard {
     pub async fn run(
         self,
         finder: &Finder,
-        surroundings: &Surroundings,
+        surroundings: &AgentEnvironment,
         call: &Call<'_>,
         cancel: impl Future<Output = ()>,
-    ) -> Ended {
-        let (invocation, judge) = match self.resolved(finder, call.agent).await.way(finder, call) {
-            Ok(Way::Program(invocation, judge)) => (surroundings.around(invocation), judge),
-            Ok(Way::Unit) => return finder.units.run(call, cancel).await,
+    ) -> CallResult {
+        let (invocation, judge) = match self.resolved(finder, call.agent).await.execution(finder, call) {
+            Ok(Execution::Program(invocation, judge)) => (surroundings.apply(invocation), judge),
+            Ok(Execution::Unit) => return finder.units.run(call, cancel).await,
             Err(refusal) => return refusal.into(),
         };
         let ledger = surroundings.ledger().map(|ledger| (ledger, call));
-        let (outcome, left) = run::watch(&invocation, ledger, cancel).await;
+        let (outcome, survivors) = run::watch(&invocation, ledger, cancel).await;
         let verdict = judge(call.action, &invocation, &outcome);
         let Outcome { pid, stdout, stderr, .. } = outcome;
-        Ended { verdict, pid, stdout, stderr, left }
+        CallResult { verdict, pid, stdout, stderr, survivors }
     }
 }
 

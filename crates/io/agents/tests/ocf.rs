@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 use agents::run::Ledger;
-use agents::{Call, Catalogue, End, Finder, Standard, Surroundings, Verdict, ocf, run};
+use agents::{Call, Catalogue, End, Finder, Standard, AgentEnvironment, Verdict, ocf, run};
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -269,27 +269,27 @@ async fn what_a_daemon_has_left_is_ended_by_the_next_one() {
     let (provider, agent, resource, action) = ("test", "Slow", "a disk", "start");
     let call = Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: 0 };
     let open = || Ledger::open(lab.path("ledger")).unwrap();
-    let surroundings = Surroundings::with(Vec::new()).kept_in(open());
+    let surroundings = AgentEnvironment::with(Vec::new()).with_ledger(open());
     let act = Standard::Ocf.run(&lab.finder, &surroundings, &call, std::future::pending());
     assert!(tokio::time::timeout(Duration::from_millis(200), act).await.is_err());
     // The daemon is dead.
     drop(surroundings);
-    let mut orphans = open().end_orphans();
+    let mut orphans = open().kill_orphans();
     assert_eq!(
         orphans.iter().map(|one| (&*one.action, &*one.resource)).collect::<Vec<_>>(),
         [("start", "a disk")]
     );
-    orphans[0].remains.gone().await;
-    assert!(open().end_orphans().is_empty());
+    orphans[0].remains.wait().await;
+    assert!(open().kill_orphans().is_empty());
     assert_eq!(std::fs::read_dir(lab.path("ledger")).unwrap().count(), 0);
     tokio::time::sleep(Duration::from_millis(600)).await;
     assert!(!lab.path("state").exists());
     // An agent that exits normally leaves no orphan.
-    let surroundings = Surroundings::with(Vec::new()).kept_in(open());
+    let surroundings = AgentEnvironment::with(Vec::new()).with_ledger(open());
     let ended = Standard::Ocf.run(&lab.finder, &surroundings, &call, std::future::pending()).await;
     assert_eq!(ended.verdict.rc, OcfCode::OK);
     drop(surroundings);
-    assert!(open().end_orphans().is_empty() && lab.path("state").exists());
+    assert!(open().kill_orphans().is_empty() && lab.path("state").exists());
 }
 
 #[tokio::test]
@@ -306,8 +306,8 @@ async fn agents_find_the_surroundings_they_rely_on() {
         parameters: &parameters,
         timeout_ms: 0,
     };
-    let surroundings = Surroundings::of_daemon("pacemaker-execd", Some(Path::new("/log")), false);
-    let mut invocation = surroundings.around(ocf::invocation(&lab.finder, &call).unwrap());
+    let surroundings = AgentEnvironment::of_daemon("pacemaker-execd", Some(Path::new("/log")), false);
+    let mut invocation = surroundings.apply(ocf::invocation(&lab.finder, &call).unwrap());
     invocation.environment.push(("NOTIFY_SOCKET".into(), "/run/systemd/notify".into()));
     let outcome = run::run(&invocation, std::future::pending()).await;
     let folder = invocation.folder.display();

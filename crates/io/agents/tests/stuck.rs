@@ -71,7 +71,7 @@ async fn what_no_signal_ends_is_waited_for_after_it_is_told() {
         folder: "/".into(),
         stdin: String::new(),
         timeout_ms: 300,
-        dies_alone: false,
+        spares_process_group: false,
         user: None,
     };
     let begin = Instant::now();
@@ -79,8 +79,8 @@ async fn what_no_signal_ends_is_waited_for_after_it_is_told() {
     assert_eq!(outcome.end, End::TimedOut);
     assert!(begin.elapsed() < Duration::from_secs(10), "that its time is over is told soon");
     let mut remains = remains.expect("something of it is still there");
-    assert!(tokio::time::timeout(Duration::from_millis(1_500), remains.gone()).await.is_err());
+    assert!(tokio::time::timeout(Duration::from_millis(1_500), remains.wait()).await.is_err());
     assert!(!file.exists());
     disk.thaw();
-    tokio::time::timeout(Duration::from_secs(5), remains.gone()).await.expect("it has gone");
+    tokio::time::timeout(Duration::from_secs(5), remains.wait()).await.expect("it has gone");
 }

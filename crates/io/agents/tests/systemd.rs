@@ -5,7 +5,7 @@
 #[path = "common/systemd.rs"]
 mod mock;
 
-use agents::{Call, Finder, Standard, Surroundings, Verdict};
+use agents::{Call, Finder, Standard, AgentEnvironment, Verdict};
 use mock::Systemd;
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ impl Lab {
         let (parameters, provider, resource) = (BTreeMap::new(), "", "r");
         let call =
             Call { provider, agent, resource, action, parameters: &parameters, timeout_ms: self.timeout_ms };
-        let surroundings = Surroundings::with(Vec::new());
+        let surroundings = AgentEnvironment::with(Vec::new());
         standard.run(&self.finder, &surroundings, &call, std::future::pending()).await.verdict
     }
 
@@ -165,7 +165,7 @@ async fn units_are_listed_and_described() {
     let names = Standard::Systemd.agents(&lab.finder, None).await;
     let all = "broken Early.timer good many@ masked once plain short-lived slow stubborn";
     assert_eq!(names.join(" "), all);
-    assert!(Standard::Systemd.is_here(&lab.finder).await);
+    assert!(Standard::Systemd.is_available(&lab.finder).await);
     for (name, is_there) in [("good", true), ("many@", true), ("masked", true), ("none", false)] {
         assert_eq!(Standard::Systemd.has(&lab.finder, "", name).await, is_there, "{name}");
     }
@@ -208,7 +208,7 @@ async fn without_systemd_nothing_is_there() {
             parameters: &parameters,
             timeout_ms: 1_000,
         };
-        let surroundings = Surroundings::with(Vec::new());
+        let surroundings = AgentEnvironment::with(Vec::new());
         Standard::Systemd.run(finder, &surroundings, &call, std::future::pending()).await.verdict
     };
     // systemd did not boot this host.
@@ -217,7 +217,7 @@ async fn without_systemd_nothing_is_there() {
     let not_installed = verdict(OcfCode::NOT_INSTALLED, ExecStatus::NotInstalled, reason);
     assert_eq!(act(&absent, "monitor").await, not_installed);
     assert_eq!(act(&absent, "stop").await, ok());
-    assert!(!Standard::Systemd.is_here(&absent).await);
+    assert!(!Standard::Systemd.is_available(&absent).await);
     assert_eq!(Standard::Service.resolved(&absent, "web").await, Standard::Lsb);
     // systemd booted the host but is unreachable. `service` must not resolve to `lsb`.
     let unreachable = at("");

@@ -137,7 +137,7 @@ impl Endpoint {
         let agreed = if self.encrypted {
             let settings = Settings::of_cib_client();
             let credentials = settings.cib_client(&self.user, self.key.as_deref())?;
-            Connection::agree(stream, TlsSide::Client, &credentials, &settings, CONNECT_TIMEOUT).await
+            Connection::establish(stream, TlsSide::Client, &credentials, &settings, CONNECT_TIMEOUT).await
         } else {
             Connection::in_clear_text(stream)
         };

@@ -86,7 +86,7 @@ pub enum JoinError {
     Protocol { path: PathBuf },
     /// Corosync is not running, or is still starting.
     #[error("Corosync cannot be reached (is it running? systemctl status corosync)")]
-    CorosyncNotThere,
+    CorosyncUnreachable,
     /// The process behind Corosync's socket does not run as root.
     #[error("Corosync runs as untrusted user {uid} (expected root)")]
     CorosyncUntrusted { uid: u32 },
@@ -106,8 +106,8 @@ pub enum JoinError {
 impl JoinError {
     /// Whether a retry may succeed, because the cluster layer may still be starting.
     pub fn is_temporary(&self) -> bool {
-        use JoinError::{CorosyncNotThere, Timeout, Unreachable};
-        matches!(self, Unreachable { .. } | Timeout { .. } | CorosyncNotThere)
+        use JoinError::{CorosyncUnreachable, Timeout, Unreachable};
+        matches!(self, Unreachable { .. } | Timeout { .. } | CorosyncUnreachable)
     }
 }
 

@@ -9,10 +9,10 @@
 pub mod corosync;
 mod engine;
 pub mod local;
-mod sightings;
+mod node_history;
 
 pub use engine::{Address, AddressError, Cluster, ClusterEvent, JoinError, Pending, SendError, join};
-pub use sightings::Sightings;
+pub use node_history::NodeHistory;
 
 #[cfg(test)]
 #[path = "../../sys/tests/abi/mod.rs"]

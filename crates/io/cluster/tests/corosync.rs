@@ -58,7 +58,7 @@ async fn converse() {
     let mut shutdown = loop {
         match Shutdown::watch().await {
             Ok(shutdown) => break shutdown,
-            Err(cluster::JoinError::CorosyncNotThere) => tokio::time::sleep(Duration::from_millis(50)).await,
+            Err(cluster::JoinError::CorosyncUnreachable) => tokio::time::sleep(Duration::from_millis(50)).await,
             Err(error) => panic!("{error}"),
         }
     };
@@ -87,7 +87,7 @@ async fn converse() {
         assert!(received == (local.clone(), sent));
     }
 
-    Shutdown::order().await.unwrap();
-    assert!(shutdown.asked().await.is_err());
+    Shutdown::force().await.unwrap();
+    assert!(shutdown.next_request().await.is_err());
     while !matches!(group.next().await, ClusterEvent::Lost { .. }) {}
 }

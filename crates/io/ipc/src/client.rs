@@ -3,7 +3,7 @@
 
 use crate::dialect;
 use crate::frame::{self, Assembler, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE};
-use crate::link::{Heard, Link};
+use crate::link::{Incoming, Link};
 use crate::options::REQUESTED_MESSAGE_SIZE;
 use crate::{ClientOptions, ConnectError, Dialect, RequestError};
 use messages::core::Credentials;
@@ -180,8 +180,8 @@ impl Client {
         loop {
             let incoming = self.link.receive().await?;
             let (assembler, bytes, is_event) = match &incoming {
-                Heard::Response(bytes) => (&mut self.responses_in, bytes, false),
-                Heard::Event(bytes) => (&mut self.events_in, bytes, true),
+                Incoming::Response(bytes) => (&mut self.responses_in, bytes, false),
+                Incoming::Event(bytes) => (&mut self.events_in, bytes, true),
             };
             let Received { id, message, .. } = match assembler.take(bytes) {
                 Ok(Some(received)) => received,
@@ -194,7 +194,7 @@ impl Client {
             if is_event {
                 return Ok(ClientEvent::Event(message?));
             }
-            self.link.response_is_there();
+            self.link.response_received();
             return Ok(ClientEvent::Response { request: id, message: message? });
         }
     }

@@ -6,7 +6,7 @@
 //! flags), and inspects the framing of the reply.
 
 use crate::frame::{Assembler, Dialect, MESSAGE_BYTES_MAX, Received, WANTS_RESPONSE, encode_for_any};
-use crate::link::{Heard, Link};
+use crate::link::{Incoming, Link};
 use crate::{ConnectError, RequestError};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -44,11 +44,11 @@ async fn ask(link: &mut Link, question: &[u8]) -> Result<Dialect, RequestError> 
     let (mut responses, mut events) = (Assembler::new(MESSAGE_BYTES_MAX), Assembler::new(MESSAGE_BYTES_MAX));
     loop {
         let received = match link.receive().await? {
-            Heard::Response(bytes) => responses.take(&bytes)?,
-            Heard::Event(bytes) => events.take(&bytes)?,
+            Incoming::Response(bytes) => responses.take(&bytes)?,
+            Incoming::Event(bytes) => events.take(&bytes)?,
         };
         if let Some(Received { dialect, .. }) = received {
-            link.response_is_there();
+            link.response_received();
             return Ok(dialect);
         }
     }

@@ -38,7 +38,7 @@ mod wire;
 pub use client::{Client, ClientEvent, probe};
 pub use error::{ConnectError, ListenError, RequestError};
 pub use frame::{Dialect, FrameError, MESSAGE_BYTES_MAX};
-pub use link::{Heard, Link};
+pub use link::{Incoming, Link};
 pub use options::{ClientOptions, ServerOptions};
 pub use server::{Server, ServerEvent};
 pub use sockets::Sockets;

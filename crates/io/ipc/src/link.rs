@@ -36,7 +36,7 @@ const MESSAGE_SIZE_MAX: u32 = 4 << 20;
 
 /// A raw message from the server.
 #[derive(Debug)]
-pub enum Heard {
+pub enum Incoming {
     /// The next response.
     Response(Vec<u8>),
     /// A notification or an asynchronous reply.
@@ -59,7 +59,7 @@ pub struct Link {
     /// Sending blocks while the request ring's flow control value is between 1 and this.
     flow_control_max: i32,
     /// Messages received while sending, or while waiting for a response.
-    waiting: VecDeque<Heard>,
+    waiting: VecDeque<Incoming>,
     /// Whether the channels are out of sync or the server has disconnected.
     broken: bool,
 }
@@ -119,7 +119,7 @@ impl Link {
     }
 
     /// Blocks sending at flow control level 2 as well as 1, as Corosync expects of CPG senders.
-    pub fn be_patient(&mut self) {
+    pub fn use_strict_flow_control(&mut self) {
         self.flow_control_max = 2;
     }
 
@@ -134,7 +134,7 @@ impl Link {
     }
 
     /// Records that an outstanding response has been received completely.
-    pub fn response_is_there(&mut self) {
+    pub fn response_received(&mut self) {
         self.due = self.due.saturating_sub(1);
     }
 
@@ -196,7 +196,7 @@ impl Link {
     }
 
     /// Waits for the next response or event. Cancel-safe.
-    pub async fn receive(&mut self) -> Result<Heard, RequestError> {
+    pub async fn receive(&mut self) -> Result<Incoming, RequestError> {
         if let Some(incoming) = self.waiting.pop_front() {
             return Ok(incoming);
         }
@@ -215,17 +215,17 @@ impl Link {
         let mut others = VecDeque::new();
         let response = loop {
             match self.receive().await? {
-                Heard::Response(bytes) => break bytes,
-                event @ Heard::Event(_) => others.push_back(event),
+                Incoming::Response(bytes) => break bytes,
+                event @ Incoming::Event(_) => others.push_back(event),
             }
         };
-        self.response_is_there();
+        self.response_received();
         others.append(&mut self.waiting);
         self.waiting = others;
         Ok(response)
     }
 
-    fn take(&mut self, incoming: io::Result<Option<Heard>>) -> Result<Heard, RequestError> {
+    fn take(&mut self, incoming: io::Result<Option<Incoming>>) -> Result<Incoming, RequestError> {
         match incoming {
             Ok(Some(incoming)) => Ok(incoming),
             Ok(None) => {
@@ -301,19 +301,19 @@ async fn wait_writable(channels: &Channels) -> io::Result<()> {
 }
 
 /// Waits for a response or event; `None` if the server has disconnected. Cancel-safe.
-async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Heard>> {
+async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> io::Result<Option<Incoming>> {
     match channels {
         Channels::Sockets { requests, events, .. } => {
             tokio::select! {
                 biased;
-                datagram = receive(requests) => Ok(Some(Heard::Response(datagram?.bytes))),
-                datagram = receive(events) => Ok(Some(Heard::Event(datagram?.bytes))),
+                datagram = receive(requests) => Ok(Some(Incoming::Response(datagram?.bytes))),
+                datagram = receive(events) => Ok(Some(Incoming::Event(datagram?.bytes))),
                 () = hang_up(stream) => {
                     // Deliver messages sent before the disconnect first.
                     if let Ok(datagram) = receive_now(requests.as_raw_fd()) {
-                        return Ok(Some(Heard::Response(datagram.bytes)));
+                        return Ok(Some(Incoming::Response(datagram.bytes)));
                     }
-                    Ok(receive_now(events.as_raw_fd()).ok().map(|datagram| Heard::Event(datagram.bytes)))
+                    Ok(receive_now(events.as_raw_fd()).ok().map(|datagram| Incoming::Event(datagram.bytes)))
                 }
             }
         }
@@ -321,10 +321,10 @@ async fn receive_any(stream: &UnixStream, channels: &Channels, is_due: bool) -> 
             let mut is_over = false;
             loop {
                 if let Some(bytes) = responses.read()? {
-                    return Ok(Some(Heard::Response(bytes)));
+                    return Ok(Some(Incoming::Response(bytes)));
                 }
                 if let Some(bytes) = events.read()? {
-                    return Ok(Some(Heard::Event(bytes)));
+                    return Ok(Some(Incoming::Event(bytes)));
                 }
                 if is_over {
                     return Ok(None);

@@ -21,9 +21,9 @@ impl Channel {
     pub const CLEAR: Channel = Channel::Clear { incoming: Vec::new(), ended: false, outgoing: Vec::new() };
 
     /// Advances the handshake, and returns whether it is complete.
-    pub fn shake_hands(&mut self) -> Result<bool, TlsError> {
+    pub fn handshake(&mut self) -> Result<bool, TlsError> {
         match self {
-            Channel::Tls(session) => session.shake_hands(),
+            Channel::Tls(session) => session.handshake(),
             Channel::Clear { .. } => Ok(true),
         }
     }

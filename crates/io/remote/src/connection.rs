@@ -4,7 +4,7 @@
 use crate::channel::Channel;
 use crate::frame::{Assembler, FrameError, HEADER, encode};
 use crate::settings::Settings;
-use messages::execd::{Proxied, ProxiedWhat};
+use messages::execd::{Proxied, ProxiedBody};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ pub enum LinkError {
     Frame(#[from] FrameError),
     /// The TLS handshake timed out.
     #[error("TLS handshake timed out after {} s", .0.as_secs())]
-    Silent(Duration),
+    HandshakeTimeout(Duration),
     /// The server closed the connection during the handshake, which may be the only sign of a key mismatch.
     #[error("connection refused by peer during the TLS handshake")]
     Refused,
@@ -56,7 +56,7 @@ pub struct Connection {
 
 impl Connection {
     /// Performs the TLS handshake, failing if it takes longer than `time_limit`.
-    pub async fn agree(
+    pub async fn establish(
         stream: TcpStream,
         side: TlsSide,
         credentials: &Arc<TlsCredentials>,
@@ -66,8 +66,8 @@ impl Connection {
         let bits = settings.min_prime_bits(side);
         let session = TlsSession::new(credentials, &settings.priorities(credentials.trust()), bits)?;
         let mut connection = Connection::over(stream, Channel::Tls(session))?;
-        let agreed = timeout(time_limit, connection.shake_hands()).await;
-        match agreed.map_err(|_| LinkError::Silent(time_limit))? {
+        let agreed = timeout(time_limit, connection.handshake()).await;
+        match agreed.map_err(|_| LinkError::HandshakeTimeout(time_limit))? {
             Err(LinkError::Closed) if side == TlsSide::Client => Err(LinkError::Refused),
             agreed => agreed.map(|()| connection),
         }
@@ -96,9 +96,9 @@ impl Connection {
         self.assembler.limit(bytes_max);
     }
 
-    async fn shake_hands(&mut self) -> Result<(), LinkError> {
+    async fn handshake(&mut self) -> Result<(), LinkError> {
         loop {
-            let done = self.session.shake_hands();
+            let done = self.session.handshake();
             // Flush after a failure too, so that the peer learns the reason.
             while !self.session.outgoing().is_empty() {
                 self.stream.writable().await?;
@@ -128,7 +128,7 @@ impl Connection {
                     return Err(error.into());
                 };
                 tracing::error!("Disconnecting proxied client {session}: {error}");
-                let destroy = Proxied::new(&session, ProxiedWhat::Destroy).to_xml();
+                let destroy = Proxied::new(&session, ProxiedBody::Destroy).to_xml();
                 // The replacement keeps the message's ID and type, for which the sender may expect a reply.
                 let mut replacement = destroy.clone();
                 for name in ["lrmd_op", "lrmd_remote_msg_id", "lrmd_remote_msg_type"] {
@@ -243,18 +243,18 @@ mod tests {
     async fn pair_with(client_key: &str, of_client: &Settings, of_server: &Settings) -> (Agreed, Agreed) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let to = listener.local_addr().unwrap();
-        let agree = async |stream, side, key: &str| {
+        let establish = async |stream, side, key: &str| {
             let credentials = Arc::new(TlsCredentials::shared_key(side, "lrmd", key.as_bytes()).unwrap());
             let settings = if side == TlsSide::Client { of_client } else { of_server };
-            Connection::agree(stream, side, &credentials, settings, PATIENCE).await
+            Connection::establish(stream, side, &credentials, settings, PATIENCE).await
         };
         let client = async {
             let stream = TcpStream::connect(to).await.unwrap();
-            agree(stream, TlsSide::Client, client_key).await
+            establish(stream, TlsSide::Client, client_key).await
         };
         let server = async {
             let (stream, _) = listener.accept().await.unwrap();
-            agree(stream, TlsSide::Server, "key").await
+            establish(stream, TlsSide::Server, "key").await
         };
         tokio::join!(client, server)
     }
@@ -303,8 +303,8 @@ mod tests {
         let (stream, _) = listener.accept().await.unwrap();
         let credentials = Arc::new(TlsCredentials::shared_key(TlsSide::Server, "lrmd", b"key").unwrap());
         let short = Duration::from_millis(100);
-        let end = Connection::agree(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
-        assert!(matches!(end, Err(LinkError::Silent(_))));
+        let end = Connection::establish(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
+        assert!(matches!(end, Err(LinkError::HandshakeTimeout(_))));
     }
 
     #[tokio::test]
@@ -314,10 +314,10 @@ mod tests {
         let (mut client, mut server) = (client.unwrap(), server.unwrap());
         let large = message(20 << 20);
         assert!(matches!(client.send(&large), Err(LinkError::Frame(FrameError::TooLarge { .. }))));
-        let event = Proxied::new("session", ProxiedWhat::Event { message: large });
+        let event = Proxied::new("session", ProxiedBody::Event { message: large });
         client.send(&event.to_request().with_attr("lrmd_remote_msg_id", 9)).unwrap();
         client.send(&message(1)).unwrap();
-        let destroy = Proxied::new("session", ProxiedWhat::Destroy);
+        let destroy = Proxied::new("session", ProxiedBody::Destroy);
         assert_eq!(client.next_message().await.unwrap(), destroy.to_xml());
         client.close().await;
         assert_eq!(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A TCP listener for remote clients. It limits the number of unauthenticated and of authenticated connections; a
-//! [`Host`] authenticates clients and handles their messages.
+//! [`ClientHandler`] authenticates clients and handles their messages.
 
 use crate::Connection;
 use std::collections::BTreeMap;
@@ -21,9 +21,9 @@ const CLIENTS_MAX: usize = 1000;
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A daemon's callbacks for a remote listener.
-pub trait Host: Send + Sync + 'static {
+pub trait ClientHandler: Send + Sync + 'static {
     /// The identity of an authenticated client.
-    type Guest: Send;
+    type Identity: Send;
 
     /// Reports the bound address, or the reason why binding failed.
     fn listening(&self, outcome: Result<SocketAddr, String>);
@@ -33,31 +33,31 @@ pub trait Host: Send + Sync + 'static {
         &self,
         stream: TcpStream,
         from: SocketAddr,
-    ) -> impl Future<Output = Result<(Connection, Self::Guest), String>> + Send;
+    ) -> impl Future<Output = Result<(Connection, Self::Identity), String>> + Send;
 
     /// Reports an authenticated client, which `link` identifies in later calls.
-    fn connected(&self, link: u64, from: SocketAddr, guest: Self::Guest) -> impl Future<Output = ()> + Send;
+    fn connected(&self, link: u64, from: SocketAddr, guest: Self::Identity) -> impl Future<Output = ()> + Send;
 
     /// Handles a client's message. Nothing more is read from that client until this completes.
-    fn said(&self, link: u64, message: Element) -> impl Future<Output = ()> + Send;
+    fn on_message(&self, link: u64, message: Element) -> impl Future<Output = ()> + Send;
 
     /// Reports that a client's connection has closed.
-    fn gone(&self, link: u64, reason: String) -> impl Future<Output = ()> + Send;
+    fn disconnected(&self, link: u64, reason: String) -> impl Future<Output = ()> + Send;
 }
 
 type Senders = Arc<Mutex<BTreeMap<u64, mpsc::UnboundedSender<Element>>>>;
 
 /// A remote listener and its connections.
 #[derive(Debug, Default)]
-pub struct Guests {
+pub struct RemoteListener {
     /// The send queue of each connection.
     senders: Senders,
     listener: Option<JoinHandle<()>>,
 }
 
-impl Guests {
+impl RemoteListener {
     /// Starts listening, and numbers connections from `first`. An `address` of `None` means all local addresses.
-    pub fn receive<H: Host>(&mut self, address: Option<String>, port: u16, first: u64, host: H) {
+    pub fn listen<H: ClientHandler>(&mut self, address: Option<String>, port: u16, first: u64, host: H) {
         self.stop_listening();
         let (senders, host) = (Arc::clone(&self.senders), Arc::new(host));
         self.listener = Some(tokio::spawn(async move {
@@ -92,17 +92,17 @@ impl Guests {
     }
 
     /// Closes a connection after flushing its queue.
-    pub fn hang_up(&self, on: u64) {
+    pub fn disconnect(&self, on: u64) {
         lock(&self.senders).remove(&on);
     }
 
     /// Closes all connections after flushing their queues.
-    pub fn hang_up_on_all(&self) {
+    pub fn disconnect_all(&self) {
         lock(&self.senders).clear();
     }
 }
 
-impl Drop for Guests {
+impl Drop for RemoteListener {
     fn drop(&mut self) {
         self.stop_listening();
     }
@@ -133,7 +133,7 @@ async fn bind(name: Option<&str>, port: u16) -> Result<(TcpListener, SocketAddr)
     Err(reason)
 }
 
-async fn accept_loop<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>, senders: &Senders) {
+async fn accept_loop<H: ClientHandler>(listener: &TcpListener, first: u64, host: &Arc<H>, senders: &Senders) {
     let unauthenticated = Arc::new(Semaphore::new(UNAUTHENTICATED_MAX));
     let mut next = first;
     loop {
@@ -169,11 +169,11 @@ async fn accept_loop<H: Host>(listener: &TcpListener, first: u64, host: &Arc<H>,
 }
 
 /// Serves a connection until it closes.
-async fn serve<H: Host>(
+async fn serve<H: ClientHandler>(
     link: u64,
     from: SocketAddr,
     mut connection: Connection,
-    guest: H::Guest,
+    guest: H::Identity,
     host: &H,
     senders: &Senders,
 ) {
@@ -183,7 +183,7 @@ async fn serve<H: Host>(
     let reason = loop {
         tokio::select! {
             message = connection.next_message() => match message {
-                Ok(message) => host.said(link, message).await,
+                Ok(message) => host.on_message(link, message).await,
                 Err(end) => break end.to_string(),
             },
             message = said.recv() => match message {
@@ -196,5 +196,5 @@ async fn serve<H: Host>(
         }
     };
     lock(senders).remove(&link);
-    host.gone(link, reason).await;
+    host.disconnected(link, reason).await;
 }

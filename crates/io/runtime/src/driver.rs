@@ -4,9 +4,9 @@
 use crate::core_clock::CoreClock;
 use crate::group::Group;
 use crate::log::{Log, Reason};
-use crate::run::FIRST_GUEST;
+use crate::run::FIRST_REMOTE_CLIENT;
 use crate::services::{ServiceEvent, Services};
-use crate::{Clock, Daemon, Effects, Environment, Guise, Outcomes};
+use crate::{Clock, Daemon, Effects, Environment, DaemonNames, Outcomes};
 use cluster::ClusterEvent;
 use ipc::{ListenError, Server, ServerEvent};
 use messages::core::{Core, EffectId, Input, Level, Output};
@@ -89,7 +89,7 @@ impl Signals {
 impl<C: Core, E: Effects<C>> Driver<C, E> {
     /// Starts the IPC server, and begins connecting to the cluster and the other daemons.
     pub async fn start(
-        guise: Guise,
+        guise: DaemonNames,
         daemon: Daemon,
         environment: &Environment,
         core: C,
@@ -152,7 +152,7 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     /// Waits for one input, and feeds it to the core.
     async fn step(&mut self) {
         let alarm = self.core.next_timeout().and_then(|deadline| self.core_clock.alarm(deadline));
-        let alarm = alarm.map(|instant| Instant::from_std(self.clock.moment(instant)));
+        let alarm = alarm.map(|instant| Instant::from_std(self.clock.std_instant(instant)));
         let input = tokio::select! {
             Some((effect, event)) = self.outcomes_in.recv() => Input::Done { effect, event },
             Some(event) = self.clients.recv() => from_client(event),
@@ -197,11 +197,11 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
     fn perform(&mut self, output: Output<C::Effect>) {
         match output {
             Output::Respond { client, message, .. } | Output::Event { client, message }
-                if client.0 >= FIRST_GUEST =>
+                if client.0 >= FIRST_REMOTE_CLIENT =>
             {
-                self.effects.tell_guest(client, message);
+                self.effects.send_to_remote_client(client, message);
             }
-            Output::Disconnect { client } if client.0 >= FIRST_GUEST => self.effects.dismiss_guest(client),
+            Output::Disconnect { client } if client.0 >= FIRST_REMOTE_CLIENT => self.effects.disconnect_remote_client(client),
             Output::Respond { client, request, message } => self.server.respond(client, request, message),
             Output::Event { client, message } => self.server.event(client, message),
             Output::Disconnect { client } => self.server.disconnect(client),

@@ -92,7 +92,7 @@ impl Clock {
     }
 
     /// Converts an [`Instant`] of this clock to the standard library's type.
-    pub fn moment(&self, instant: Instant) -> std::time::Instant {
+    pub fn std_instant(&self, instant: Instant) -> std::time::Instant {
         self.origin + instant.elapsed()
     }
 }

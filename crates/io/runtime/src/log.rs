@@ -87,7 +87,7 @@ impl Log {
     }
 
     /// Routes the process's `tracing` events to this log. Only the first call in a process has an effect.
-    pub fn adopt_libraries(&self) {
+    pub fn capture_tracing(&self) {
         let subscriber = tracing_subscriber::registry().with(Libraries(self.clone()));
         let _ = tracing::subscriber::set_global_default(subscriber);
     }

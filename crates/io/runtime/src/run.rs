@@ -34,7 +34,7 @@ impl Daemon {
 
 /// The names under which a daemon runs.
 #[derive(Clone, Copy, Debug)]
-pub struct Guise {
+pub struct DaemonNames {
     /// The executable's name.
     pub program: &'static str,
     /// The daemon's description in log messages.
@@ -43,10 +43,10 @@ pub struct Guise {
     pub ipc_names: &'static [&'static str],
 }
 
-impl Guise {
+impl DaemonNames {
     /// The standard names on a cluster node.
-    const fn of(service: Service) -> Guise {
-        Guise {
+    const fn of(service: Service) -> DaemonNames {
+        DaemonNames {
             program: service.program(),
             description: description(service),
             ipc_names: service.ipc_names(),
@@ -63,20 +63,20 @@ pub trait Effects<C: Core> {
     fn start(&mut self, id: EffectId, effect: C::Effect, outcomes: &Outcomes<C::Event>);
 
     /// Called once, before any other method. A daemon with remote clients sends their events to `guests`, using
-    /// client IDs from [`FIRST_GUEST`] up.
+    /// client IDs from [`FIRST_REMOTE_CLIENT`] up.
     fn begin(&mut self, guests: mpsc::Sender<ServerEvent>) {
         drop(guests);
     }
 
     /// Sends a message to a remote client.
-    fn tell_guest(&mut self, _guest: ClientId, _message: Element) {}
+    fn send_to_remote_client(&mut self, _guest: ClientId, _message: Element) {}
 
     /// Disconnects a remote client.
-    fn dismiss_guest(&mut self, _guest: ClientId) {}
+    fn disconnect_remote_client(&mut self, _guest: ClientId) {}
 }
 
 /// The lowest ID of remote clients. Local IPC clients have smaller ones.
-pub const FIRST_GUEST: u64 = 1 << 62;
+pub const FIRST_REMOTE_CLIENT: u64 = 1 << 62;
 
 /// The channel that returns effect results to the core. Cheap to clone.
 #[derive(Debug)]
@@ -102,12 +102,12 @@ pub fn run<C: Core, E: Effects<C>>(
     core: C,
     effects: E,
 ) -> ExitCode {
-    run_as(Guise::of(daemon.service), daemon, environment, core, effects)
+    run_as(DaemonNames::of(daemon.service), daemon, environment, core, effects)
 }
 
 /// Runs a daemon under non-standard names, and returns its exit code.
 pub fn run_as<C: Core, E: Effects<C>>(
-    guise: Guise,
+    guise: DaemonNames,
     daemon: Daemon,
     environment: &Environment,
     core: C,
@@ -120,7 +120,7 @@ pub fn run_as<C: Core, E: Effects<C>>(
     }
     raise_file_limit();
     let log = Log::open(&environment.log, &environment.local_node_name(), program);
-    log.adopt_libraries();
+    log.capture_tracing();
     log_panics(&log);
     crate::core_files::enable(daemon.service, &environment.paths, &log);
     log.write("shell", Level::Notice, &format!("Starting Pacemaker {}", guise.description));

@@ -316,7 +316,7 @@ impl TlsSession {
     }
 
     /// Advances the handshake, and returns whether it is complete.
-    pub fn shake_hands(&mut self) -> Result<bool, TlsError> {
+    pub fn handshake(&mut self) -> Result<bool, TlsError> {
         if self.is_established {
             // Another call would start a new handshake.
             return Ok(true);

@@ -20,9 +20,9 @@ fn carry(from: &mut TlsSession, to: &mut TlsSession) {
 /// Runs the handshake between two sessions.
 fn introduce(client: &mut TlsSession, server: &mut TlsSession) -> Result<(), TlsError> {
     for _ in 0..20 {
-        let one = client.shake_hands();
+        let one = client.handshake();
         carry(client, server);
-        let other = server.shake_hands();
+        let other = server.handshake();
         carry(server, client);
         if one? & other? {
             return Ok(());
@@ -100,7 +100,7 @@ fn strangers_can_talk_in_private() {
 fn nonsense_is_refused_with_words() {
     let mut server = session(TlsSide::Server, "lrmd", b"key", PRIORITIES);
     server.received(b"GET / HTTP/1.0\r\n\r\n");
-    assert!(!server.shake_hands().unwrap_err().to_string().is_empty());
+    assert!(!server.handshake().unwrap_err().to_string().is_empty());
     let credentials = Arc::new(TlsCredentials::shared_key(TlsSide::Client, "lrmd", b"key").unwrap());
     let error = TlsSession::new(&credentials, "NONSENSE", None).unwrap_err();
     assert!(error.to_string().starts_with("TLS priorities 'NONSENSE': "), "{error}");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Who can hear whom, and what each daemon's group looks like from each node.
 
-use cluster::Sightings;
+use cluster::NodeHistory;
 use messages::core::{ClusterNode, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ pub(crate) struct Network {
     /// The processes that have joined groups.
     processes: BTreeMap<Seat, u32>,
     /// What each of them has seen since.
-    sightings: BTreeMap<Seat, Sightings>,
+    sightings: BTreeMap<Seat, NodeHistory>,
     generation: u64,
     /// How often the nodes have agreed on who is up.
     ring: u64,

@@ -242,7 +242,7 @@ async fn connected(place: &Place) -> Result<(Client, Element, bool), String> {
     let hello = client.request(&cib::register("systole", 1), None).await.map_err(text)?;
     client.request(&cib::subscribe(cib::DIFF_NOTIFY, true), None).await.map_err(text)?;
     let found = query(&mut client).await?;
-    Ok((client, found, !cib::is_ours(&hello)))
+    Ok((client, found, !cib::is_systole_server(&hello)))
 }
 
 async fn query(client: &mut Client) -> Result<Element, String> {

@@ -5,7 +5,7 @@
 
 use super::Attrd;
 use super::cib::Purpose;
-use alerts::{Alerts, Event, LocalTime, What};
+use alerts::{Alerts, Event, LocalTime, EventKind};
 use messages::cib::{Command, option};
 use messages::core::{Level, Output, Service};
 use messages::execd;
@@ -68,7 +68,7 @@ impl Attrd {
 
     pub(super) fn alerts_read(&mut self, now: Now, rc: LegacyRc, found: Option<&Element>) {
         let AlertLink { configured, local_time, .. } = &mut self.alerts;
-        for issue in configured.renew(rc, found, now.wall, local_time) {
+        for issue in configured.reload(rc, found, now.wall, local_time) {
             self.log(Level::Warning, issue);
         }
     }
@@ -84,8 +84,8 @@ impl Attrd {
             // A value without a node ID was not written.
             let Some(id) = self.ids.of_value(value) else { continue };
             let id = id.parse().ok().filter(|_| !value.is_remote).unwrap_or(0);
-            let what = What::Attribute { id, name, value: value.current.as_deref() };
-            let event = Event { node: &value.node, what };
+            let kind = EventKind::Attribute { id, name, value: value.current.as_deref() };
+            let event = Event { node: &value.node, kind };
             let (local_time, compat) = (&self.alerts.local_time, self.config.compat.level());
             alerts.extend(self.alerts.configured.of(&event, now.wall, local_time, compat));
         }

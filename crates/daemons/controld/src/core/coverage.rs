@@ -17,12 +17,12 @@ pub(super) fn states(controller: &Controld) -> Vec<Is> {
         State::Starting => Some(Is::Starting),
         State::Pending { offered: false, .. } => Some(Is::WaitsForDc),
         State::Pending { offered: true, .. } => Some(Is::Offered),
-        State::Election { former } => former.is_some().then_some(Is::DcStandsAgain),
+        State::Election { former } => former.is_some().then_some(Is::DcVotesAgain),
         State::NotDc => Some(Is::Follows),
         State::Dc(_) => Some(Is::Leads),
         State::Stopping | State::Terminate => Some(Is::Ending),
     });
-    states.extend(view.shutting_down.then_some(Is::WantsToLeave));
+    states.extend(view.shutting_down.then_some(Is::RequestsShutdown));
     states.extend(controller.election.as_ref().map(|election| match election.state() {
         ElectionState::Idle => Is::NoVote,
         ElectionState::Challenged | ElectionState::InProgress => Is::Votes,
@@ -61,7 +61,7 @@ fn of_dc(dc: &Dc, peers: &Peers) -> Is {
 
 fn of_peer(peer: &Peer) -> Option<Is> {
     match peer.join() {
-        JoinPhase::None => peer.is_unresponsive().then_some(Is::Silent),
+        JoinPhase::None => peer.is_unresponsive().then_some(Is::Unresponsive),
         JoinPhase::Nack => Some(Is::Refused),
         JoinPhase::Welcomed => Some(Is::Welcomed),
         JoinPhase::Integrated => Some(Is::Integrated),

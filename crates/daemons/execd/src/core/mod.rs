@@ -268,7 +268,7 @@ impl Executor {
             }
         };
         let call_id = self.next_call();
-        if !privileged && !command.request.is_for_everybody() {
+        if !privileged && !command.request.allows_unprivileged() {
             let op = command.request.op();
             self.log(Level::Warning, format!("Rejecting IPC request '{op}' from unprivileged client {id}"));
             return Answer::code(LegacyRc::EACCES, call_id);

@@ -8,7 +8,7 @@
 use super::remote_sbd::{Held, RemoteSbd};
 use super::{Effect as AgentEffect, Event as AgentEvent, Executor, Orphan};
 use messages::core::{ClientId, Core, Credentials, EffectId, Input, Level, Output};
-use messages::execd::{Command, IS_PROXIED, Proxied, ProxiedWhat, Request, WANTS_RESPONSE};
+use messages::execd::{Command, IS_PROXIED, Proxied, ProxiedBody, Request, WANTS_RESPONSE};
 use messages::fencer::SbdState;
 use messages::ids::Ids;
 use model::{ExitCode, Instant, Now};
@@ -150,8 +150,8 @@ impl Remoted {
         self.effect(Effect::Send { to: LinkId(to.0 & !FIRST_REMOTE_ID), message });
     }
 
-    fn notify(&mut self, provider: ClientId, session: &str, what: ProxiedWhat) {
-        self.send(provider, "notify", 0, Proxied::new(session, what).to_xml());
+    fn notify(&mut self, provider: ClientId, session: &str, body: ProxiedBody) {
+        self.send(provider, "notify", 0, Proxied::new(session, body).to_xml());
     }
 
     // --- the cluster's side -------------------------------------------------------------------------------------
@@ -248,33 +248,33 @@ impl Remoted {
     }
 
     /// Handles a proxied message from the cluster.
-    fn proxied_message(&mut self, now: Now, from: ClientId, Proxied { session, what }: Proxied) {
-        match what {
-            ProxiedWhat::ShutdownAck if self.is_leaving => {
+    fn proxied_message(&mut self, now: Now, from: ClientId, Proxied { session, body }: Proxied) {
+        match body {
+            ProxiedBody::ShutdownAck if self.is_leaving => {
                 return self.log(Level::Info, "IPC proxy provider acknowledged shutdown request");
             }
-            ProxiedWhat::ShutdownNack if self.is_leaving => {
+            ProxiedBody::ShutdownNack if self.is_leaving => {
                 let text =
                     "Exiting immediately after IPC proxy provider indicated no resources will be stopped";
                 self.log(Level::Info, text);
                 return self.executor.handle(now, Input::Shutdown);
             }
-            ProxiedWhat::ShutdownAck | ProxiedWhat::ShutdownNack => return,
+            ProxiedBody::ShutdownAck | ProxiedBody::ShutdownNack => return,
             _ => {}
         }
         let known = self.sessions.iter().find(|(_, known)| known.id == session && known.provider == from);
         let Some(client) = known.map(|(client, _)| *client) else {
-            if what != ProxiedWhat::Destroy {
-                self.notify(from, &session, ProxiedWhat::Destroy);
+            if body != ProxiedBody::Destroy {
+                self.notify(from, &session, ProxiedBody::Destroy);
             }
             return;
         };
-        match what {
-            ProxiedWhat::Response { id, message } => {
+        match body {
+            ProxiedBody::Response { id, message } => {
                 self.outputs.push_back(Output::Respond { client, request: id, message });
             }
-            ProxiedWhat::Event { message } => self.outputs.push_back(Output::Event { client, message }),
-            ProxiedWhat::Destroy => {
+            ProxiedBody::Event { message } => self.outputs.push_back(Output::Event { client, message }),
+            ProxiedBody::Destroy => {
                 self.sessions.remove(&client);
                 self.outputs.push_back(Output::Disconnect { client });
             }
@@ -297,21 +297,21 @@ impl Remoted {
         };
         let id = self.ids.next(now.wall);
         let name = format!("proxy-{channel}-{}-{}", credentials.pid, id.get(..8).unwrap_or_default());
-        self.notify(provider, &id, ProxiedWhat::New { server: channel.to_owned() });
+        self.notify(provider, &id, ProxiedBody::New { server: channel.to_owned() });
         self.sessions.insert(client, Session { id, provider, name, user: credentials.user.to_string() });
     }
 
     fn proxy_request(&mut self, client: ClientId, id: i32, wants_response: bool, message: Element) {
         let Some(Session { id: session, provider, name, user }) = self.sessions.get(&client) else { return };
         let flags = IS_PROXIED | if wants_response { WANTS_RESPONSE } else { 0 };
-        let request = ProxiedWhat::Request { client: name.clone(), user: user.clone(), id, flags, message };
+        let request = ProxiedBody::Request { client: name.clone(), user: user.clone(), id, flags, message };
         let (provider, session) = (*provider, session.clone());
         self.notify(provider, &session, request);
     }
 
     fn program_gone(&mut self, client: ClientId) {
         if let Some(session) = self.sessions.remove(&client) {
-            self.notify(session.provider, &session.id, ProxiedWhat::Destroy);
+            self.notify(session.provider, &session.id, ProxiedBody::Destroy);
         }
     }
 
@@ -327,7 +327,7 @@ impl Remoted {
             return self.log(Level::Notice, "Waiting for cluster to stop resources before exiting");
         }
         self.log(Level::Info, "Sending shutdown request to cluster");
-        self.notify(provider, "0", ProxiedWhat::ShutdownRequest);
+        self.notify(provider, "0", ProxiedBody::ShutdownRequest);
         self.effect(Effect::StopListening);
     }
 

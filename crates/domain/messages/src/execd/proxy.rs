@@ -8,12 +8,12 @@ use xml::Element;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proxied {
     pub session: String,
-    pub what: ProxiedWhat,
+    pub body: ProxiedBody,
 }
 
 /// The type and contents of a [`Proxied`] message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ProxiedWhat {
+pub enum ProxiedBody {
     /// From the executor: a client has connected.
     New {
         /// The name of the socket: `cib_rw`, `attrd`, …
@@ -60,33 +60,33 @@ const MESSAGE: &str = "lrmd_ipc_msg";
 const FORWARD: &str = "ipc_fwd";
 
 impl Proxied {
-    pub fn new(session: &str, what: ProxiedWhat) -> Proxied {
-        Proxied { session: session.to_owned(), what }
+    pub fn new(session: &str, body: ProxiedBody) -> Proxied {
+        Proxied { session: session.to_owned(), body }
     }
 
     /// Serializes the message as an executor notification.
     pub fn to_xml(&self) -> Element {
-        let (op, message) = match &self.what {
-            ProxiedWhat::New { .. } => ("new", None),
-            ProxiedWhat::Request { message, .. } => ("request", Some(message)),
-            ProxiedWhat::Response { message, .. } => ("response", Some(message)),
-            ProxiedWhat::Event { message } => ("event", Some(message)),
-            ProxiedWhat::Destroy => ("destroy", None),
-            ProxiedWhat::ShutdownRequest => ("shutdown_req", None),
-            ProxiedWhat::ShutdownAck => ("shutdown_ack", None),
-            ProxiedWhat::ShutdownNack => ("shutdown_nack", None),
+        let (op, message) = match &self.body {
+            ProxiedBody::New { .. } => ("new", None),
+            ProxiedBody::Request { message, .. } => ("request", Some(message)),
+            ProxiedBody::Response { message, .. } => ("response", Some(message)),
+            ProxiedBody::Event { message } => ("event", Some(message)),
+            ProxiedBody::Destroy => ("destroy", None),
+            ProxiedBody::ShutdownRequest => ("shutdown_req", None),
+            ProxiedBody::ShutdownAck => ("shutdown_ack", None),
+            ProxiedBody::ShutdownNack => ("shutdown_nack", None),
         };
         let mut element =
             Element::new(ELEMENT).with_attr("lrmd_ipc_op", op).with_attr("lrmd_ipc_session", &self.session);
-        match &self.what {
-            ProxiedWhat::New { server } => element.set_attr("lrmd_ipc_server", server),
-            ProxiedWhat::Request { client, user, id, flags, .. } => {
+        match &self.body {
+            ProxiedBody::New { server } => element.set_attr("lrmd_ipc_server", server),
+            ProxiedBody::Request { client, user, id, flags, .. } => {
                 element.set_attr("lrmd_ipc_client", client);
                 element.set_attr("lrmd_ipc_user", user);
                 element.set_attr("lrmd_ipc_msg_id", id);
                 element.set_attr("lrmd_ipc_msg_flags", flags);
             }
-            ProxiedWhat::Response { id, .. } => element.set_attr("lrmd_ipc_msg_id", id),
+            ProxiedBody::Response { id, .. } => element.set_attr("lrmd_ipc_msg_id", id),
             _ => {}
         }
         if let Some(message) = message {
@@ -109,24 +109,24 @@ impl Proxied {
         let number = |name| element.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
         let id = || i32::try_from(number("lrmd_ipc_msg_id")).unwrap_or(0);
         let message = || element.child(MESSAGE).and_then(Element::first_element).cloned();
-        let what = match element.attr("lrmd_ipc_op")? {
-            "new" => ProxiedWhat::New { server: text("lrmd_ipc_server")? },
-            "request" => ProxiedWhat::Request {
+        let body = match element.attr("lrmd_ipc_op")? {
+            "new" => ProxiedBody::New { server: text("lrmd_ipc_server")? },
+            "request" => ProxiedBody::Request {
                 client: text("lrmd_ipc_client").unwrap_or_default(),
                 user: text("lrmd_ipc_user")?,
                 id: id(),
                 flags: u32::try_from(number("lrmd_ipc_msg_flags")).unwrap_or(0),
                 message: message()?,
             },
-            "response" => ProxiedWhat::Response { id: id(), message: message()? },
-            "event" => ProxiedWhat::Event { message: message()? },
-            "destroy" => ProxiedWhat::Destroy,
-            "shutdown_req" => ProxiedWhat::ShutdownRequest,
-            "shutdown_ack" => ProxiedWhat::ShutdownAck,
-            "shutdown_nack" => ProxiedWhat::ShutdownNack,
+            "response" => ProxiedBody::Response { id: id(), message: message()? },
+            "event" => ProxiedBody::Event { message: message()? },
+            "destroy" => ProxiedBody::Destroy,
+            "shutdown_req" => ProxiedBody::ShutdownRequest,
+            "shutdown_ack" => ProxiedBody::ShutdownAck,
+            "shutdown_nack" => ProxiedBody::ShutdownNack,
             _ => return None,
         };
-        Some(Proxied { session: text("lrmd_ipc_session").unwrap_or_default(), what })
+        Some(Proxied { session: text("lrmd_ipc_session").unwrap_or_default(), body })
     }
 }
 
@@ -137,23 +137,23 @@ mod tests {
     #[test]
     fn conversations_survive_the_wire() {
         let message = Element::new("cib_command").with_attr("t", "cib");
-        for what in [
-            ProxiedWhat::New { server: "cib_rw".into() },
-            ProxiedWhat::Request {
+        for body in [
+            ProxiedBody::New { server: "cib_rw".into() },
+            ProxiedBody::Request {
                 client: "proxy".into(),
                 user: "alice".into(),
                 id: 7,
                 flags: WANTS_RESPONSE,
                 message: message.clone(),
             },
-            ProxiedWhat::Response { id: 7, message: message.clone() },
-            ProxiedWhat::Event { message },
-            ProxiedWhat::Destroy,
-            ProxiedWhat::ShutdownRequest,
-            ProxiedWhat::ShutdownAck,
-            ProxiedWhat::ShutdownNack,
+            ProxiedBody::Response { id: 7, message: message.clone() },
+            ProxiedBody::Event { message },
+            ProxiedBody::Destroy,
+            ProxiedBody::ShutdownRequest,
+            ProxiedBody::ShutdownAck,
+            ProxiedBody::ShutdownNack,
         ] {
-            let proxied = Proxied::new("s1", what);
+            let proxied = Proxied::new("s1", body);
             assert_eq!(Proxied::from_xml(&proxied.to_xml()), Some(proxied.clone()));
             assert_eq!(Proxied::from_xml(&proxied.to_request()), Some(proxied));
         }

@@ -9,7 +9,7 @@
 //! (running), `a` (kill it alone) or `g` (with its group), the action, and the resource.
 
 use super::process::{Process, has_living};
-use super::{Call, Remains};
+use super::{Call, KilledAgent};
 use nix::unistd::Pid;
 use std::fs::File;
 use std::io;
@@ -56,7 +56,7 @@ pub struct Orphan {
     pub action: String,
     pub resource: String,
     /// The killed processes, whose exit can be awaited.
-    pub remains: Remains,
+    pub remains: KilledAgent,
 }
 
 impl Ledger {
@@ -78,7 +78,7 @@ impl Ledger {
     }
 
     /// Kills the agents left by previous daemons. Call this before running any agent.
-    pub fn end_orphans(&self) -> Vec<Orphan> {
+    pub fn kill_orphans(&self) -> Vec<Orphan> {
         let mut files: Vec<PathBuf> = std::fs::read_dir(&self.folder)
             .into_iter()
             .flatten()
@@ -93,7 +93,7 @@ impl Ledger {
         // A child that has already exited stays in /proc until it is reaped.
         let began = Process::find(pid)?.began;
         let (action, resource) = (call.action.to_owned(), call.resource.to_owned());
-        let line = Line { began, killed: false, alone: call.dies_alone(), action, resource };
+        let line = Line { began, killed: false, alone: call.spares_process_group(), action, resource };
         let entry = Entry { file: self.folder.join(pid.to_string()), line };
         entry.write();
         Some(entry)
@@ -118,7 +118,7 @@ fn orphan(file: &Path) -> Option<Orphan> {
     let (action, resource) = (line.action.clone(), line.resource.clone());
     let (began, alone) = (line.began, line.alone);
     let entry = Entry { file: file.to_owned(), line }.killed();
-    let remains = Remains::of_orphan(pid, began, alone, entry);
+    let remains = KilledAgent::of_orphan(pid, began, alone, entry);
     Some(Orphan { pid: pid.as_raw().unsigned_abs(), action, resource, remains })
 }
 
@@ -186,16 +186,16 @@ mod tests {
         let file = ledger.folder.join(pid.to_string());
         for (began, killed) in [(began + 1, 'r'), (began - 1, 'k')] {
             std::fs::write(&file, format!("{began} {killed} g start db\n")).unwrap();
-            assert!(ledger.end_orphans().is_empty());
+            assert!(ledger.kill_orphans().is_empty());
             assert!(!file.exists());
         }
         for text in ["", "x", "1 r g start", "99999999999999999999 r g start db\n"] {
             std::fs::write(&file, text).unwrap();
-            assert!(ledger.end_orphans().is_empty());
+            assert!(ledger.kill_orphans().is_empty());
         }
         assert!(child.try_wait().unwrap().is_none(), "it lives");
         std::fs::write(&file, format!("{began} r g start db\n")).unwrap();
-        assert_eq!(ledger.end_orphans().len(), 1);
+        assert_eq!(ledger.kill_orphans().len(), 1);
         assert!(!child.wait().unwrap().success());
     }
 

@@ -15,7 +15,7 @@ use std::future::Future;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use operations::{late, verdict};
+pub use operations::{timed_out, verdict};
 
 /// The timeout of read-only queries.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -65,8 +65,8 @@ fn is_name(unit: &str) -> bool {
 
 /// Applies [`QUERY_TIMEOUT`] to a query.
 async fn with_timeout<T>(answer: impl Future<Output = zbus::Result<T>>) -> zbus::Result<T> {
-    let late = |_| zbus::fdo::Error::TimedOut("systemd did not respond".to_owned());
-    tokio::time::timeout(QUERY_TIMEOUT, answer).await.map_err(late)?
+    let timed_out = |_| zbus::fdo::Error::TimedOut("systemd did not respond".to_owned());
+    tokio::time::timeout(QUERY_TIMEOUT, answer).await.map_err(timed_out)?
 }
 
 impl Units {

@@ -3,7 +3,7 @@
 
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
-use crate::standard::{Call, Ended};
+use crate::standard::{Call, CallResult};
 use crate::Verdict;
 use model::{ExecStatus, Interval, OcfCode};
 use std::future::Future;
@@ -31,7 +31,7 @@ fn failed(reason: String) -> Verdict {
 
 impl Units {
     /// Executes an action on a unit. Stops waiting when `cancel` completes.
-    pub(crate) async fn run(&self, call: &Call<'_>, cancel: impl Future<Output = ()>) -> Ended {
+    pub(crate) async fn run(&self, call: &Call<'_>, cancel: impl Future<Output = ()>) -> CallResult {
         let limit = async {
             match call.timeout_ms {
                 0 => std::future::pending().await,
@@ -48,7 +48,7 @@ impl Units {
             // The job continues in systemd, which serializes jobs per unit, so later actions need not wait for it.
             () = limit => match units.bus.outage() {
                 Some(error) => refused(call.action, &full_name(call.agent, false), &error),
-                None => late(call),
+                None => timed_out(call),
             },
         };
         verdict.into()
@@ -168,7 +168,7 @@ pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
 }
 
 /// The result of an action that timed out.
-pub fn late(call: &Call<'_>) -> Verdict {
+pub fn timed_out(call: &Call<'_>) -> Verdict {
     let (action, name, limit) = (call.action, full_name(call.agent, false), Interval::from_ms(call.timeout_ms).readable());
     Verdict {
         status: ExecStatus::Timeout,

@@ -11,7 +11,7 @@ use super::pieces::Assembly;
 use super::tracker::{QUORUM_LATE, Tracker};
 use super::{CONNECT_TIMEOUT, call, connect};
 use crate::{ClusterEvent, JoinError};
-use ipc::{Heard, Link};
+use ipc::{Incoming, Link};
 use messages::core::ClusterNode;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -121,7 +121,7 @@ impl Engine {
         } else {
             tracker.quorum(u64::MAX, false);
         }
-        group.be_patient();
+        group.use_strict_flow_control();
         let answer = call(&mut group, &packet::join(group_name, std::process::id())).await?;
         let error = Packet::new(&answer).error().unwrap_or_default();
         if error != packet::OK {
@@ -167,13 +167,13 @@ impl Engine {
                     Ok(())
                 },
                 incoming = self.group.receive(), if !waits => match incoming {
-                    Ok(Heard::Event(bytes)) => self.event(&bytes).await,
-                    Ok(Heard::Response(bytes)) => self.piece_answered(&bytes),
+                    Ok(Incoming::Event(bytes)) => self.event(&bytes).await,
+                    Ok(Incoming::Response(bytes)) => self.piece_answered(&bytes),
                     Err(error) => Err(error.to_string()),
                 },
                 incoming = self.quorum.receive() => match incoming {
-                    Ok(Heard::Event(bytes)) => self.quorum_event(&bytes).await,
-                    Ok(Heard::Response(_)) => Ok(()),
+                    Ok(Incoming::Event(bytes)) => self.quorum_event(&bytes).await,
+                    Ok(Incoming::Response(_)) => Ok(()),
                     Err(error) => Err(error.to_string()),
                 },
                 command = self.commands.recv() => match command {
@@ -275,7 +275,7 @@ impl Engine {
     }
 
     fn piece_answered(&mut self, bytes: &[u8]) -> Result<(), String> {
-        self.group.response_is_there();
+        self.group.response_received();
         self.piece_is_out = false;
         let (_, piece_max) = self.size_limits();
         let Some(outgoing) = self.to_send.front_mut() else { return Ok(()) };
@@ -423,7 +423,7 @@ impl Engine {
             self.tracker.quorum(ring, quorate);
             if self.piece_is_out {
                 // The link stops polling for a response after a while, and the ring may have taken longer to form.
-                self.group.response_is_there();
+                self.group.response_received();
                 self.group.expect_response();
             }
             self.report().await?;

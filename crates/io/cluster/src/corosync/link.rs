@@ -50,7 +50,7 @@ impl Group {
             });
         };
         std::thread::Builder::new().name("corosync".into()).spawn(run).map_err(failed)?;
-        is_joined.await.unwrap_or(Err(JoinError::CorosyncNotThere))?;
+        is_joined.await.unwrap_or(Err(JoinError::CorosyncUnreachable))?;
         Ok(Group { events, commands, waiting })
     }
 }

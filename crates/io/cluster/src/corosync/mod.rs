@@ -19,7 +19,7 @@ mod view;
 
 pub use link::Group;
 pub use map::Map;
-pub use names::{Double, Listed};
+pub use names::{DuplicateName, Listed};
 pub use packet::Process;
 pub use shutdown::Shutdown;
 pub use tracker::{QUORUM_LATE, Tracker};
@@ -43,7 +43,7 @@ const SMALL_MESSAGE_SIZE: u32 = 128 << 10;
 async fn connect(service: &str, timeout: Duration) -> Result<Link, JoinError> {
     let size = if service == "cpg" { MESSAGE_SIZE } else { SMALL_MESSAGE_SIZE };
     let link = Link::connect(service, size, timeout).await.map_err(|error| match error {
-        ConnectError::NotRunning { .. } | ConnectError::Timeout { .. } => JoinError::CorosyncNotThere,
+        ConnectError::NotRunning { .. } | ConnectError::Timeout { .. } => JoinError::CorosyncUnreachable,
         ConnectError::Untrusted { uid, .. } => JoinError::CorosyncUntrusted { uid },
         error => JoinError::Corosync { reason: error.to_string() },
     })?;
@@ -70,7 +70,7 @@ async fn call(link: &mut Link, request: &[u8]) -> Result<Vec<u8>, JoinError> {
 
 fn error_of(error: RequestError) -> JoinError {
     match error {
-        RequestError::Disconnected(_) => JoinError::CorosyncNotThere,
+        RequestError::Disconnected(_) => JoinError::CorosyncUnreachable,
         error => JoinError::Corosync { reason: error.to_string() },
     }
 }

@@ -44,16 +44,16 @@ pub struct Names {
 
 /// A node whose name in the list duplicates another node's.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Double {
+pub struct DuplicateName {
     /// The ID of the node.
     pub id: u32,
     other: u32,
     name: Arc<str>,
 }
 
-impl fmt::Display for Double {
+impl fmt::Display for DuplicateName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Double { id, other, name } = self;
+        let DuplicateName { id, other, name } = self;
         write!(
             f,
             "nodes {other} and {id} have the same name '{name}': give each its own in the nodelist of \
@@ -64,14 +64,14 @@ impl fmt::Display for Double {
 
 impl Names {
     /// Replaces the node list, and returns its duplicate names. The names take effect with [`Names::resolve`].
-    pub fn set_list(&mut self, mut list: Vec<Listed>) -> Vec<Double> {
+    pub fn set_list(&mut self, mut list: Vec<Listed>) -> Vec<DuplicateName> {
         list.sort_by_key(|listed| listed.id);
         self.list = list;
         let double = |listed: &Listed| {
             let name = listed.name()?;
             let has_it = |other: &&Listed| other.name().is_some_and(|other| other.eq_ignore_ascii_case(name));
             let other = self.list.iter().find(has_it).filter(|first| first.id != listed.id)?;
-            Some(Double { id: listed.id, other: other.id, name: Arc::from(name) })
+            Some(DuplicateName { id: listed.id, other: other.id, name: Arc::from(name) })
         };
         self.list.iter().filter_map(double).collect()
     }

@@ -4,7 +4,7 @@
 use super::packet::{self, Packet};
 use super::{CONNECT_TIMEOUT, Map, call, error_of};
 use crate::JoinError;
-use ipc::{Heard, Link};
+use ipc::{Incoming, Link};
 
 /// A connection to Corosync's `cfg` service.
 pub struct Shutdown(Link);
@@ -25,7 +25,7 @@ impl Shutdown {
     }
 
     /// Shuts Corosync down, without allowing a veto.
-    pub async fn order() -> Result<(), JoinError> {
+    pub async fn force() -> Result<(), JoinError> {
         let mut link = super::connect("cfg", CONNECT_TIMEOUT).await?;
         match Packet::new(&call(&mut link, &packet::shut_down_now()).await?).error() {
             Some(packet::OK) => Ok(()),
@@ -34,9 +34,9 @@ impl Shutdown {
     }
 
     /// Waits for a shutdown request. An error means that the connection is lost. Cancel-safe.
-    pub async fn asked(&mut self) -> Result<(), JoinError> {
+    pub async fn next_request(&mut self) -> Result<(), JoinError> {
         loop {
-            if let Heard::Event(bytes) = self.0.receive().await.map_err(error_of)?
+            if let Incoming::Event(bytes) = self.0.receive().await.map_err(error_of)?
                 && Packet::new(&bytes).asks_for_shutdown()
             {
                 return Ok(());

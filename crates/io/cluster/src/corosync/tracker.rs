@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Turns Corosync's reports into one daemon's memberships, without I/O. The engine and the simulator both feed it.
 
-use super::names::{Double, Listed, Names};
+use super::names::{DuplicateName, Listed, Names};
 use super::packet::Process;
 use super::view::View;
 use messages::core::Membership;
@@ -22,7 +22,7 @@ pub struct Tracker {
 
 impl Tracker {
     /// Starts on node `local` with this node list. Also returns the list's duplicate names.
-    pub fn new(local: u32, list: Vec<Listed>) -> (Tracker, Vec<Double>) {
+    pub fn new(local: u32, list: Vec<Listed>) -> (Tracker, Vec<DuplicateName>) {
         let mut names = Names::default();
         let doubles = names.set_list(list);
         names.resolve(&BTreeSet::new(), &BTreeSet::new());
@@ -34,7 +34,7 @@ impl Tracker {
     }
 
     /// Replaces the node list after a reload, and returns its duplicate names.
-    pub fn reload(&mut self, list: Vec<Listed>) -> Vec<Double> {
+    pub fn reload(&mut self, list: Vec<Listed>) -> Vec<DuplicateName> {
         if flaw::has(Flaw::NodeListIsFixed) {
             return Vec::new();
         }

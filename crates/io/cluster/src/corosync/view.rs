@@ -11,7 +11,7 @@
 
 use super::names::Names;
 use super::packet::Process;
-use crate::sightings::Sightings;
+use crate::node_history::NodeHistory;
 use messages::core::{Member, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub struct View {
     ring: Option<u64>,
     quorum: Option<(u64, bool)>,
     was_quorate: bool,
-    sightings: Sightings,
+    node_history: NodeHistory,
     generation: u64,
 }
 
@@ -64,7 +64,7 @@ impl View {
             ring: None,
             quorum: None,
             was_quorate: false,
-            sightings: Sightings::default(),
+            node_history: NodeHistory::default(),
             generation: 0,
         }
     }
@@ -164,7 +164,7 @@ impl View {
             self.generation += 1;
             let member = |(id, name): (u32, &Arc<str>)| {
                 let node = messages::core::ClusterNode { id, name: Arc::clone(name) };
-                let member = self.sightings.note(
+                let member = self.node_history.note(
                     node,
                     snapshot.nodes.contains(&id),
                     snapshot.processes.get(&id).copied(),

@@ -289,7 +289,7 @@ async fn serve(shared: Arc<Shared>, stream: UnixStream) {
     let listening = async {
         while let Ok(Some(frame)) = reader.next(&mut read).await {
             let Frame::Send { to, text } = frame else { return };
-            shared.change(|order| order.say(link, to.as_deref(), &text));
+            shared.change(|order| order.send(link, to.as_deref(), &text));
         }
     };
     tokio::select! {

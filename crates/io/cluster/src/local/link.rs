@@ -2,7 +2,7 @@
 //! A daemon's connection to the hub.
 
 use super::frame::{Frame, FrameReader, TEXT_BYTES_MAX};
-use crate::sightings::Sightings;
+use crate::node_history::NodeHistory;
 use crate::{Cluster, ClusterEvent, JoinError, Pending, SendError};
 use std::io;
 use std::path::Path;
@@ -25,7 +25,7 @@ pub struct Link {
     outgoing: mpsc::UnboundedSender<Outgoing>,
     welcome: Option<ClusterEvent>,
     lost: Option<String>,
-    sightings: Sightings,
+    node_history: NodeHistory,
 }
 
 #[derive(Debug)]
@@ -65,7 +65,7 @@ impl Link {
         let (outgoing, queue) = mpsc::unbounded_channel();
         tokio::spawn(write_all(write, queue));
         let welcome = Some(ClusterEvent::Joined { local });
-        Ok(Link { reader, stream, outgoing, welcome, lost: None, sightings: Sightings::default() })
+        Ok(Link { reader, stream, outgoing, welcome, lost: None, node_history: NodeHistory::default() })
     }
 
     async fn receive(&mut self) -> ClusterEvent {
@@ -80,7 +80,7 @@ impl Link {
                 Ok(Some(Frame::Membership(mut membership))) => {
                     for member in &mut membership.nodes {
                         let process = member.in_group().then_some(0);
-                        *member = self.sightings.note(member.node.clone(), member.is_member(), process);
+                        *member = self.node_history.note(member.node.clone(), member.is_member(), process);
                     }
                     return ClusterEvent::Membership(membership);
                 }

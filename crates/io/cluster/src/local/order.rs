@@ -131,7 +131,7 @@ impl Order {
     }
 
     /// Sends a message to one node or to all, within the sender's group and partition.
-    pub fn say(&mut self, link: LinkId, to: Option<&str>, text: &Arc<str>) {
+    pub fn send(&mut self, link: LinkId, to: Option<&str>, text: &Arc<str>) {
         let Some(sender) = self.links.get(&link) else { return };
         let Some(from) = self.nodes.get(sender.node) else { return };
         for (other, receiver) in &self.links {
@@ -354,18 +354,18 @@ mod tests {
         let mut order = joined(&["a", "b"]);
         order.join(LinkId(9), "a", "cib").unwrap();
         drain(&mut order);
-        order.say(LinkId(1), None, &Arc::from("all"));
-        order.say(LinkId(2), Some("A"), &Arc::from("you"));
-        order.say(LinkId(77), None, &Arc::from("a stranger"));
+        order.send(LinkId(1), None, &Arc::from("all"));
+        order.send(LinkId(2), Some("A"), &Arc::from("you"));
+        order.send(LinkId(77), None, &Arc::from("a stranger"));
         expect(&mut order, &[(1, "a: all"), (2, "a: all"), (1, "b: you")]);
     }
 
     #[test]
     fn a_lost_node_has_its_place_in_the_order() {
         let mut order = joined(&["a", "b", "c"]);
-        order.say(LinkId(3), None, &Arc::from("last words"));
+        order.send(LinkId(3), None, &Arc::from("last words"));
         order.leave(LinkId(3));
-        order.say(LinkId(1), None, &Arc::from("gone"));
+        order.send(LinkId(1), None, &Arc::from("gone"));
         expect(
             &mut order,
             &[
@@ -400,8 +400,8 @@ mod tests {
         let mut order = joined(&["a", "b", "c"]);
         order.cut(&[vec!["a".into()], vec!["b".into(), "c".into()]]).unwrap();
         expect(&mut order, &[(1, "+a"), (2, "+b +c q"), (3, "+b +c q")]);
-        order.say(LinkId(1), None, &Arc::from("alone"));
-        order.say(LinkId(2), None, &Arc::from("we"));
+        order.send(LinkId(1), None, &Arc::from("alone"));
+        order.send(LinkId(2), None, &Arc::from("we"));
         expect(&mut order, &[(1, "a: alone"), (2, "b: we"), (3, "b: we")]);
         order.heal();
         expect(&mut order, &[(1, "+a +b +c q"), (2, "+a +b +c q"), (3, "+a +b +c q")]);

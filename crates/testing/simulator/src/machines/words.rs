@@ -5,7 +5,7 @@
 //! the rules of each standard, which are those that a real executor goes by (`agents::Standard`).
 
 use agents::ocf::EXIT_REASON_PREFIX;
-use agents::{Call, End, Finder, Outcome, Standard, Verdict, Way, systemd};
+use agents::{Call, End, Finder, Outcome, Standard, Verdict, Execution, systemd};
 use execd::core::Run;
 use model::OcfCode;
 
@@ -42,9 +42,9 @@ pub(super) fn verdict(finder: &Finder, run: &Run, did: Did) -> Verdict {
     };
     // The workload has no others.
     let standard = Standard::named(&run.agent.class).unwrap_or(Standard::Ocf);
-    match (standard.way(finder, &call), did) {
+    match (standard.execution(finder, &call), did) {
         (Err(refusal), _) => refusal,
-        (Ok(Way::Program(invocation, judge)), did) => {
+        (Ok(Execution::Program(invocation, judge)), did) => {
             let end = match did {
                 Did::This(rc) => End::Exited(exit_code(standard, &run.action, rc)),
                 Did::Late => End::TimedOut,
@@ -53,8 +53,8 @@ pub(super) fn verdict(finder: &Finder, run: &Run, did: Did) -> Verdict {
             let stderr = if says_why { format!("{EXIT_REASON_PREFIX}{REASON}\n") } else { String::new() };
             judge(&run.action, &invocation, &Outcome { pid: None, end, stdout: String::new(), stderr })
         }
-        (Ok(Way::Unit), Did::Late) => systemd::late(&call),
-        (Ok(Way::Unit), Did::This(rc)) => {
+        (Ok(Execution::Unit), Did::Late) => systemd::timed_out(&call),
+        (Ok(Execution::Unit), Did::This(rc)) => {
             systemd::verdict(&run.action, &run.agent.kind, state(&run.action, rc), "forking")
         }
     }

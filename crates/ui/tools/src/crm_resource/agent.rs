@@ -61,7 +61,7 @@ pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) 
 async fn standards(finder: &Finder) -> Vec<String> {
     let mut all = Vec::new();
     for standard in Standard::ALL {
-        if standard.is_here(finder).await {
+        if standard.is_available(finder).await {
             all.push(standard.as_str().to_owned());
         }
     }

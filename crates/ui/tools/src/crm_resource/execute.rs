@@ -6,7 +6,7 @@ use super::locate;
 use super::options::Options;
 use super::site::Site;
 use agents::secrets::Secrets;
-use agents::{Call, Ended, Finder, Standard, Surroundings, Verdict};
+use agents::{Call, CallResult, Finder, Standard, AgentEnvironment, Verdict};
 use diagnostics::Failure;
 use model::{ExecStatus, ExitCode, OcfCode, table_order};
 use output::{Entry, Output};
@@ -157,13 +157,13 @@ fn environment(options: &Options) -> Vec<(String, String)> {
 }
 
 /// Runs the agent, if its standard can be run so.
-fn carry_out(options: &Options, job: &Job<'_>) -> Result<Ended, Failure> {
+fn carry_out(options: &Options, job: &Job<'_>) -> Result<CallResult, Failure> {
     let finder = Finder::from_environment();
     let action = action_of(job.option);
     let unsupported = |standard: &str| {
         let code = OcfCode::new(ExitCode::UNIMPLEMENT_FEATURE.value());
         let reason = format!("Manual execution of the {standard} standard is unsupported");
-        Ended::refused(code, ExecStatus::Error, reason)
+        CallResult::refused(code, ExecStatus::Error, reason)
     };
     let resource = job.resource.unwrap_or("test");
     let provider = job.provider.unwrap_or_default();
@@ -174,7 +174,7 @@ fn carry_out(options: &Options, job: &Job<'_>) -> Result<Ended, Failure> {
         Some(standard) => agent::wait(standard.resolved(&finder, job.name))?,
         None => return Ok(unsupported(job.class)),
     };
-    if !standard.is_for_people() {
+    if !standard.allows_direct_execution() {
         return Ok(unsupported(standard.as_str()));
     }
     let (parameters, revealed) = Secrets::of_this_node().reveal(resource, &job.parameters);
@@ -183,7 +183,7 @@ fn carry_out(options: &Options, job: &Job<'_>) -> Result<Ended, Failure> {
         && action != "stop"
     {
         let reason = format!("Unable to load CIB secrets: {error}");
-        return Ok(Ended::refused(OcfCode::INVALID_PARAM, ExecStatus::NoSecrets, reason));
+        return Ok(CallResult::refused(OcfCode::INVALID_PARAM, ExecStatus::NoSecrets, reason));
     }
     let call = Call {
         provider,
@@ -193,7 +193,7 @@ fn carry_out(options: &Options, job: &Job<'_>) -> Result<Ended, Failure> {
         parameters: &parameters,
         timeout_ms: job.timeout_ms,
     };
-    let surroundings = Surroundings::with(environment(options));
+    let surroundings = AgentEnvironment::with(environment(options));
     let mut ended = agent::wait(standard.run(&finder, &surroundings, &call, std::future::pending()))?;
     if standard == Standard::Ocf && ended.pid.is_none() && ended.verdict.status == ExecStatus::NotInstalled {
         ended.verdict.reason = Some(format!("{}: No such file or directory", job.name));
@@ -201,11 +201,11 @@ fn carry_out(options: &Options, job: &Job<'_>) -> Result<Ended, Failure> {
     Ok(ended)
 }
 
-fn tell(options: &Options, job: &Job<'_>, ended: &Ended, out: &mut Output<'_>) -> Result<(), Failure> {
+fn tell(options: &Options, job: &Job<'_>, ended: &CallResult, out: &mut Output<'_>) -> Result<(), Failure> {
     let places = table_order(job.overrides.iter().map(|(name, _)| name.as_str()));
     let overrides: Vec<&(String, String)> =
         places.into_iter().filter_map(|place| job.overrides.get(place)).collect();
-    let Ended { verdict, stdout, stderr, .. } = ended;
+    let CallResult { verdict, stdout, stderr, .. } = ended;
     if out.is_text() {
         return tell_people(options, job, verdict, &overrides, (stdout, stderr), out);
     }

@@ -8,7 +8,7 @@
 
 use super::unmanaged::Unmanaged;
 use messages::cib::CibMetadata;
-use model::status::{is_called_down, may_run_after, online_since};
+use model::status::{is_recorded_down, may_run_after, online_since};
 use model::{Interval, OcfCode};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -111,7 +111,7 @@ fn by_node(note: Option<&Element>) -> BTreeMap<String, Element> {
 
 /// Whether a `node_state` shows a node as cleanly down, with or without resources left running.
 pub fn is_down(state: &Element) -> bool {
-    is_called_down(state.attr("join"), state.attr("expected")) && is_without_controller(state)
+    is_recorded_down(state.attr("join"), state.attr("expected")) && is_without_controller(state)
 }
 
 fn is_without_controller(state: &Element) -> bool {

@@ -38,7 +38,7 @@ impl Controld {
         if touches(touches_options) && self.cx.cib.options_changed() {
             self.cx.cib().read_options();
         }
-        if touches(alerts::are_touched) {
+        if touches(alerts::affects_alerts) {
             self.cx.cib().read_alerts();
         }
         self.cx.operations().watch_own_history(notification, diff);

@@ -6,7 +6,7 @@ use crate::core::context::Alerter;
 use crate::core::daemons::CibReply;
 use crate::core::executor::target_rc;
 use crate::core::{Io, NodeId};
-use alerts::{Event, LocalTime, What};
+use alerts::{Event, LocalTime, EventKind};
 use messages::core::Level;
 use messages::execd::{Command, OpResult, Request};
 use messages::fencer::FenceNotice;
@@ -25,7 +25,7 @@ impl Alerts {
 
     /// Applies the reply to a query of `<alerts>`.
     pub fn read(&mut self, io: &mut Io, reply: &CibReply) {
-        for issue in self.configured.renew(reply.rc, reply.data.as_ref(), io.now.wall, &self.local_time) {
+        for issue in self.configured.reload(reply.rc, reply.data.as_ref(), io.now.wall, &self.local_time) {
             io.log(Level::Warning, issue);
         }
     }
@@ -35,23 +35,23 @@ impl Alerter<'_> {
     /// Reports a node that has joined or left the membership.
     pub fn node(&mut self, node: &str, id: &NodeId, is_member: bool) {
         let id = if let NodeId::Cluster(number) = id { *number } else { 0 };
-        self.send(&Event { node, what: What::Node { id, is_member } });
+        self.send(&Event { node, kind: EventKind::Node { id, is_member } });
     }
 
     /// Reports the result of a fencing or unfencing.
     pub fn fencing(&mut self, notice: &FenceNotice) {
-        self.send(&Event { node: &notice.target, what: What::Fencing(notice) });
+        self.send(&Event { node: &notice.target, kind: EventKind::Fencing(notice) });
     }
 
     /// Reports a result of the current executor.
     pub fn operation(&mut self, result: &OpResult) {
         let node = &self.executor.site.name.clone();
-        self.send(&Event { node, what: What::Resource { result, target_rc: target_rc(result) } });
+        self.send(&Event { node, kind: EventKind::Resource { result, target_rc: target_rc(result) } });
     }
 
     fn send(&mut self, event: &Event<'_>) {
         let Alerts { configured, local_time } = self.alerts;
-        if configured.is_empty() || !self.executor.connected || !event.is_news() {
+        if configured.is_empty() || !self.executor.connected || !event.triggers_alerts() {
             return;
         }
         for alert in configured.of(event, self.io.now.wall, local_time, self.view.compat()) {

@@ -9,7 +9,7 @@ use crate::core::requests::is_privileged;
 use crate::core::{Effect, Event, RemoteEnd};
 use messages::controller::Envelope;
 use messages::core::{ClientId, Credentials, EffectId, Level, Output};
-use messages::execd::{Proxied, ProxiedWhat, WANTS_RESPONSE};
+use messages::execd::{Proxied, ProxiedBody, WANTS_RESPONSE};
 use std::collections::{BTreeMap, VecDeque};
 use xml::Element;
 
@@ -75,20 +75,20 @@ fn stamp_user(request: &mut Element, attribute: &'static str, user: &str) {
 
 impl Proxy<'_> {
     /// Handles a proxy message from a remote executor.
-    pub(super) fn receive(&mut self, node: &str, by: EffectId, Proxied { session, what }: Proxied) {
+    pub(super) fn receive(&mut self, node: &str, by: EffectId, Proxied { session, body }: Proxied) {
         let found = self.remotes.sessions.find(by, &session);
-        match what {
-            ProxiedWhat::New { server } => self.begin_session(node, by, session, server),
-            ProxiedWhat::Request { user, id, flags, message, .. } => match found {
+        match body {
+            ProxiedBody::New { server } => self.begin_session(node, by, session, server),
+            ProxiedBody::Request { user, id, flags, message, .. } => match found {
                 Some(link) => self.forward_request(link, &user, id, flags & WANTS_RESPONSE != 0, message),
-                None => self.send_to_program(by, &session, ProxiedWhat::Destroy),
+                None => self.send_to_program(by, &session, ProxiedBody::Destroy),
             },
-            ProxiedWhat::Destroy => {
+            ProxiedBody::Destroy => {
                 if let Some(link) = found {
                     self.end_session(link);
                 }
             }
-            ProxiedWhat::ShutdownRequest => self.shutdown_requested(node, by),
+            ProxiedBody::ShutdownRequest => self.shutdown_requested(node, by),
             other => self.io.log(
                 Level::Warning,
                 format!("Ignoring unexpected message from an IPC client on {node}: {other:?}"),
@@ -103,7 +103,7 @@ impl Proxy<'_> {
         if !is_known || self.remotes.sessions.all.len() >= SESSIONS_MAX {
             self.io
                 .log(Level::Warning, format!("Refusing to proxy an IPC connection from {node} to {server}"));
-            return self.send_to_program(by, &session, ProxiedWhat::Destroy);
+            return self.send_to_program(by, &session, ProxiedBody::Destroy);
         }
         let link = if with_us {
             self.remotes.next_effect()
@@ -191,9 +191,9 @@ impl Proxy<'_> {
         }
     }
 
-    fn send_to_program(&mut self, by: EffectId, session: &str, what: ProxiedWhat) {
+    fn send_to_program(&mut self, by: EffectId, session: &str, body: ProxiedBody) {
         let call = self.io.next_call();
-        self.remotes.send_request(self.io, by, call, Proxied::new(session, what).to_request());
+        self.remotes.send_request(self.io, by, call, Proxied::new(session, body).to_request());
     }
 
     fn end_session(&mut self, link: EffectId) {
@@ -208,7 +208,7 @@ impl Proxy<'_> {
     fn end_and_notify(&mut self, link: EffectId) {
         if let Some(proxied) = self.remotes.sessions.all.get(&link) {
             let (by, session) = (proxied.by, proxied.session.clone());
-            self.send_to_program(by, &session, ProxiedWhat::Destroy);
+            self.send_to_program(by, &session, ProxiedBody::Destroy);
         }
         self.end_session(link);
     }
@@ -233,10 +233,10 @@ impl Proxy<'_> {
                 }
             }
             Event::Received { answers: Some(id), message } => {
-                self.send_to_program(by, &session, ProxiedWhat::Response { id, message });
+                self.send_to_program(by, &session, ProxiedBody::Response { id, message });
             }
             Event::Received { answers: None, message } => {
-                self.send_to_program(by, &session, ProxiedWhat::Event { message });
+                self.send_to_program(by, &session, ProxiedBody::Event { message });
             }
             Event::Closed { .. } => self.end_and_notify(link),
             Event::Load(_) => {}
@@ -249,31 +249,31 @@ impl Proxy<'_> {
         let is_managed = self.remotes.get_mut(node).is_some_and(|remote| !remote.agent.is_in_maintenance);
         if is_managed {
             self.attrd().request_shutdown(node);
-            self.send_to_program(by, "0", ProxiedWhat::ShutdownAck);
+            self.send_to_program(by, "0", ProxiedBody::ShutdownAck);
         } else {
             let text = format!("Remote resource for {node} is not managed so no ordered shutdown happening");
             self.io.log(Level::Notice, text);
-            self.send_to_program(by, "0", ProxiedWhat::ShutdownNack);
+            self.send_to_program(by, "0", ProxiedBody::ShutdownNack);
         }
     }
 
     /// Redirects an output for a proxied client to its remote node.
     pub fn redirect(&mut self, output: Output<Effect>) -> Output<Effect> {
-        let (client, what) = match output {
+        let (client, body) = match output {
             Output::Respond { client, request, message } if client.0 & EFFECT_BASE != 0 => {
-                (client, ProxiedWhat::Response { id: request, message })
+                (client, ProxiedBody::Response { id: request, message })
             }
             Output::Event { client, message } if client.0 & EFFECT_BASE != 0 => {
-                (client, ProxiedWhat::Event { message })
+                (client, ProxiedBody::Event { message })
             }
-            Output::Disconnect { client } if client.0 & EFFECT_BASE != 0 => (client, ProxiedWhat::Destroy),
+            Output::Disconnect { client } if client.0 & EFFECT_BASE != 0 => (client, ProxiedBody::Destroy),
             output => return output,
         };
         let Some(proxied) = self.remotes.sessions.all.get(&EffectId(client.0)) else {
             return Output::Log { level: Level::Debug, text: "Proxied IPC client disconnected".to_owned() };
         };
         let (by, session, call) = (proxied.by, proxied.session.clone(), self.io.next_call());
-        let effect = super::request(by, call, Proxied::new(&session, what).to_request());
+        let effect = super::request(by, call, Proxied::new(&session, body).to_request());
         Output::Effect { id: self.remotes.next_effect(), effect }
     }
 }

@@ -15,16 +15,16 @@ pub(crate) const PRIVATE: [&str; 6] =
 
 /// The execution environment shared by all agents of one daemon or tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Surroundings {
+pub struct AgentEnvironment {
     variables: Vec<(String, String)>,
     folder: PathBuf,
     ledger: Option<Ledger>,
 }
 
-impl Surroundings {
+impl AgentEnvironment {
     /// Records running agents in `ledger`.
-    pub fn kept_in(self, ledger: Ledger) -> Surroundings {
-        Surroundings { ledger: Some(ledger), ..self }
+    pub fn with_ledger(self, ledger: Ledger) -> AgentEnvironment {
+        AgentEnvironment { ledger: Some(ledger), ..self }
     }
 
     pub(crate) fn ledger(&self) -> Option<&Ledger> {
@@ -33,13 +33,13 @@ impl Surroundings {
 
     /// The environment for a daemon such as `pacemaker-execd`. `log` is its log file, if any; `debug` enables the
     /// agents' debug log.
-    pub fn of_daemon(program: &str, log: Option<&Path>, debug: bool) -> Surroundings {
-        Surroundings::from_lookup(program, log, debug, |name| std::env::var_os(name))
+    pub fn of_daemon(program: &str, log: Option<&Path>, debug: bool) -> AgentEnvironment {
+        AgentEnvironment::from_lookup(program, log, debug, |name| std::env::var_os(name))
     }
 
     /// The environment for a command-line tool: its own, plus `variables`.
-    pub fn with(variables: Vec<(String, String)>) -> Surroundings {
-        Surroundings { variables, folder: PathBuf::from("/"), ledger: None }
+    pub fn with(variables: Vec<(String, String)>) -> AgentEnvironment {
+        AgentEnvironment { variables, folder: PathBuf::from("/"), ledger: None }
     }
 
     fn from_lookup(
@@ -47,7 +47,7 @@ impl Surroundings {
         log: Option<&Path>,
         debug: bool,
         lookup: impl Fn(&str) -> Option<OsString>,
-    ) -> Surroundings {
+    ) -> AgentEnvironment {
         let option = |name: &str| {
             let value = lookup(&format!("PCMK_{name}")).or_else(|| lookup(&format!("HA_{name}")))?;
             value.into_string().ok().filter(|value| !value.is_empty())
@@ -76,11 +76,11 @@ impl Surroundings {
         let root = lookup("SYSTOLE_ROOT").filter(|root| !root.is_empty());
         let cores = Path::new(&root.unwrap_or_else(|| "/".into())).join("var/lib/pacemaker/cores");
         let folder = if cores.is_dir() { cores } else { PathBuf::from("/") };
-        Surroundings { variables, folder, ledger: None }
+        AgentEnvironment { variables, folder, ledger: None }
     }
 
     /// Applies this environment to a command. The command's own variables take precedence.
-    pub fn around(&self, mut invocation: Invocation) -> Invocation {
+    pub fn apply(&self, mut invocation: Invocation) -> Invocation {
         invocation.environment = self.variables.iter().cloned().chain(invocation.environment).collect();
         invocation.folder.clone_from(&self.folder);
         invocation
@@ -95,7 +95,7 @@ mod tests {
         let lookup = |name: &str| {
             environment.iter().find(|(known, _)| *known == name).map(|(_, value)| OsString::from(value))
         };
-        let all = Surroundings::from_lookup("pacemaker-execd", log.map(Path::new), debug, lookup).variables;
+        let all = AgentEnvironment::from_lookup("pacemaker-execd", log.map(Path::new), debug, lookup).variables;
         let of_agents = all.into_iter().filter(|(name, _)| name.starts_with("HA_"));
         of_agents.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
     }

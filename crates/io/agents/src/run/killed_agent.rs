@@ -17,7 +17,7 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(2), Duration::from_s
 
 /// The processes of a killed agent, which may not have exited yet.
 #[derive(Debug)]
-pub struct Remains {
+pub struct KilledAgent {
     leader: Leader,
     /// The process group; `None` if only the agent was killed.
     group: Option<Pid>,
@@ -33,21 +33,21 @@ enum Leader {
     Orphan(Pid, u64),
 }
 
-impl Remains {
+impl KilledAgent {
     /// Kills a child, with its process group unless `alone`.
-    pub(super) fn killed(child: Child, alone: bool, entry: Option<Entry>) -> Remains {
+    pub(super) fn killed(child: Child, alone: bool, entry: Option<Entry>) -> KilledAgent {
         // `None` if the child has already been reaped.
         let pid = child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw);
         if let Some(pid) = pid {
             end(pid, alone);
         }
-        Remains { leader: Leader::Ours(child), group: pid.filter(|_| !alone), entry }
+        KilledAgent { leader: Leader::Ours(child), group: pid.filter(|_| !alone), entry }
     }
 
     /// Kills an agent of a previous daemon.
-    pub(super) fn of_orphan(pid: Pid, began: u64, alone: bool, entry: Entry) -> Remains {
+    pub(super) fn of_orphan(pid: Pid, began: u64, alone: bool, entry: Entry) -> KilledAgent {
         end(pid, alone);
-        Remains {
+        KilledAgent {
             leader: Leader::Orphan(pid, began),
             group: Some(pid).filter(|_| !alone),
             entry: Some(entry),
@@ -55,7 +55,7 @@ impl Remains {
     }
 
     /// Waits until all killed processes have exited. Cancel-safe.
-    pub async fn gone(&mut self) {
+    pub async fn wait(&mut self) {
         match &mut self.leader {
             // An error means that there is no child to wait for.
             Leader::Ours(child) => drop(child.wait().await),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 /// One daemon's record of the nodes and processes that it has seen.
 #[derive(Clone, Debug, Default)]
-pub struct Sightings {
+pub struct NodeHistory {
     nodes: BTreeMap<u32, Seen>,
 }
 
@@ -20,7 +20,7 @@ struct Seen {
     lives: u64,
 }
 
-impl Sightings {
+impl NodeHistory {
     /// Records a node's current state, and returns it with its presence and incarnation.
     pub fn note(&mut self, node: ClusterNode, is_member: bool, process: Option<u32>) -> Member {
         let seen = self.nodes.entry(node.id).or_default();
@@ -44,10 +44,10 @@ mod tests {
 
     #[test]
     fn lost_is_not_never_seen_and_a_new_process_is_another() {
-        let mut sightings = Sightings::default();
+        let mut node_history = NodeHistory::default();
         let node = ClusterNode { id: 1, name: "a".into() };
         let mut note = |is_member, process| {
-            let member = sightings.note(node.clone(), is_member, process);
+            let member = node_history.note(node.clone(), is_member, process);
             (member.presence, member.process.map(|life| life.0))
         };
         assert_eq!(note(false, None), (Presence::NeverSeen, None));
