@@ -23,7 +23,7 @@ pub fn man(arguments: &[OsString]) -> ExitCode {
     let Some(command) = command_of(name) else { return unknown(name) };
     let source = match manual::source(command) {
         Ok(source) => source,
-        Err(error) => return terminal::printed(Err(error), ExitCode::OK, ALL, &mut io::stderr()),
+        Err(error) => return terminal::exit_code_after_write(Err(error), ExitCode::OK, ALL, &mut io::stderr()),
     };
     if !io::stdout().is_terminal() {
         return print(source.as_bytes());
@@ -108,7 +108,7 @@ fn all_commands() -> Command {
 fn unknown(name: &OsString) -> ExitCode {
     let name = name.to_string_lossy();
     let known: Vec<&str> = programs::ALL.iter().map(|program| program.name).chain(pages()).collect();
-    let meant = names::meant(&name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
+    let meant = names::suggestion(&name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
     // If stderr is closed, the exit code still reports the error.
     let _ = writeln!(io::stderr(), "systole: no man page for '{name}'{meant} (run 'systole man' for a list)");
     ExitCode::NOSUCH
@@ -116,9 +116,9 @@ fn unknown(name: &OsString) -> ExitCode {
 
 /// Writes to stdout, and maps a write error to an exit code.
 pub fn print(text: &[u8]) -> ExitCode {
-    terminal::printing(|out| {
+    terminal::with_stdout(|out| {
         let written = out.write_all(text).and_then(|()| out.flush());
-        terminal::printed(written, ExitCode::OK, ALL, &mut io::stderr())
+        terminal::exit_code_after_write(written, ExitCode::OK, ALL, &mut io::stderr())
     })
 }
 

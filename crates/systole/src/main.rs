@@ -65,7 +65,7 @@ fn refuse(text: &str) -> ExitCode {
 fn unknown(name: &str) -> String {
     let inner = programs::INNER.iter().map(|(name, ..)| *name);
     let known: Vec<&str> = programs::ALL.iter().map(|program| program.name).chain(inner).collect();
-    let meant = names::meant(name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
+    let meant = names::suggestion(name, &known).map(|meant| format!(": {meant}")).unwrap_or_default();
     format!("systole: unknown program '{name}'{meant}\n(run 'systole --help' for a list)\n")
 }
 

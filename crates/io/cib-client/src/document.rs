@@ -12,7 +12,7 @@ const BYTES_MAX: u64 = 1 << 30;
 /// An error reading or parsing a document.
 #[derive(Debug, thiserror::Error)]
 pub enum DocumentError {
-    #[error("Could not read input XML: {}: {}", path.display(), diagnostics::system_words(source))]
+    #[error("Could not read input XML: {}: {}", path.display(), diagnostics::os_error_text(source))]
     Read {
         /// `-` for standard input.
         path: PathBuf,
@@ -42,10 +42,10 @@ impl DocumentError {
     }
 
     /// Returns the path and the error, without the "Could not read" prefix.
-    pub fn place_and_problem(&self) -> String {
+    pub fn located_message(&self) -> String {
         match self {
             DocumentError::Read { path, source } => {
-                format!("{}: {}", path.display(), diagnostics::system_words(source))
+                format!("{}: {}", path.display(), diagnostics::os_error_text(source))
             }
             DocumentError::Parse { path, source } => format!("{}: {source}", path.display()),
             DocumentError::NotACib(_) => self.to_string(),

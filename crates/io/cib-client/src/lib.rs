@@ -71,7 +71,7 @@ pub enum AccessError {
     Remote(#[from] RemoteError),
     #[error(transparent)]
     ShadowName(#[from] ShadowNameError),
-    #[error("{}", .0.place_and_problem())]
+    #[error("{}", .0.located_message())]
     File(#[from] DocumentError),
     #[error("{path}: {issue}")]
     Invalid {
@@ -308,7 +308,7 @@ fn in_file(cib: &mut Element, changed: &mut bool, is_valid: &mut bool, command: 
 
 /// Collects the inputs of ACL evaluation: local time and group membership.
 pub fn acl_facts(cib: &Element) -> acl::Facts {
-    let (now, utc_offset_s) = here_and_now();
+    let (now, utc_offset_s) = local_now();
     let mut groups = acl::Groups::default();
     for name in acl::group_names(cib) {
         let group = nix::unistd::Group::from_name(name).ok().flatten();
@@ -319,7 +319,7 @@ pub fn acl_facts(cib: &Element) -> acl::Facts {
 
 /// Logs ACL decisions if tracing is enabled.
 fn trace(notes: &[acl::Note]) {
-    let log = Log::of_environment();
+    let log = Log::from_environment();
     for note in notes {
         let source = Source { file: "acl", function: note.kind.function() };
         if let Some(line) = log.line(Level::Trace, source, note) {
@@ -330,7 +330,7 @@ fn trace(notes: &[acl::Note]) {
 }
 
 /// Returns the current time and the local UTC offset in seconds.
-fn here_and_now() -> (WallTime, i32) {
+fn local_now() -> (WallTime, i32) {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(0));
     (now, jiff::Zoned::now().offset().seconds())

@@ -88,7 +88,7 @@ pub fn query_daemons(now: WallTime) -> DaemonInfo {
     if !matches!(CibLocation::from_environment(), Ok(CibLocation::Live)) {
         return DaemonInfo::default();
     }
-    let ask = |server, task| ask_once(server, task, "crm_mon", now, None).ok().flatten();
+    let ask = |server, task| request_once(server, task, "crm_mon", now, None).ok().flatten();
     let ping = ask("pacemakerd", "ping");
     let node = ask("crmd", "node-info");
     let attr = |element: Option<Element>, name: &str| element?.attr(name).map(str::to_owned);
@@ -96,7 +96,7 @@ pub fn query_daemons(now: WallTime) -> DaemonInfo {
 }
 
 /// Sends one request without a hello message. Returns the reply's payload, or `None` on timeout.
-pub fn ask_once(
+pub fn request_once(
     server: &str,
     task: &str,
     asker: &str,
@@ -104,8 +104,8 @@ pub fn ask_once(
     timeout: Option<Duration>,
 ) -> Result<Option<Element>, Failure> {
     let mut client = ipc::blocking::Client::connect(server, &ipc::ClientOptions::from_environment())
-        .map_err(|error| Failure::connecting(server, &error))?;
-    let lost = |error| Failure::asking(server, &error);
+        .map_err(|error| Failure::connection_failed(server, &error))?;
+    let lost = |error| Failure::request_failed(server, &error);
     let reference = References::default().next(task, asker, now);
     let request = Envelope::request(task, reference.clone(), server, asker);
     client.request(&request.to_xml(asker, CompatLevel::NEWEST.feature_set()), timeout).map_err(lost)?;

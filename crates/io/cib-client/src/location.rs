@@ -39,7 +39,7 @@ impl CibLocation {
     }
 
     /// Reads the process environment, ignoring `CIB_shadow`.
-    pub fn beneath_shadow() -> CibLocation {
+    pub fn ignoring_shadow() -> CibLocation {
         CibLocation::unshadowed(&process_variable)
     }
 

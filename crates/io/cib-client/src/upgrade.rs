@@ -32,7 +32,7 @@ pub fn acceptable(cib: &Element, mut report: impl FnMut(String)) -> Result<Eleme
 
 /// Reports upgrade notes down to severity `down_to` (`None`: no notes), and other events if they are traced.
 pub fn report_events(events: &[Event], down_to: Option<Severity>, mut report: impl FnMut(String)) {
-    let log = Log::of_environment();
+    let log = Log::from_environment();
     for event in events {
         match (event, event.function()) {
             (Event::Note(note), _) if Some(note.severity()) <= down_to => {

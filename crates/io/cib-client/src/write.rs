@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Crash-safe writing of CIB files.
 
-use super::here_and_now;
+use super::local_now;
 use ::cib::last_written;
 use ::cib::store::{Owner, Store, StoreError};
-use diagnostics::system_words;
+use diagnostics::os_error_text;
 use model::CompatLevel;
 use nix::unistd::geteuid;
 use std::fs::{self, File, OpenOptions};
@@ -17,7 +17,7 @@ use xml::Element;
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
     /// Writing a standalone file failed.
-    #[error("Could not write CIB to {}: {}", path.display(), system_words(source))]
+    #[error("Could not write CIB to {}: {}", path.display(), os_error_text(source))]
     File { path: PathBuf, source: io::Error },
     /// Writing to the CIB manager's directory failed.
     #[error("Could not write CIB: {0}")]
@@ -30,7 +30,7 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), WriteError> {
     let is_live = path.file_name().is_some_and(|name| name == "cib.xml");
     let folder = folder_of(path);
     if is_live && folder.join("cib.xml.sig").exists() {
-        let (now, offset) = here_and_now();
+        let (now, offset) = local_now();
         let owner = fs::metadata(path).map_err(failed)?;
         let mut store = Store::new(folder, CompatLevel::NEWEST);
         if geteuid().as_raw() != owner.uid() {
@@ -88,7 +88,7 @@ pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
     let written = old.set_len(0).and_then(|()| old.write_all(content)).and_then(|()| old.sync_all());
     written.map_err(|error| match copied {
         true => {
-            io::Error::other(format!("{}; a complete copy is in {}", system_words(&error), copy.display()))
+            io::Error::other(format!("{}; a complete copy is in {}", os_error_text(&error), copy.display()))
         }
         false => error,
     })?;

@@ -39,16 +39,16 @@ impl Failure {
 
     /// Output could not be written.
     pub fn unwritable(error: std::io::Error) -> Failure {
-        Failure::new(ExitCode::IOERR, format_args!("cannot write output: {}", system_words(&error)))
+        Failure::new(ExitCode::IOERR, format_args!("cannot write output: {}", os_error_text(&error)))
     }
 
     /// A daemon could not be reached.
-    pub fn connecting(what: &str, error: &ConnectError) -> Failure {
+    pub fn connection_failed(what: &str, error: &ConnectError) -> Failure {
         Failure::new(ExitCode::DISCONNECT, format_args!("Could not connect to {what}: {error}"))
     }
 
     /// A daemon disconnected, timed out or sent a malformed reply.
-    pub fn asking(what: &str, error: &RequestError) -> Failure {
+    pub fn request_failed(what: &str, error: &RequestError) -> Failure {
         let code = match error {
             RequestError::Timeout { .. } => ExitCode::TIMEOUT,
             RequestError::Frame(_) => ExitCode::PROTOCOL,
@@ -63,7 +63,7 @@ impl Failure {
     }
 
     /// Formats the final error line, without the details.
-    pub fn words(&self, program: &str) -> String {
+    pub fn error_line(&self, program: &str) -> String {
         match &self.text {
             Some(text) => format!("{program}: {text}"),
             None => format!("{program}: {}", self.code),
@@ -72,7 +72,7 @@ impl Failure {
 }
 
 /// Returns the text of an I/O error without Rust's "(os error N)" suffix.
-pub fn system_words(error: &std::io::Error) -> String {
+pub fn os_error_text(error: &std::io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or_default().to_owned()
 }
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn a_failure_without_words_has_those_of_its_code() {
-        assert_eq!(Failure::usage("no node").words("crm_x"), "crm_x: no node");
-        assert_eq!(Failure::refused(LegacyRc::EACCES).words("crm_x"), "crm_x: Insufficient privileges");
+        assert_eq!(Failure::usage("no node").error_line("crm_x"), "crm_x: no node");
+        assert_eq!(Failure::refused(LegacyRc::EACCES).error_line("crm_x"), "crm_x: Insufficient privileges");
     }
 }

@@ -6,4 +6,4 @@ mod failure;
 pub mod log;
 pub mod names;
 
-pub use failure::{Failure, system_words};
+pub use failure::{Failure, os_error_text};

@@ -101,7 +101,7 @@ impl Log {
     }
 
     /// Configures logging from the environment, ignoring per-program settings.
-    pub fn of_environment() -> Log {
+    pub fn from_environment() -> Log {
         Log::new("", 0)
     }
 

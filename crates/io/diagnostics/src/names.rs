@@ -9,12 +9,12 @@ const PROPOSED: usize = 3;
 
 /// Formats an error for an unknown name, with suggestions from `known` and the list `all`.
 pub fn unknown(kind: &str, name: &str, known: &[&str], all: impl Display) -> String {
-    let meant = meant(name, known).map(|meant| format!(": {meant}")).unwrap_or_default();
-    format!("unknown {kind} '{name}'{meant} (available: {all})")
+    let suggestion = suggestion(name, known).map(|suggestion| format!(": {suggestion}")).unwrap_or_default();
+    format!("unknown {kind} '{name}'{suggestion} (available: {all})")
 }
 
 /// Returns "did you mean ...?", or `None` if no known name is close.
-pub fn meant(name: &str, known: &[&str]) -> Option<String> {
+pub fn suggestion(name: &str, known: &[&str]) -> Option<String> {
     let near = near(name, known);
     (!near.is_empty()).then(|| format!("did you mean {}?", near.join(" or ")))
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use watch::{Place, Site};
+use watch::{Source, Sources};
 use web::{Bench, Machine};
 
 /// The web UI's fault injection controls.
@@ -24,7 +24,7 @@ struct Panel {
 /// Starts the web UI, and returns its URL including the access key.
 pub fn serve(cluster: &Cluster, shop: &Shop) -> Result<String> {
     let machines = Arc::clone(cluster.machines());
-    let place = |node: &String| Place {
+    let place = |node: &String| Source {
         node: Some(node.clone()),
         file: None,
         ipc: ipc::ClientOptions { name_prefix: machines.ipc_prefix(node), ..ipc::ClientOptions::default() },
@@ -36,7 +36,7 @@ pub fn serve(cluster: &Cluster, shop: &Shop) -> Result<String> {
         root: cluster.layout().node(node),
     };
     let program = cluster.layout().bin().join("systole");
-    let site = Site { places: cluster.nodes().iter().map(place).collect(), program };
+    let site = Sources { places: cluster.nodes().iter().map(place).collect(), program };
     let panel = Panel { machines: Arc::clone(&machines), service: shop.address(), pulled: Mutex::default() };
     Ok(web::demonstrate(site, Arc::new(panel))?)
 }

@@ -41,7 +41,7 @@ impl Index {
         }
     }
 
-    pub fn has_doubled(&self) -> bool {
+    pub fn has_duplicates(&self) -> bool {
         !self.doubled.is_empty()
     }
 }

@@ -74,7 +74,7 @@ impl<'o, 'w> Reporter<'o, 'w> {
     }
 
     /// Adds an item to text output only, unless quiet.
-    pub fn words(&mut self, text: impl Display) {
+    pub fn text_item(&mut self, text: impl Display) {
         match self {
             Reporter::Text(lists) if !lists.is_quiet() => lists.item(text),
             Reporter::Text(_) | Reporter::Structured { .. } => {}

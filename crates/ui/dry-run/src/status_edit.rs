@@ -238,7 +238,7 @@ pub fn record_result(
     if let Some(history) = resources.element_at_mut(known.unwrap_or(count)) {
         record(history, result);
     }
-    if index.has_doubled() {
+    if index.has_duplicates() {
         fold_doubled(resources, count);
     } else {
         histories.put(state, index);

@@ -17,7 +17,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tools::cli::{self, CommonOptions, Failure, Output, Tool, system_words};
+use tools::cli::{self, CommonOptions, Failure, Output, Tool, os_error_text};
 
 /// Each job holds a CIB three times in memory, so a large machine does not get one for every processor.
 const DEFAULT_JOBS_MAX: usize = 4;
@@ -93,7 +93,7 @@ pub fn main(args: Vec<OsString>) -> ExitCode {
     let root = std::env::var_os("SYSTOLE_ROOT").filter(|root| !root.is_empty()).unwrap_or_else(|| "/".into());
     cli::main(&args, |options, out| {
         let interrupt = prepare_process().map_err(|error| {
-            Failure::new(ExitCode::OSERR, format_args!("cannot start: {}", system_words(&error)))
+            Failure::new(ExitCode::OSERR, format_args!("cannot start: {}", os_error_text(&error)))
         })?;
         work(options, Path::new(&root), interrupt, out)
     })
@@ -134,7 +134,7 @@ fn work(
         return Err(Failure::usage("expected a command: systole migrate check [OPTION...] [PATH...]"));
     }
     let workspace = Workspace::new(interrupt.clone()).map_err(|error| {
-        let (folder, problem) = (std::env::temp_dir(), system_words(&error));
+        let (folder, problem) = (std::env::temp_dir(), os_error_text(&error));
         let text =
             format!("cannot create a folder in {}: {problem}; set TMPDIR to another", folder.display());
         Failure::new(ExitCode::CANTCREAT, text)
@@ -144,7 +144,7 @@ fn work(
         return Err(Failure::new(ExitCode::new(128 + signal), "interrupted"));
     }
     let report = report?;
-    out.say(&report)?;
+    out.emit(&report)?;
     Ok(report.worst().exit_code())
 }
 

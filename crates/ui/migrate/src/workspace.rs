@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use tools::cli::system_words;
+use tools::cli::os_error_text;
 
 /// Variables that installed programs inherit. Others, such as `CIB_file` and `PCMK_logfile`, would redirect their I/O.
 const INHERITED: [&str; 4] = ["PATH", "TZ", "LD_LIBRARY_PATH", "PCMK_schema_directory"];
@@ -63,7 +63,7 @@ impl Workspace {
 
     /// Runs a command to its end. The error describes a failure to start, a timeout or an unsuccessful exit.
     pub fn execute(&self, command: &mut Command, timeout: Duration) -> Result<(), String> {
-        let failed = |error: io::Error| system_words(&error);
+        let failed = |error: io::Error| os_error_text(&error);
         let mut stderr = tempfile::tempfile_in(self.path()).map_err(failed)?;
         let mut child = command.stderr(stderr.try_clone().map_err(failed)?).spawn().map_err(failed)?;
         match self.wait(&mut child, timeout).map_err(failed)? {
@@ -81,7 +81,7 @@ impl Workspace {
 
     /// Runs a program, and returns its standard output as a rewound, unlinked file.
     pub fn output(&self, program: &Path, argument: &str, timeout: Duration) -> Result<File, String> {
-        let failed = |error: io::Error| system_words(&error);
+        let failed = |error: io::Error| os_error_text(&error);
         let mut stdout = tempfile::tempfile_in(self.path()).map_err(failed)?;
         let mut command = Workspace::command(program, self.path());
         self.execute(command.arg(argument).stdout(stdout.try_clone().map_err(failed)?), timeout)?;

@@ -9,7 +9,7 @@ fn in_zone(secs: i64, zone: TimeZone) -> Option<Zoned> {
 }
 
 /// Returns the current local time.
-pub fn here_and_now() -> rules::DateTime {
+pub fn local_now() -> rules::DateTime {
     let now = Zoned::now();
     rules::DateTime::from_epoch(now.timestamp().as_second(), now.offset().seconds())
 }

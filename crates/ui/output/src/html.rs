@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! HTML output. Elements and CSS classes match Pacemaker's, so existing style sheets keep working.
 
-use super::outline::{Outline, Piece, Span};
+use super::outline::{Outline, OutlineItem, Span};
 
 /// The default style of each class.
 const STYLE: [(&str, &str); 13] = [
@@ -119,7 +119,7 @@ fn escaped(text: &str) -> String {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Block {
     /// Inline text.
-    Piece(String),
+    Fragment(String),
     Line(String),
     Title(&'static str),
     /// Preformatted XML.
@@ -131,7 +131,7 @@ pub enum Block {
 impl Block {
     fn add_to(&self, body: &mut Tag) {
         let tag = match self {
-            Block::Piece(text) => Tag::new("span").text(text),
+            Block::Fragment(text) => Tag::new("span").text(text),
             Block::Line(text) => Tag::new("div").text(text),
             Block::Title(text) => Tag::new("h2").text(*text),
             Block::Xml(text) => Tag::new("pre").attr("lang", "xml").text(text),
@@ -215,7 +215,7 @@ fn body(outline: &Outline) -> Tag {
         let depth = open.len();
         let Some(inner) = open.last_mut() else { break };
         match piece {
-            Piece::Begin(title) => {
+            OutlineItem::Begin(title) => {
                 let heading =
                     title.as_ref().map(|title| Tag::new(if depth > 1 { "h3" } else { "h2" }).text(title));
                 if depth > 1 {
@@ -227,20 +227,20 @@ fn body(outline: &Outline) -> Tag {
                 }
                 open.push(Tag::new("ul"));
             }
-            Piece::End => {
+            OutlineItem::End => {
                 close(&mut open);
                 if open.len() > 1 {
                     close(&mut open);
                 }
             }
-            Piece::Line { class, text } => inner.push(Tag::new("li").class(*class).text(text)),
-            Piece::Spans { label, spans } => {
+            OutlineItem::Line { class, text } => inner.push(Tag::new("li").class(*class).text(text)),
+            OutlineItem::Spans { label, spans } => {
                 let label = label.map(|label| Span::classed("bold", format!("{label}: ")));
                 inner.push(Tag::new("li").spans(&label).spans(spans));
             }
-            Piece::Open(spans) => open.push(Tag::new("li").spans(spans)),
-            Piece::Close => close(&mut open),
-            Piece::Spacer | Piece::Banner(_) => {}
+            OutlineItem::Open(spans) => open.push(Tag::new("li").spans(spans)),
+            OutlineItem::Close => close(&mut open),
+            OutlineItem::Spacer | OutlineItem::Banner(_) => {}
         }
     }
     while open.len() > 1 {

@@ -23,7 +23,7 @@ pub use lists::Lists;
 pub use outline::Outline;
 pub use style::{EDITING_TOOLS, Style, style};
 
-use crate::terminal::printed;
+use crate::terminal::exit_code_after_write;
 use diagnostics::Failure;
 use model::ExitCode;
 use std::fmt::Display;
@@ -126,7 +126,7 @@ impl<'a> Output<'a> {
     }
 
     /// Prints a message or adds it to the report. Fails on a write error.
-    pub fn say(&mut self, message: &dyn Message) -> Result<(), Failure> {
+    pub fn emit(&mut self, message: &dyn Message) -> Result<(), Failure> {
         if self.is_text() {
             let text = message.text(self.quiet);
             return self.print(&text);
@@ -227,7 +227,7 @@ impl<'a> Output<'a> {
             Ok(code) => code,
             Err(failure) => {
                 failure.details.iter().for_each(|detail| self.error(detail));
-                self.error(failure.words(&self.program));
+                self.error(failure.error_line(&self.program));
                 failure.code
             }
         };

@@ -24,7 +24,7 @@ impl Span {
 
 /// A part of an outline; lists are its parts between a `Begin` and an `End`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Piece {
+pub enum OutlineItem {
     /// A list begins, with its title if it has one.
     Begin(Option<String>),
     /// The list begun last ends.
@@ -46,7 +46,7 @@ pub enum Piece {
 /// A sequence of lists and lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outline {
-    pub(super) pieces: Vec<Piece>,
+    pub(super) pieces: Vec<OutlineItem>,
 }
 
 /// A list that is opened on first use, so that an empty one prints nothing.
@@ -60,50 +60,50 @@ pub struct Section {
 impl Outline {
     /// Begins a list.
     pub fn begin(&mut self, title: impl Into<String>) {
-        self.pieces.push(Piece::Begin(Some(title.into())));
+        self.pieces.push(OutlineItem::Begin(Some(title.into())));
     }
 
     /// Begins a list without a title.
     pub fn begin_untitled(&mut self) {
-        self.pieces.push(Piece::Begin(None));
+        self.pieces.push(OutlineItem::Begin(None));
     }
 
     /// Ends the innermost list.
     pub fn end(&mut self) {
-        self.pieces.push(Piece::End);
+        self.pieces.push(OutlineItem::End);
     }
 
     pub fn line(&mut self, text: impl Into<String>) {
-        self.pieces.push(Piece::Line { class: None, text: text.into() });
+        self.pieces.push(OutlineItem::Line { class: None, text: text.into() });
     }
 
     /// A line with a CSS class.
     pub fn classed_line(&mut self, class: &'static str, text: impl Into<String>) {
-        self.pieces.push(Piece::Line { class: Some(class), text: text.into() });
+        self.pieces.push(OutlineItem::Line { class: Some(class), text: text.into() });
     }
 
     /// A line of spans.
     pub fn spans(&mut self, spans: Vec<Span>) {
-        self.pieces.push(Piece::Spans { label: None, spans });
+        self.pieces.push(OutlineItem::Spans { label: None, spans });
     }
 
     /// A line of spans with a label.
     pub fn labelled(&mut self, label: &'static str, spans: Vec<Span>) {
-        self.pieces.push(Piece::Spans { label: Some(label), spans });
+        self.pieces.push(OutlineItem::Spans { label: Some(label), spans });
     }
 
     /// Begins a line with nested content, up to [`Outline::close`].
     pub fn open(&mut self, spans: Vec<Span>) {
-        self.pieces.push(Piece::Open(spans));
+        self.pieces.push(OutlineItem::Open(spans));
     }
 
     /// Ends the nested content of a line.
     pub fn close(&mut self) {
-        self.pieces.push(Piece::Close);
+        self.pieces.push(OutlineItem::Close);
     }
 
     pub fn banner(&mut self, text: &'static str) {
-        self.pieces.push(Piece::Banner(text));
+        self.pieces.push(OutlineItem::Banner(text));
     }
 
     /// Creates a lazily opened list, preceded by a blank line if `spacer`.
@@ -116,15 +116,15 @@ impl Outline {
         let words = |spans: &[Span]| spans.iter().map(|span| span.text.as_str()).collect::<String>();
         for piece in &self.pieces {
             match piece {
-                Piece::Begin(Some(title)) => lists.begin(title),
-                Piece::Begin(None) => lists.begin_untitled(),
-                Piece::End => lists.end(),
-                Piece::Line { text, .. } => lists.item(text),
-                Piece::Spans { label: Some(label), spans } => lists.labelled(label, words(spans)),
-                Piece::Spans { label: None, spans } | Piece::Open(spans) => lists.item(words(spans)),
-                Piece::Close => {}
-                Piece::Spacer => lists.spacer(),
-                Piece::Banner(text) => lists.raw(format_args!("{text}")),
+                OutlineItem::Begin(Some(title)) => lists.begin(title),
+                OutlineItem::Begin(None) => lists.begin_untitled(),
+                OutlineItem::End => lists.end(),
+                OutlineItem::Line { text, .. } => lists.item(text),
+                OutlineItem::Spans { label: Some(label), spans } => lists.labelled(label, words(spans)),
+                OutlineItem::Spans { label: None, spans } | OutlineItem::Open(spans) => lists.item(words(spans)),
+                OutlineItem::Close => {}
+                OutlineItem::Spacer => lists.spacer(),
+                OutlineItem::Banner(text) => lists.raw(format_args!("{text}")),
             }
         }
     }
@@ -135,7 +135,7 @@ impl Section {
     pub fn open(&mut self, out: &mut Outline) {
         if !self.open {
             if self.spacer {
-                out.pieces.push(Piece::Spacer);
+                out.pieces.push(OutlineItem::Spacer);
             }
             out.begin(self.title.as_str());
             self.open = true;

@@ -2,7 +2,7 @@
 //! Terminal width, colour support, and handling of a closed output pipe.
 
 use crate::fold::wrapped;
-use diagnostics::system_words;
+use diagnostics::os_error_text;
 use model::ExitCode;
 use std::cell::Cell;
 use std::io::{self, BufWriter, IsTerminal, Write};
@@ -63,23 +63,23 @@ pub fn is_dumb() -> bool {
 
 /// Returns `code`, or `IOERR` if a write failed in an otherwise successful run. Reports write errors other than a
 /// broken pipe.
-pub fn printed(written: io::Result<()>, code: ExitCode, program: &str, err: &mut dyn Write) -> ExitCode {
+pub fn exit_code_after_write(written: io::Result<()>, code: ExitCode, program: &str, err: &mut dyn Write) -> ExitCode {
     let Err(error) = written else { return code };
     if error.kind() != io::ErrorKind::BrokenPipe {
         // If this write fails, the exit code still reports the error.
-        let _ = writeln!(err, "{program}: cannot write output: {}", system_words(&error));
+        let _ = writeln!(err, "{program}: cannot write output: {}", os_error_text(&error));
     }
     if code == ExitCode::OK { ExitCode::IOERR } else { code }
 }
 
 /// Runs `work` with buffered standard output. If the pipe closes (`cibadmin ... | head -1`), further output is
 /// discarded and `work` runs to completion, because it may have side effects. Only the exit code reports this.
-pub fn printing(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
+pub fn with_stdout(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
     until_closed(work, false)
 }
 
-/// Like [`printing`], but writes to a closed pipe fail, so that a continuous display can stop.
-pub fn showing(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
+/// Like [`with_stdout`], but writes to a closed pipe fail, so that a continuous display can stop.
+pub fn with_streaming_stdout(work: impl FnOnce(&mut dyn Write) -> ExitCode) -> ExitCode {
     until_closed(work, true)
 }
 

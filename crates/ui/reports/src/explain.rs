@@ -72,7 +72,7 @@ pub fn report(
             return Err(Failure::usage("--on and --action require RESOURCE"));
         }
         let found = explain::overview((cib, now), &cluster, &schedule, query.tries, &mut perform);
-        out.say(&overview::Report { overview: found, style })?;
+        out.emit(&overview::Report { overview: found, style })?;
         return Ok(ExitCode::OK);
     };
     let Some((resource, instances)) = meant_by(&cluster, name) else {
@@ -107,7 +107,7 @@ pub fn report(
         let wish = SearchRequest { cib, now, cluster, schedule, resource, to: node, budget };
         explain::smallest_changes(&wish, &mut perform)
     });
-    out.say(&Report { explanation, search, question, style })?;
+    out.emit(&Report { explanation, search, question, style })?;
     Ok(ExitCode::OK)
 }
 

@@ -33,7 +33,7 @@ pub fn report(
     let worst = findings.iter().map(|finding| finding.rule.severity).max();
     let name = file.map(|file| file.display().to_string());
     let ignored = ignore.to_vec();
-    out.say(&Report { name, findings, places, ignored, style })?;
+    out.emit(&Report { name, findings, places, ignored, style })?;
     Ok(match worst {
         Some(Severity::Danger) => DANGERS,
         Some(Severity::Warning) => WARNINGS,

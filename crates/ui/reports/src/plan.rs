@@ -35,7 +35,7 @@ pub fn report(old: &Element, new: Element, style: Style, out: &mut Output<'_>) -
     } else {
         ExitCode::OK
     };
-    out.say(&Report { plan, style })?;
+    out.emit(&Report { plan, style })?;
     Ok(code)
 }
 

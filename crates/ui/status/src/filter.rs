@@ -8,53 +8,53 @@ use std::collections::BTreeSet;
 
 /// A filter by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Only {
+pub enum NameFilter {
     #[default]
     All,
     /// The selected names. Node names are case-insensitive and stored in lower case.
     These(BTreeSet<String>),
 }
 
-impl Only {
-    pub const ALL: Only = Only::All;
+impl NameFilter {
+    pub const ALL: NameFilter = NameFilter::All;
 
     /// Selects a node by name, or else by tag. `None` selects all.
-    pub fn nodes(cluster: &Cluster, wanted: Option<&str>) -> Only {
-        let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return Only::All };
+    pub fn nodes(cluster: &Cluster, wanted: Option<&str>) -> NameFilter {
+        let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return NameFilter::All };
         if cluster.node_named(wanted).is_some() {
-            return Only::These(BTreeSet::from([wanted.to_ascii_lowercase()]));
+            return NameFilter::These(BTreeSet::from([wanted.to_ascii_lowercase()]));
         }
         let ids: BTreeSet<&str> = cluster.ids_tagged(wanted).into_iter().flatten().map(|id| &**id).collect();
         let nodes = cluster.nodes.iter().filter(|node| ids.contains(&*node.id));
-        Only::These(nodes.map(|node| node.name.to_ascii_lowercase()).collect())
+        NameFilter::These(nodes.map(|node| node.name.to_ascii_lowercase()).collect())
     }
 
     /// Selects a resource or single instance by name, or else by tag. `None` selects all.
-    pub fn resources(cluster: &Cluster, wanted: Option<&str>) -> Only {
-        let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return Only::All };
+    pub fn resources(cluster: &Cluster, wanted: Option<&str>) -> NameFilter {
+        let Some(wanted) = wanted.filter(|wanted| *wanted != "*") else { return NameFilter::All };
         if let Some(found) = named(cluster, wanted) {
             let found = cluster.resource(found);
             let id = if wanted.contains(':') { &found.id } else { printable_id(found) };
-            return Only::These(BTreeSet::from([id.to_owned()]));
+            return NameFilter::These(BTreeSet::from([id.to_owned()]));
         }
         let ids = cluster.ids_tagged(wanted).into_iter().flatten();
         let found = ids.filter_map(|id| named(cluster, id));
-        Only::These(found.map(|id| printable_id(cluster.resource(id)).to_owned()).collect())
+        NameFilter::These(found.map(|id| printable_id(cluster.resource(id)).to_owned()).collect())
     }
 
     /// Returns whether a name passes the filter.
     pub fn has(&self, name: &str) -> bool {
         match self {
-            Only::All => true,
-            Only::These(names) => names.contains(name),
+            NameFilter::All => true,
+            NameFilter::These(names) => names.contains(name),
         }
     }
 
     /// Returns whether a node name passes the filter, ignoring case.
     pub fn has_node(&self, name: &str) -> bool {
         match self {
-            Only::All => true,
-            Only::These(names) => names.contains(&name.to_ascii_lowercase()),
+            NameFilter::All => true,
+            NameFilter::These(names) => names.contains(&name.to_ascii_lowercase()),
         }
     }
 
@@ -85,7 +85,7 @@ impl View<'_> {
 
     /// Returns whether the resource or a descendant is selected, or with `within` an ancestor.
     pub(super) fn wants(self, id: ResourceId, within: bool) -> bool {
-        if *self.resources == Only::All {
+        if *self.resources == NameFilter::All {
             return true;
         }
         let cluster = self.cluster;

@@ -5,7 +5,7 @@ use scheduler::{Cluster, Resource, ResourceId};
 
 /// The names that match a resource in addition to its ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Naming {
+pub enum NameMatch {
     /// The history ID.
     History,
     /// The history ID, or the base name of anonymous clone instances.
@@ -15,18 +15,18 @@ pub enum Naming {
 }
 
 /// Returns the first match, parents before children.
-pub fn find(cluster: &Cluster, name: &str, naming: Naming) -> Option<ResourceId> {
+pub fn find(cluster: &Cluster, name: &str, naming: NameMatch) -> Option<ResourceId> {
     in_order(cluster).find(|&id| fits(cluster.resource(id), name, naming))
 }
 
 /// Returns all matches: one resource, or all instances of a cloned one.
 pub fn find_all(cluster: &Cluster, name: &str) -> Vec<ResourceId> {
-    in_order(cluster).filter(|&id| fits(cluster.resource(id), name, Naming::Base)).collect()
+    in_order(cluster).filter(|&id| fits(cluster.resource(id), name, NameMatch::Base)).collect()
 }
 
 /// Finds a resource by its ID or history ID.
 pub fn find_by_history(cluster: &Cluster, name: &str) -> Option<ResourceId> {
-    find(cluster, name, Naming::History)
+    find(cluster, name, NameMatch::History)
 }
 
 /// Iterates over all resources, parents before children.
@@ -39,11 +39,11 @@ pub fn in_order(cluster: &Cluster) -> impl Iterator<Item = ResourceId> {
     })
 }
 
-fn fits(resource: &Resource, name: &str, naming: Naming) -> bool {
+fn fits(resource: &Resource, name: &str, naming: NameMatch) -> bool {
     let by_base = match naming {
-        Naming::History => false,
-        Naming::Anonymous => !resource.state.unique,
-        Naming::Base => true,
+        NameMatch::History => false,
+        NameMatch::Anonymous => !resource.state.unique,
+        NameMatch::Base => true,
     };
     &*resource.id == name
         || resource.history_id.as_deref() == Some(name)

@@ -2,7 +2,7 @@
 //! Group status: flags, then the members.
 
 use super::resources::{self, is_active, is_disabled, unmanaged_word};
-use super::{Only, Show, View, brief};
+use super::{NameFilter, Show, View, brief};
 use output::Entry;
 use output::outline::Outline;
 use scheduler::ResourceId;
@@ -32,7 +32,7 @@ fn shown_members(view: View<'_>, id: ResourceId) -> impl Iterator<Item = Resourc
     let whole = view.names(id);
     view.cluster.resource(id).children.iter().copied().filter(move |&member| {
         let wanted = view.wants(member, false);
-        if wanted && *view.resources != Only::All {
+        if wanted && *view.resources != NameFilter::All {
             return true;
         }
         (wanted || whole) && (view.show.inactive || is_active(view.cluster, member, false))

@@ -11,11 +11,11 @@ use serde_json::Value;
 use xml::Element;
 
 /// An element of `crm_mon --output-as=json`, keyed by section and name. Keys may repeat.
-pub type Piece = ((String, String), Value);
+pub type StatusItem = ((String, String), Value);
 
 /// The status elements, and the unpacked cluster that they describe.
 pub struct Status {
-    pub pieces: Vec<Piece>,
+    pub items: Vec<StatusItem>,
     pub cluster: Cluster,
 }
 
@@ -34,12 +34,12 @@ pub fn status(
     let sections = Sections { operations: false, ..Sections::ALL };
     let show = Show { inactive: true, pending: true, descriptions: true, ..Show::default() };
     let view = View { daemons: &daemons, fencing: fencing.as_ref(), ..View::new(&cluster, sections, show) };
-    let mut pieces = Vec::new();
+    let mut items = Vec::new();
     for section in view.entries() {
         let named = |entry: &Entry| Some((place(section.name(), entry)?, value(entry)));
-        pieces.extend(section.entries().filter_map(named));
+        items.extend(section.entries().filter_map(named));
     }
-    Ok(Status { pieces, cluster })
+    Ok(Status { items, cluster })
 }
 
 /// Returns `crm_mon`'s `node_history` section (operations, fail counts, migration thresholds), or `None` if it is

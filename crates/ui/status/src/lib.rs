@@ -38,7 +38,7 @@ mod summary;
 mod tickets;
 
 pub use fencing::FencingHistory;
-pub use filter::Only;
+pub use filter::NameFilter;
 pub use resources::Counts;
 pub use sections::{Sections, Show};
 pub use summary::friendly_state;
@@ -64,8 +64,8 @@ pub struct View<'a> {
     pub show: Show,
     /// Ignored for report entries.
     pub medium: Medium,
-    pub nodes: &'a Only,
-    pub resources: &'a Only,
+    pub nodes: &'a NameFilter,
+    pub resources: &'a NameFilter,
     /// Only bans whose ID has this prefix are shown.
     pub ban_prefix: &'a str,
     /// Daemon state that is not in the CIB.
@@ -82,8 +82,8 @@ impl<'a> View<'a> {
             sections,
             show,
             medium: Medium::Text,
-            nodes: &Only::ALL,
-            resources: &Only::ALL,
+            nodes: &NameFilter::ALL,
+            resources: &NameFilter::ALL,
             ban_prefix: "",
             daemons: &Daemons::UNKNOWN,
             fencing: None,
@@ -92,7 +92,7 @@ impl<'a> View<'a> {
 
     /// Removes the resource filter.
     fn of_all_resources(self) -> View<'a> {
-        View { resources: &Only::ALL, ..self }
+        View { resources: &NameFilter::ALL, ..self }
     }
 
     /// Replaces the display options.

@@ -240,7 +240,7 @@ fn show_values(answer: &Element, name: &str, out: &mut Output<'_>) -> Result<Exi
     // The exit code is what it has always been.
     let reply = QueryReply::from_xml(answer).map_err(|_| Failure::new(ExitCode::CONFIG, text()))?;
     for (host, value) in &reply.values {
-        out.say(&NodeValue { name, host, value: value.as_deref().unwrap_or_default() })?;
+        out.emit(&NodeValue { name, host, value: value.as_deref().unwrap_or_default() })?;
     }
     if reply.values.is_empty() {
         return Err(Failure::new(ExitCode::CONFIG, text()));

@@ -2,6 +2,6 @@
 //! The command-line framework (shared options, help, output formats), for commands that live in other crates.
 
 pub use crate::command_line::{CommonOptions, Tool, documentation, main, run};
-pub use diagnostics::{Failure, system_words};
+pub use diagnostics::{Failure, os_error_text};
 pub use output::{Entry, Message, Output};
 pub use output::{Style, style};

@@ -85,7 +85,7 @@ fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode
         Err(error) => {
             // A node that refuses to start or to join sends its administrator here.
             if options.raise.is_none() {
-                out.say(&Report::of_stopped_node(host))?;
+                out.emit(&Report::of_stopped_node(host))?;
             }
             return Err(Failure::new(error.exit_code(), error));
         }
@@ -96,7 +96,7 @@ fn work(options: &Options, host: &Host, out: &mut Output<'_>) -> Result<ExitCode
         set_level(target)?;
         report.level = target;
     }
-    out.say(&report)?;
+    out.emit(&report)?;
     Ok(ExitCode::OK)
 }
 

@@ -33,7 +33,7 @@ impl Controller {
     /// Connects and introduces itself.
     pub fn connect(program: &str) -> Result<Controller, Failure> {
         let mut client = Client::connect("crmd", &ClientOptions::from_environment())
-            .map_err(|error| Failure::connecting(CONTROLLER, &error))?;
+            .map_err(|error| Failure::connection_failed(CONTROLLER, &error))?;
         let version = CompatLevel::NEWEST.feature_set();
         let mut references = References::default();
         // Unique among this node's clients, which is all it needs to be.
@@ -41,7 +41,7 @@ impl Controller {
         let greeting = hello(references.next("hello", &uuid, now()), "crmd", &uuid, program);
         client
             .send(&greeting.to_xml("create_hello_message", version))
-            .map_err(|error| Failure::asking(CONTROLLER, &error))?;
+            .map_err(|error| Failure::request_failed(CONTROLLER, &error))?;
         let system = format!("{uuid}_{program}");
         Ok(Controller { client, system, references, version, expected: 0 })
     }
@@ -78,7 +78,7 @@ impl Controller {
     fn pass(&mut self, request: &Envelope) -> Result<(), Failure> {
         let message = request.to_xml("create_controller_request", self.version);
         let passed = self.client.request(&message, None);
-        passed.map(drop).map_err(|error| Failure::asking(CONTROLLER, &error))
+        passed.map(drop).map_err(|error| Failure::request_failed(CONTROLLER, &error))
     }
 
     /// How many replies have not come yet.
@@ -92,7 +92,7 @@ impl Controller {
         loop {
             let left = end.saturating_duration_since(Instant::now());
             let event =
-                self.client.next_event(Some(left)).map_err(|error| Failure::asking(CONTROLLER, &error))?;
+                self.client.next_event(Some(left)).map_err(|error| Failure::request_failed(CONTROLLER, &error))?;
             let Some(message) = event else { return Ok(None) };
             if message.name() == "ack" {
                 continue;

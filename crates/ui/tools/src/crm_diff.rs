@@ -134,7 +134,7 @@ impl<'a> Source<'a> {
     }
 
     fn read(&self, what: &str, stdin: &mut dyn Read) -> Result<Element, Failure> {
-        let where_and_why = |error: DocumentError| error.place_and_problem();
+        let where_and_why = |error: DocumentError| error.located_message();
         let read = match self {
             Source::Text(text) => xml::parse(text).map_err(|error| error.to_string()),
             Source::Stdin => read_pipe(stdin).map_err(where_and_why),

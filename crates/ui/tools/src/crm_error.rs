@@ -109,7 +109,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let with_code = lists || options.common.verbose > 0;
     for code in codes {
         let described = options.language.describe(code);
-        out.say(&Shown { described, with_code, with_name: options.name })?;
+        out.emit(&Shown { described, with_code, with_name: options.name })?;
     }
     Ok(ExitCode::OK)
 }

@@ -134,7 +134,7 @@ fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> R
     let (node, attributes) = transient_attributes(options.node.as_deref(), around)?;
     match command {
         Command::Query => {
-            out.say(&fail_count(resource, operation, &attributes))?;
+            out.emit(&fail_count(resource, operation, &attributes))?;
             Ok(ExitCode::OK)
         }
         Command::Delete => forget(&node, resource, operation, around, out),

@@ -63,7 +63,7 @@ impl Tool for Options {
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
     command_line::main(&args, |options, out| {
-        work(options, &output::date::here_and_now(), &mut io::stdin().lock(), out)
+        work(options, &output::date::local_now(), &mut io::stdin().lock(), out)
     })
 }
 
@@ -110,7 +110,7 @@ fn work(
             let source = Source { file: "rules", function: "pcmk__evaluate_date_expression" };
             out.log(log.line(Level::Error, source, issue));
         }
-        out.say(&answer)?;
+        out.emit(&answer)?;
         if let Some(why) = answer.undetermined {
             out.error(format_args!("Could not determine whether rule {rule} is in effect: {why}"));
         }

@@ -147,7 +147,7 @@ impl Cluster for Daemons {
     fn ping_pacemakerd(&self, asker: &str, timeout: Duration) -> Result<Option<Element>, Failure> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let now = WallTime::from_secs(i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
-        live::ask_once("pacemakerd", "ping", asker, now, Some(timeout))
+        live::request_once("pacemakerd", "ping", asker, now, Some(timeout))
     }
 
     fn cib(&self) -> Result<Element, Failure> {
@@ -176,14 +176,14 @@ fn work(options: &Options, cluster: &dyn Cluster, out: &mut Output<'_>) -> Resul
             let reply = cluster.ping(Some(host), timeout).map_err(Refusal::Failed);
             reply
                 .and_then(|reply| reply.ok_or_else(|| late("controller", &format!(" on {host}")).into()))
-                .and_then(|reply| Ok(out.say(&Health::of(&reply))?))
+                .and_then(|reply| Ok(out.emit(&Health::of(&reply))?))
         }
         Command::DcLookup => {
             let reply = cluster.ping(None, timeout).map_err(Refusal::Failed);
             reply.and_then(|reply| reply.ok_or_else(|| late("controller", " on DC").into())).and_then(
                 |reply| {
                     let dc = Dc(reply.src);
-                    out.say(&dc)?;
+                    out.emit(&dc)?;
                     if dc.0.is_some() { Ok(()) } else { Err(Refusal::Rc(StandardRc::NO_DC)) }
                 },
             )
@@ -378,7 +378,7 @@ fn pacemakerd_health(answer: &Element, out: &mut Output<'_>) -> Result<(), Refus
     })?;
     let updated = Some(answer.last_good.secs).filter(|&secs| secs != 0).map(date::utc);
     let state = answer.state.to_string();
-    Ok(out.say(&PacemakerdHealth { subsystem: answer.subsystem, state, updated })?)
+    Ok(out.emit(&PacemakerdHealth { subsystem: answer.subsystem, state, updated })?)
 }
 
 impl Message for PacemakerdHealth {

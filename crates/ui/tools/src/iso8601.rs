@@ -103,7 +103,7 @@ impl Form {
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    command_line::main(&args, |options, out| work(options, &output::date::here_and_now(), out))
+    command_line::main(&args, |options, out| work(options, &output::date::local_now(), out))
 }
 
 /// Returns the command-line definition, for the man page and completion.
@@ -127,7 +127,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
             let at = DateTime::parse(text, now);
             ("Date", at.map_err(|error| refused(out, "date/time", text, &error))?)
         };
-        out.say(&Said { lead, element: "date", text: shown(&at) })?;
+        out.emit(&Said { lead, element: "date", text: shown(&at) })?;
         date = Some(at);
     }
     let mut span = None;
@@ -135,12 +135,12 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
         let read = Duration::parse(text).map_err(|why| {
             refused(out, "duration", text, &TimeError::Duration { text: text.to_owned(), why })
         })?;
-        out.say(&Said { lead: "Duration", element: "duration", text: read.to_string() })?;
+        out.emit(&Said { lead: "Duration", element: "duration", text: read.to_string() })?;
         span = Some(read);
     }
     if let Some(text) = &options.period {
         let period = Period::parse(text, now).map_err(|error| refused(out, "interval", text, &error))?;
-        out.say(&SaidPeriod { start: shown(&period.start), end: shown(&period.end) })?;
+        out.emit(&SaidPeriod { start: shown(&period.start), end: shown(&period.end) })?;
     }
     let Some(date) = date else {
         return Ok(ExitCode::OK);
@@ -148,7 +148,7 @@ fn work(options: &Options, now: &DateTime, out: &mut Output<'_>) -> Result<ExitC
     let mut result = date;
     if let Some(span) = span {
         result = date.plus(&span);
-        out.say(&Said {
+        out.emit(&Said {
             lead: "Duration ends at",
             element: "duration_ends",
             text: form.text(&result, true),

@@ -82,7 +82,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     for file in &options.files {
         let checked = check(file, options.schema, stdin);
         worst = worst.max(checked.verdict);
-        out.say(&checked)?;
+        out.emit(&checked)?;
     }
     Ok(match worst {
         Verdict::Valid => ExitCode::OK,
@@ -155,7 +155,7 @@ fn check(path: &Path, wanted: Option<SchemaVersion>, stdin: &mut dyn Read) -> Ch
         Err(error) => {
             checked.verdict = Verdict::Unreadable;
             let text = match &error {
-                DocumentError::Read { source, .. } => diagnostics::system_words(source),
+                DocumentError::Read { source, .. } => diagnostics::os_error_text(source),
                 _ => error.to_string(),
             };
             checked.trouble = Some(Trouble { at: None, text });

@@ -15,7 +15,7 @@ use std::io::{self, IsTerminal};
 use std::sync::Arc;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
-use watch::{RunAs, Site, Watch};
+use watch::{RunAs, Sources, Watch};
 
 /// Interval between checks for updates. Keys are handled immediately.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -49,7 +49,7 @@ pub fn main(arguments: Vec<OsString>) -> ExitCode {
         eprintln!("top: a terminal is required (use crm_mon -1 for redirected output)");
         return ExitCode::USAGE;
     }
-    match Site::here().and_then(Watch::start).and_then(|watch| run(&watch)) {
+    match Sources::local().and_then(Watch::start).and_then(|watch| run(&watch)) {
         Ok(()) => ExitCode::OK,
         Err(error) => {
             eprintln!("top: {error}");

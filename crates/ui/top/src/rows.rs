@@ -38,15 +38,15 @@ fn word<'a>(piece: &'a Value, name: &str) -> &'a str {
     piece[name].as_str().unwrap_or_default()
 }
 
-fn pieces<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = Value> + 'a {
-    let of_section = snapshot.pieces().iter().filter(move |((known, _), _)| known == section);
+fn items<'a>(snapshot: &'a Snapshot, section: &'a str) -> impl Iterator<Item = Value> + 'a {
+    let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
     of_section.filter_map(|(_, piece)| serde_json::from_str(piece).ok())
 }
 
 /// Builds the header.
 pub fn head(snapshot: &Snapshot) -> Head {
     let summary = |name: &str| {
-        let piece = snapshot.pieces().get(&("summary".to_owned(), name.to_owned()));
+        let piece = snapshot.items().get(&("summary".to_owned(), name.to_owned()));
         piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
     };
     let verdict = summary("verdict");
@@ -71,7 +71,7 @@ pub fn head(snapshot: &Snapshot) -> Head {
         };
     }
     // The first is the title already.
-    let told = pieces(snapshot, "trouble").map(|piece| (tone(&piece), word(&piece, "title").to_owned()));
+    let told = items(snapshot, "trouble").map(|piece| (tone(&piece), word(&piece, "title").to_owned()));
     head.troubles = told.filter(|(_, title)| *title != head.title).collect();
     head
 }
@@ -80,7 +80,7 @@ pub fn head(snapshot: &Snapshot) -> Head {
 pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
     let mut things: Vec<(&str, Value)> = RESOURCE_SECTIONS
         .iter()
-        .flat_map(|kind| pieces(snapshot, kind).map(move |piece| (*kind, piece)))
+        .flat_map(|kind| items(snapshot, kind).map(move |piece| (*kind, piece)))
         .collect();
     things.sort_by(|(_, a), (_, b)| {
         let bad = |piece: &Value| word(piece, "tone") != "bad";
@@ -100,7 +100,7 @@ pub fn rows(snapshot: &Snapshot) -> Vec<Row> {
             }
         }
     }
-    let mut nodes: Vec<Value> = pieces(snapshot, "node").collect();
+    let mut nodes: Vec<Value> = items(snapshot, "node").collect();
     nodes.sort_by(|a, b| in_order(word(a, "name"), word(b, "name")));
     let nodes = nodes.iter().map(|node| Row {
         about: About::Node { standby: node["standby"] == true },

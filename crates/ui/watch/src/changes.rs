@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Differences between snapshots, and a bounded log of them so that a reconnecting client can catch up.
 
-use crate::verdict::Pieces;
+use crate::verdict::StatusItems;
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ const BYTES_MAX: usize = 4 << 20;
 
 /// Returns the JSON members `set` (new and changed elements, by section and name) and `gone` (removed names), or `None`
 /// if nothing changed.
-pub fn difference(old: &Pieces, new: &Pieces) -> Option<String> {
+pub fn difference(old: &StatusItems, new: &StatusItems) -> Option<String> {
     let set = new.iter().filter(|(key, piece)| old.get(*key) != Some(piece));
     let set = sections(set.map(|((section, name), piece)| {
         (section.as_str(), format!("{}:{piece}", serde_json::Value::from(name.as_str())))
@@ -86,7 +86,7 @@ impl ChangeLog {
 mod tests {
     use super::*;
 
-    fn pieces(all: &[(&str, &str, &str)]) -> Pieces {
+    fn items(all: &[(&str, &str, &str)]) -> StatusItems {
         let piece = |(section, name, text): &(&str, &str, &str)| {
             ((section.to_string(), name.to_string()), Arc::from(*text))
         };
@@ -95,8 +95,8 @@ mod tests {
 
     #[test]
     fn only_what_has_changed_is_told() {
-        let old = pieces(&[("node", "a", "1"), ("node", "b", "1"), ("resource", "\"", "1")]);
-        let new = pieces(&[("node", "a", "1"), ("node", "b", "2"), ("node", "c", "3"), ("x", "y", "0")]);
+        let old = items(&[("node", "a", "1"), ("node", "b", "1"), ("resource", "\"", "1")]);
+        let new = items(&[("node", "a", "1"), ("node", "b", "2"), ("node", "c", "3"), ("x", "y", "0")]);
         assert_eq!(difference(&old, &old), None);
         let told = format!("{{{}}}", difference(&old, &new).unwrap());
         let told: serde_json::Value = serde_json::from_str(&told).unwrap();

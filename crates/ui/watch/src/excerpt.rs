@@ -306,9 +306,9 @@ mod tests {
     fn what_is_seen_of_a_part_is_what_is_seen_of_all() {
         let now = WallTime::from_secs(1_700_000_000);
         let seen = |snapshot: &Snapshot| {
-            let mut pieces = snapshot.pieces().clone();
-            pieces.remove(&("summary".to_owned(), "resources_configured".to_owned()));
-            pieces
+            let mut items = snapshot.items().clone();
+            items.remove(&("summary".to_owned(), "resources_configured".to_owned()));
+            items
         };
         let (mut quick, mut choice) = (0, 1_usize);
         let mut index = ResourceIndex::default();

@@ -2,7 +2,7 @@
 //! Follows the fencing history. The fencer may start late, hang or restart; this reconnects without blocking status
 //! updates.
 
-use crate::site::Place;
+use crate::source::Source;
 use ipc::Client;
 use messages::fencer::{self, HistoryEntry, Request, Topic, history_from_xml};
 use std::time::Duration;
@@ -18,7 +18,7 @@ const RETRY: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Publishes the history on each change, and keeps the last value while disconnected. Never returns.
-pub async fn follow(place: &Place, history: &Sender<Fencing>) {
+pub async fn follow(place: &Source, history: &Sender<Fencing>) {
     let mut has_published = false;
     loop {
         if let Some(mut client) = timeout(TIMEOUT, connected(place)).await.ok().flatten() {
@@ -37,7 +37,7 @@ pub async fn follow(place: &Place, history: &Sender<Fencing>) {
 }
 
 /// Connects and subscribes to notifications.
-async fn connected(place: &Place) -> Option<Client> {
+async fn connected(place: &Source) -> Option<Client> {
     let mut client = Client::connect("stonith-ng", &place.ipc).await.ok()?;
     let hello = Request::Register { client_name: "systole".into() };
     let subscribe = |topic| Request::Subscribe { topic, activate: true };
@@ -96,7 +96,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let prefix = format!("fencing-{}-", std::process::id());
         let ipc = ClientOptions { name_prefix: prefix.clone(), ..ClientOptions::default() };
-        let place = Place { ipc, ..Place::here() };
+        let place = Source { ipc, ..Source::local() };
         let (tell, mut told) = tokio::sync::watch::channel(None);
         tokio::spawn(async move { follow(&place, &tell).await });
         let mut next = async || {

@@ -2,7 +2,7 @@
 //! Reads recent log entries of level notice and above, in Pacemaker's format: `Dec 20 14:57:21.123 NODE PROGRAM[PID]
 //! (FUNCTION) <tab>LEVEL: TEXT`.
 
-use crate::site::Site;
+use crate::source::Sources;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use std::io::{Read, Seek, SeekFrom};
@@ -24,7 +24,7 @@ pub struct Line {
 }
 
 /// The last lines of all nodes, newest first.
-pub fn journal(site: &Site, count: usize) -> Vec<Line> {
+pub fn journal(site: &Sources, count: usize) -> Vec<Line> {
     let now = jiff::Zoned::now();
     let mut lines: Vec<Line> = Vec::new();
     for place in &site.places {

@@ -3,7 +3,7 @@
 //! the kernel and apply ACLs.
 
 use crate::action::Action;
-use crate::site::{Place, Site};
+use crate::source::{Source, Sources};
 use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
@@ -46,7 +46,7 @@ pub struct Outcome {
 }
 
 /// Runs an action on the cluster.
-pub fn perform(site: &Site, place: &Place, action: &Action, user: &RunAs) -> std::io::Result<Outcome> {
+pub fn perform(site: &Sources, place: &Source, action: &Action, user: &RunAs) -> std::io::Result<Outcome> {
     let mut command = Command::new(&site.program);
     match user {
         RunAs::CurrentUser => command.arg0(action.argv.first().map_or("systole", String::as_str)),
@@ -58,7 +58,7 @@ pub fn perform(site: &Site, place: &Place, action: &Action, user: &RunAs) -> std
 }
 
 /// Runs an action on a copy of `cib`. Returns the new CIB, or the command's output if it failed.
-pub fn apply_to_copy(site: &Site, action: &Action, cib: &Element) -> Result<Element, String> {
+pub fn apply_to_copy(site: &Sources, action: &Action, cib: &Element) -> Result<Element, String> {
     let describe = |error: std::io::Error| format!("could not simulate the change: {error}");
     let folder = tempfile::tempdir().map_err(describe)?;
     let file = folder.path().join("cib.xml");
@@ -81,19 +81,19 @@ pub fn apply_to_copy(site: &Site, action: &Action, cib: &Element) -> Result<Elem
 }
 
 /// Returns the text of `systole explain` for a resource.
-pub fn explain_text(site: &Site, cib: &Element, resource: &str) -> Result<String, String> {
+pub fn explain_text(site: &Sources, cib: &Element, resource: &str) -> Result<String, String> {
     run_on_copy(site, cib, None, ["explain", "--", resource].map(str::to_owned).to_vec())
 }
 
 /// Returns the text of `systole plan` for an action.
-pub fn plan_text(site: &Site, cib: &Element, action: &Action) -> Result<String, String> {
+pub fn plan_text(site: &Sources, cib: &Element, action: &Action) -> Result<String, String> {
     let new = apply_to_copy(site, action, cib)?;
     run_on_copy(site, cib, Some(&new), ["plan", "--quiet", "live"].map(str::to_owned).to_vec())
 }
 
 /// Runs one of our own commands on a copy of a CIB; a second CIB is named as the last argument.
 fn run_on_copy(
-    site: &Site,
+    site: &Sources,
     cib: &Element,
     other: Option<&Element>,
     mut argv: Vec<String>,

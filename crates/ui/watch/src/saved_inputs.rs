@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Lists and opens saved scheduler inputs (`pe-*.bz2`), to show past cluster states.
 
-use crate::site::Site;
+use crate::source::Sources;
 use bzip2::read::BzDecoder;
 use std::io::Read;
 use std::path::PathBuf;
@@ -18,7 +18,7 @@ const FOLDER: &str = "var/lib/pacemaker/pengine";
 pub struct SavedInput {
     /// Milliseconds since the epoch.
     pub at_ms: u64,
-    /// `INDEX.FILE`: the index in [`Site::places`], and the file name without `.bz2`.
+    /// `INDEX.FILE`: the index in [`Sources::places`], and the file name without `.bz2`.
     pub name: String,
     /// The series: `input`, `warn` or `error`.
     pub kind: String,
@@ -26,7 +26,7 @@ pub struct SavedInput {
 
 /// The saved inputs of a site.
 #[derive(Clone, Debug)]
-pub struct SavedInputs<'a>(pub &'a Site);
+pub struct SavedInputs<'a>(pub &'a Sources);
 
 impl SavedInputs<'_> {
     /// The newest before a time (in milliseconds since the epoch), newest first.
@@ -85,13 +85,13 @@ fn kind_of(file: &str) -> Option<&str> {
 #[allow(clippy::unwrap_used)] // a test may
 mod tests {
     use super::*;
-    use crate::site::Place;
+    use crate::source::Source;
     use std::io::Write;
 
     #[test]
     fn only_what_the_scheduler_saved_can_be_opened() {
         let root = tempfile::tempdir().unwrap();
-        let place = Place { root: root.path().to_owned(), ..Place::here() };
+        let place = Source { root: root.path().to_owned(), ..Source::local() };
         let folder = place.path(FOLDER);
         std::fs::create_dir_all(&folder).unwrap();
         for (name, text) in
@@ -102,7 +102,7 @@ mod tests {
             out.write_all(text.as_bytes()).unwrap();
             out.finish().unwrap();
         }
-        let site = Site { places: vec![place], program: PathBuf::new() };
+        let site = Sources { places: vec![place], program: PathBuf::new() };
         let inputs = SavedInputs(&site);
         let mut names: Vec<String> = inputs.before(u64::MAX, 9).into_iter().map(|input| input.name).collect();
         names.sort();

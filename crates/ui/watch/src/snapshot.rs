@@ -4,7 +4,7 @@
 
 use crate::excerpt::{ResourceIndex, excerpt};
 use crate::fencing::Fencing;
-use crate::verdict::{AnnotatedStatus, Pieces};
+use crate::verdict::{AnnotatedStatus, StatusItems};
 use model::WallTime;
 use scheduler::Cluster;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub struct Snapshot {
     /// A sequence number, incremented on each change.
     pub number: u64,
     pub taken: WallTime,
-    /// The source, as an index in [`crate::Site::places`].
+    /// The source, as an index in [`crate::Sources::places`].
     pub place: usize,
     /// The node runs Pacemaker, whose scheduler may decide differently from ours.
     pub is_pacemaker: bool,
@@ -43,7 +43,7 @@ impl Snapshot {
         fencing: Fencing,
     ) -> (Snapshot, Option<Cluster>) {
         let (annotated, rest, trouble) = match status::json::status(&cib, taken, node, fencing.clone()) {
-            Ok(status) => (AnnotatedStatus::new(status.pieces), Some(status.cluster), None),
+            Ok(status) => (AnnotatedStatus::new(status.items), Some(status.cluster), None),
             Err(why) => (AnnotatedStatus::default(), None, Some(why)),
         };
         let annotated = Arc::new(annotated);
@@ -62,13 +62,13 @@ impl Snapshot {
         let before = self.cib.as_ref().filter(|_| self.trouble.is_none())?;
         let excerpt = excerpt(places, before, cib)?;
         let status = status::json::status(&excerpt.cib, taken, node, fencing.clone()).ok()?;
-        let annotated = Arc::new(self.annotated.with(status.pieces, |key| excerpt.is_about(key)));
+        let annotated = Arc::new(self.annotated.with(status.items, |key| excerpt.is_about(key)));
         Some(Snapshot { taken, cib: Some(cib.clone()), fencing, annotated, ..Snapshot::default() })
     }
 
     /// Returns the status elements.
-    pub fn pieces(&self) -> &Pieces {
-        &self.annotated.pieces
+    pub fn items(&self) -> &StatusItems {
+        &self.annotated.items
     }
 
     /// Returns the snapshot filtered by `user`'s ACLs.
@@ -123,7 +123,7 @@ impl Snapshot {
         );
         text.push_str(",\"state\":{");
         let mut open: Option<&str> = None;
-        for ((section, name), piece) in self.pieces() {
+        for ((section, name), piece) in self.items() {
             match open {
                 Some(same) if same == section => text.push(','),
                 before => {
@@ -197,9 +197,9 @@ mod tests {
         configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
         let snapshot = Snapshot::of(cib, WallTime::from_secs(9), None, None);
         let seen = snapshot.for_user("ann");
-        assert!(seen.pieces().is_empty() && seen.cib.is_none());
+        assert!(seen.items().is_empty() && seen.cib.is_none());
         assert!(seen.trouble.unwrap().contains("ann has no read access"));
-        assert_eq!(snapshot.for_user("root").pieces(), snapshot.pieces());
+        assert_eq!(snapshot.for_user("root").items(), snapshot.items());
     }
 
     #[test]
@@ -213,7 +213,7 @@ mod tests {
         configuration.child_mut("crm_config").unwrap().push(xml::parse(options).unwrap());
         let seen = Snapshot::of(cib, WallTime::from_secs(9), None, None).for_user("ann");
         assert_eq!((seen.trouble.as_deref(), seen.version().as_str()), (None, "1.7"));
-        let has = |section: &str| seen.pieces().keys().any(|(known, _)| known == section);
+        let has = |section: &str| seen.items().keys().any(|(known, _)| known == section);
         assert!(has("node") && !has("resource"));
     }
 }

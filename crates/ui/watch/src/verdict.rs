@@ -3,12 +3,12 @@
 
 use crate::summary::{Tone, collective, list, node, primitive};
 use serde_json::{Value, json};
-use status::json::Piece;
+use status::json::StatusItem;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Status elements as single-line JSON, by section and name.
-pub type Pieces = BTreeMap<Key, Arc<str>>;
+pub type StatusItems = BTreeMap<Key, Arc<str>>;
 
 /// Section and name.
 pub type Key = (String, String);
@@ -20,7 +20,7 @@ pub const RESOURCE_SECTIONS: [&str; 4] = ["resource", "group", "clone", "bundle"
 /// the summary.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AnnotatedStatus {
-    pub pieces: Pieces,
+    pub items: StatusItems,
     /// The verdict's inputs from each node and resource.
     facts: BTreeMap<Key, Fact>,
 }
@@ -33,25 +33,25 @@ enum Fact {
 }
 
 impl AnnotatedStatus {
-    pub fn new(found: Vec<Piece>) -> AnnotatedStatus {
+    pub fn new(found: Vec<StatusItem>) -> AnnotatedStatus {
         let mut status = AnnotatedStatus::annotate(found);
         status.conclude();
         status
     }
 
     /// Returns a copy in which the elements selected by `is_about` are replaced by those in `found`.
-    pub fn with(&self, found: Vec<Piece>, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
+    pub fn with(&self, found: Vec<StatusItem>, is_about: impl Fn(&Key) -> bool) -> AnnotatedStatus {
         let part = AnnotatedStatus::annotate(found);
         let mut all = self.clone();
-        all.pieces.retain(|key, _| !is_about(key));
+        all.items.retain(|key, _| !is_about(key));
         all.facts.retain(|key, _| !is_about(key));
-        all.pieces.extend(part.pieces.into_iter().filter(|(key, _)| is_about(key)));
+        all.items.extend(part.items.into_iter().filter(|(key, _)| is_about(key)));
         all.facts.extend(part.facts.into_iter().filter(|(key, _)| is_about(key)));
         all.conclude();
         all
     }
 
-    fn annotate(found: Vec<Piece>) -> AnnotatedStatus {
+    fn annotate(found: Vec<StatusItem>) -> AnnotatedStatus {
         let mut status = AnnotatedStatus::default();
         for ((section, name), mut piece) in found {
             let mut fact = None;
@@ -70,11 +70,11 @@ impl AnnotatedStatus {
             }
             // IDs of removed resources may repeat; keep both.
             let mut key = (section, name);
-            while status.pieces.contains_key(&key) {
+            while status.items.contains_key(&key) {
                 key.1.push('\'');
             }
             status.facts.extend(fact.map(|fact| (key.clone(), fact)));
-            status.pieces.insert(key, piece.to_string().into());
+            status.items.insert(key, piece.to_string().into());
         }
         status
     }
@@ -83,11 +83,11 @@ impl AnnotatedStatus {
     fn conclude(&mut self) {
         let facts = Facts::of(self);
         let (troubles, verdict) = (facts.troubles(), facts.verdict());
-        self.pieces.retain(|(section, _), _| section != "trouble");
+        self.items.retain(|(section, _), _| section != "trouble");
         for (number, trouble) in troubles.into_iter().enumerate() {
-            self.pieces.insert(("trouble".into(), number.to_string()), trouble.to_string().into());
+            self.items.insert(("trouble".into(), number.to_string()), trouble.to_string().into());
         }
-        self.pieces.insert(("summary".into(), "verdict".into()), verdict.to_string().into());
+        self.items.insert(("summary".into(), "verdict".into()), verdict.to_string().into());
     }
 }
 
@@ -140,7 +140,7 @@ struct Facts<'a> {
 impl Facts<'_> {
     fn of(status: &AnnotatedStatus) -> Facts<'_> {
         let summary = |name: &str| {
-            let piece = status.pieces.get(&("summary".to_owned(), name.to_owned()));
+            let piece = status.items.get(&("summary".to_owned(), name.to_owned()));
             piece.and_then(|piece| serde_json::from_str(piece).ok()).unwrap_or_default()
         };
         let mut facts =
@@ -258,19 +258,19 @@ impl Facts<'_> {
 mod tests {
     use super::*;
 
-    fn pieces(all: &[(&str, &str, Value)]) -> Vec<Piece> {
+    fn items(all: &[(&str, &str, Value)]) -> Vec<StatusItem> {
         let piece = |(section, name, piece): &(&str, &str, Value)| {
             (((*section).to_owned(), (*name).to_owned()), piece.clone())
         };
         all.iter().map(piece).collect()
     }
 
-    fn piece(pieces: &Pieces, section: &str, name: &str) -> Value {
-        serde_json::from_str(&pieces[&(section.to_owned(), name.to_owned())]).unwrap()
+    fn piece(items: &StatusItems, section: &str, name: &str) -> Value {
+        serde_json::from_str(&items[&(section.to_owned(), name.to_owned())]).unwrap()
     }
 
-    fn cluster(second: Value, role: &str) -> Pieces {
-        let status = AnnotatedStatus::new(pieces(&[
+    fn cluster(second: Value, role: &str) -> StatusItems {
+        let status = AnnotatedStatus::new(items(&[
             ("node", "n1", json!({"name": "n1", "online": true, "health": "green"})),
             ("node", "n2", second),
             (
@@ -280,14 +280,14 @@ mod tests {
             ),
             ("summary", "current_dc", json!({"present": true, "with_quorum": true})),
         ]));
-        status.pieces
+        status.items
     }
 
     #[test]
     fn a_suggested_action_is_sent_under_both_names() {
         let options = json!({"maintenance-mode": true});
-        let status = AnnotatedStatus::new(pieces(&[("summary", "cluster_options", options)]));
-        let trouble = piece(&status.pieces, "trouble", "0");
+        let status = AnnotatedStatus::new(items(&[("summary", "cluster_options", options)]));
+        let trouble = piece(&status.items, "trouble", "0");
         assert_eq!(trouble["action"], "ready-all");
         assert_eq!(trouble["deed"], "ready-all");
     }

@@ -5,7 +5,7 @@
 use crate::changes::{ChangeLog, difference};
 use crate::fencing;
 use crate::follow::Follower;
-use crate::site::{Place, Site};
+use crate::source::{Source, Sources};
 use crate::snapshot::Snapshot;
 use ipc::Client;
 use messages::cib::{self, Notification, Reply};
@@ -30,7 +30,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// A handle to the watcher thread.
 #[derive(Debug)]
 pub struct Watch {
-    site: Site,
+    site: Sources,
     snapshots: Sender<Arc<Snapshot>>,
     change_log: Mutex<ChangeLog>,
     /// The start time, which distinguishes this process's revisions from those of earlier runs.
@@ -47,7 +47,7 @@ enum Disconnect {
 
 impl Watch {
     /// Starts the watcher thread, which runs until the process exits.
-    pub fn start(site: Site) -> std::io::Result<Arc<Watch>> {
+    pub fn start(site: Sources) -> std::io::Result<Arc<Watch>> {
         let run_id = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
         let first =
             Snapshot { trouble: Some("Waiting for the cluster to respond".into()), ..Snapshot::default() };
@@ -71,12 +71,12 @@ impl Watch {
         self.snapshots.subscribe()
     }
 
-    pub fn site(&self) -> &Site {
+    pub fn site(&self) -> &Sources {
         &self.site
     }
 
     /// Returns the source of the latest snapshot.
-    pub fn place(&self) -> Option<&Place> {
+    pub fn place(&self) -> Option<&Source> {
         self.site.places.get(self.snapshot().place)
     }
 
@@ -117,7 +117,7 @@ impl Watch {
 
     fn publish(&self, mut snapshot: Snapshot) {
         let before = self.snapshot();
-        let changes = match difference(before.pieces(), snapshot.pieces()) {
+        let changes = match difference(before.items(), snapshot.items()) {
             None if before.trouble == snapshot.trouble && before.version() == snapshot.version() => None,
             changed => Some(changed.unwrap_or_else(|| "\"set\":{},\"gone\":{}".into())),
         };
@@ -153,7 +153,7 @@ impl Watch {
         }
     }
 
-    async fn watch_node(&self, index: usize, place: &Place, accept_inquorate: bool) -> Disconnect {
+    async fn watch_node(&self, index: usize, place: &Source, accept_inquorate: bool) -> Disconnect {
         if let Some(file) = &place.file {
             return self.watch_file(index, file).await;
         }
@@ -236,7 +236,7 @@ fn now() -> WallTime {
 }
 
 /// Subscribes to CIB changes. Returns the connection, the CIB, and whether the CIB manager is Pacemaker's.
-async fn connected(place: &Place) -> Result<(Client, Element, bool), String> {
+async fn connected(place: &Source) -> Result<(Client, Element, bool), String> {
     let text = |error: ipc::RequestError| error.to_string();
     let mut client = Client::connect("cib_rw", &place.ipc).await.map_err(|error| error.to_string())?;
     let hello = client.request(&cib::register("systole", 1), None).await.map_err(text)?;

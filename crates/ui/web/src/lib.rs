@@ -27,10 +27,10 @@ use session::{Login, secret};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
-use watch::{Site, Watch};
+use watch::{Sources, Watch};
 
 /// Serves the demo cluster on a free loopback port until the process exits. Returns the URL, including the access key.
-pub fn demonstrate(site: Site, bench: Arc<dyn Bench>) -> std::io::Result<String> {
+pub fn demonstrate(site: Sources, bench: Arc<dyn Bench>) -> std::io::Result<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let listener = runtime.block_on(TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], 0))))?;
     let address = listener.local_addr()?;

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use watch::{Site, Watch};
+use watch::{Sources, Watch};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum LoginMethod {
@@ -109,7 +109,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         None if !is_root => Login::Key(secret()),
         Some(LoginMethod::Password) | None => Login::Pam,
     };
-    let watch = Watch::start(Site::here().map_err(text)?).map_err(text)?;
+    let watch = Watch::start(Sources::local().map_err(text)?).map_err(text)?;
     // Wait briefly for the first snapshot, so that the page does not open empty.
     let mut snapshots = watch.subscribe();
     let first = async { tokio::time::timeout(Duration::from_secs(1), snapshots.changed()).await };

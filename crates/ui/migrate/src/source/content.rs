@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
-use tools::cli::system_words;
+use tools::cli::os_error_text;
 use xml::Element;
 
 /// The size of a CIB or saved input after decompression, in bytes. A CIB of 100 nodes and 1,000 resources has 30 MB.
@@ -65,6 +65,6 @@ pub fn read_cib(source: impl Read) -> Result<(Element, Vec<u8>), String> {
 pub fn describe(error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => "the file is truncated".to_owned(),
-        _ => system_words(error),
+        _ => os_error_text(error),
     }
 }

@@ -91,12 +91,12 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
     let style = style(out, options.common.is_to_file());
     if options.list {
         for rule in lint::rules() {
-            out.say(&Description { rule, brief: true, style })?;
+            out.emit(&Description { rule, brief: true, style })?;
         }
         return Ok(ExitCode::OK);
     }
     if let Some(name) = &options.explain {
-        out.say(&Description { rule: known(name)?, brief: false, style })?;
+        out.emit(&Description { rule: known(name)?, brief: false, style })?;
         return Ok(ExitCode::OK);
     }
     for name in &options.ignore {

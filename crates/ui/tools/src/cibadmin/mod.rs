@@ -61,7 +61,7 @@ fn work(
                 Action::Md5Sum => digest_v1(&input, Escaping::Modern),
                 _ => digest_v2(&input, Escaping::Modern),
             };
-            out.say(&Digest(digest))
+            out.emit(&Digest(digest))
         }
     }
     .map(|()| ExitCode::OK)
@@ -98,12 +98,12 @@ fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result
     let (source, read) = if let Some(file) = &options.xml_file {
         (
             file.display().to_string(),
-            read_file_or_stdin(file, stdin).map_err(|error| error.place_and_problem()),
+            read_file_or_stdin(file, stdin).map_err(|error| error.located_message()),
         )
     } else if let Some(text) = &options.xml_text {
         ("input string".to_owned(), xml::parse(text).map_err(|error| error.to_string()))
     } else if options.xml_pipe {
-        ("stdin".to_owned(), read_pipe(stdin).map_err(|error| error.place_and_problem()))
+        ("stdin".to_owned(), read_pipe(stdin).map_err(|error| error.located_message()))
     } else {
         let xpath = if action.takes_xpath_for_input() { "either --xpath or " } else { "" };
         return Err(Failure::usage(format_args!(
@@ -134,7 +134,7 @@ fn ask(
         && (is_whole(scope) || ::cib::section_path(scope).is_none())
     {
         let known: Vec<&str> = ::cib::section_names().filter(|name| !is_whole(name)).collect();
-        let meant = names::meant(scope, &known).filter(|_| !is_whole(scope));
+        let meant = names::suggestion(scope, &known).filter(|_| !is_whole(scope));
         let expected = meant.unwrap_or_else(|| format!("expected {}", known.join(", ")));
         out.error(format_args!(
             "Invalid value '{scope}' for '--scope'. Operation will apply to the entire CIB\n({expected})"

@@ -11,7 +11,7 @@ use crate::command_line::{self, CommonOptions, Tool};
 use agents::secrets::{MAGIC, Secrets, is_name, md5};
 use cib_client::CibSession;
 use clap::Parser;
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use model::ExitCode;
 use output::{Entry, Output};
 use parameter::Parameter;
@@ -233,7 +233,7 @@ impl Secret<'_> {
             return Ok(told(out, ExitCode::CONFIG, text));
         }
         if let Err(error) = self.secrets.store(resource, parameter, value) {
-            let text = format!("Could not create file {}: {}", self.file().display(), system_words(&error));
+            let text = format!("Could not create file {}: {}", self.file().display(), os_error_text(&error));
             return Ok(told(out, ExitCode::IOERR, text));
         }
         let code = self.distribute(out)?;
@@ -295,7 +295,7 @@ impl Secret<'_> {
 
     fn remove_files(&self, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         if let Err(error) = self.secrets.remove(self.resource, self.parameter) {
-            let text = format!("Could not remove {}: {}", self.file().display(), system_words(&error));
+            let text = format!("Could not remove {}: {}", self.file().display(), os_error_text(&error));
             return Ok(told(out, ExitCode::IOERR, text));
         }
         self.distribute(out)
@@ -330,5 +330,5 @@ fn synchronize(secrets: &Secrets, out: &mut Output<'_>) -> Result<ExitCode, Fail
 }
 
 fn unreadable(error: io::Error) -> Failure {
-    Failure::new(ExitCode::IOERR, format_args!("Could not read the secret: {}", system_words(&error)))
+    Failure::new(ExitCode::IOERR, format_args!("Could not read the secret: {}", os_error_text(&error)))
 }

@@ -248,7 +248,7 @@ fn done(command: &mut Command, out: &mut Output<'_>) -> bool {
             let said =
                 Said { code: code.unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) };
             // If it cannot be printed, the exit code has to do.
-            let _ = out.say(&said);
+            let _ = out.emit(&said);
             false
         }
     }
@@ -258,7 +258,7 @@ fn why_not(program: &OsStr, error: &io::Error) -> String {
     format!(
         "Failed to execute child process \u{201c}{}\u{201d} ({})",
         program.display(),
-        diagnostics::system_words(error)
+        diagnostics::os_error_text(error)
     )
 }
 

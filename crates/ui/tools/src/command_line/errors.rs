@@ -66,7 +66,7 @@ pub(super) fn expected<T: Tool>(error: &Error, command: &Command) -> Option<Stri
             let shown = command.get_arguments().filter(|arg| !arg.is_hide_set());
             let long: Vec<String> = shown.filter_map(Arg::get_long).map(|long| format!("--{long}")).collect();
             let long: Vec<&str> = long.iter().map(String::as_str).collect();
-            let meant = word.strip_prefix("--").and_then(|_| names::meant(word, &long));
+            let meant = word.strip_prefix("--").and_then(|_| names::suggestion(word, &long));
             Some(meant.unwrap_or_else(|| format!("'{} --help-all' lists all options", T::CALL)))
         }
         ErrorKind::TooManyValues => {

@@ -16,7 +16,7 @@ use clap::builder::PossibleValuesParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches};
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use model::{CompatLevel, ExitCode};
 use output::Block;
 use output::terminal;
@@ -194,7 +194,7 @@ pub fn main<T: Tool>(
     args: &[OsString],
     work: impl FnOnce(&T, &mut Output<'_>) -> Result<ExitCode, Failure>,
 ) -> ExitCode {
-    terminal::printing(|out| run(args, out, &mut io::stderr(), work))
+    terminal::with_stdout(|out| run(args, out, &mut io::stderr(), work))
 }
 
 /// Parses `args` (program name first), sets up the output and calls `work`. Reports any failure and returns the exit
@@ -225,7 +225,7 @@ pub fn run<T: Tool>(
             output.warn(format_args!("{}: ignoring non-option arguments: {stray}", T::NAME));
         }
         match options.common().version {
-            true => output.say(&Version).map(|()| ExitCode::OK),
+            true => output.emit(&Version).map(|()| ExitCode::OK),
             false => work(&options, &mut output),
         }
     };
@@ -246,7 +246,7 @@ pub(crate) fn understood<T: Tool>(
     if error.kind() == ErrorKind::DisplayHelp {
         let text = help::asked_for::<T>(args, &command);
         let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-        return Err(terminal::printed(written, ExitCode::OK, T::NAME, err));
+        return Err(terminal::exit_code_after_write(written, ExitCode::OK, T::NAME, err));
     }
     let mut text = errors::words(&error, args, &command);
     if let Some(expected) = errors::expected::<T>(&error, &command) {
@@ -288,7 +288,7 @@ fn destination(common: &CommonOptions, has_pages: bool) -> Result<(Format, Optio
     let format = page.or_else(|| format_named(wanted)).ok_or_else(unknown)?;
     let Some(path) = common.file() else { return Ok((format, None)) };
     let file = File::create(path).map_err(|error| {
-        let why = system_words(&error);
+        let why = os_error_text(&error);
         format!("Error creating output format {wanted}: {}: {why}", path.display())
     })?;
     Ok((format, Some(BufWriter::new(file))))

@@ -61,7 +61,7 @@ fn tell(line: &[&str]) -> (i32, String, String) {
             return Err(Failure::new(ExitCode::NOSUCH, "no such number"));
         }
         out.info("about to tell")?;
-        out.say(&Given(format!("{:?} {:?} {}", tell.number, tell.any, tell.last)))?;
+        out.emit(&Given(format!("{:?} {:?} {}", tell.number, tell.any, tell.last)))?;
         Ok(if tell.number == Some(1) { ExitCode::ERROR } else { ExitCode::OK })
     });
     (code.value(), String::from_utf8(out).unwrap(), String::from_utf8(err).unwrap())

@@ -37,7 +37,7 @@ pub fn command() -> clap::Command {
 fn work(options: &Options, around: &Surroundings<'_>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     match options.list.as_deref() {
         Some("cluster") => {
-            out.say(&OptionList::cluster(options.all))?;
+            out.emit(&OptionList::cluster(options.all))?;
             return Ok(ExitCode::OK);
         }
         Some(other) => {

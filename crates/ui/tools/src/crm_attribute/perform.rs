@@ -153,10 +153,10 @@ impl Wanted<'_> {
         match &self.request.default {
             // A pattern that nothing matches says nothing of what the default would be for.
             Some(default) if wanted.is_empty() && (nothing_at_all || self.pattern.is_none()) => {
-                out.say(&shown(name.or(self.request.pattern.as_deref()).unwrap_or_default(), default))
+                out.emit(&shown(name.or(self.request.pattern.as_deref()).unwrap_or_default(), default))
             }
             _ if wanted.is_empty() => Err(failed(NOTHING)),
-            _ => wanted.iter().try_for_each(|found| out.say(&shown(&found.name, &found.value))),
+            _ => wanted.iter().try_for_each(|found| out.emit(&shown(&found.name, &found.value))),
         }
     }
 

@@ -12,7 +12,7 @@ mod updates;
 
 use crate::command_line::{self, Tool, quoted};
 use cib_client::CibLocation;
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use model::{ExitCode, WallTime};
 use options::Options;
 use output::Page;
@@ -32,7 +32,7 @@ pub fn command() -> clap::Command {
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    terminal::showing(|out| run(&args, wall_time(), out, &mut io::stderr()))
+    terminal::with_streaming_stdout(|out| run(&args, wall_time(), out, &mut io::stderr()))
 }
 
 fn wall_time() -> WallTime {
@@ -100,7 +100,7 @@ impl Monitor<'_> {
                 let _ = writeln!(
                     err,
                     "crm_mon: Error creating output format {form}: {path}: {}",
-                    system_words(&error)
+                    os_error_text(&error)
                 );
                 return ExitCode::ERROR;
             }

@@ -8,10 +8,10 @@ use diagnostics::Failure;
 use model::{CompatLevel, ExitCode, WallTime};
 use output::date;
 use output::fold::hanging;
-use output::terminal::printed;
+use output::terminal::exit_code_after_write;
 use output::{Block, Lists, Outline, Page};
 use output::{Entry, Message, Output};
-use status::{Daemons, Only, Sections, View, friendly_state};
+use status::{Daemons, NameFilter, Sections, View, friendly_state};
 use std::io::Write;
 
 /// What is said as long as no cluster answers.
@@ -86,7 +86,7 @@ impl Frame<'_> {
             Err(failure) => {
                 code = failure.code;
                 failure.details.iter().for_each(|detail| lists.error(detail));
-                lists.error(failure.words("crm_mon"));
+                lists.error(failure.error_line("crm_mon"));
             }
         }
         let finished = lists.finish();
@@ -108,12 +108,12 @@ impl Frame<'_> {
             Ok(Answer::Health(daemons)) => outline.line(health(daemons, now)),
             Ok(Answer::Away) => {
                 code = ExitCode::DISCONNECT;
-                page.blocks = AWAY.map(|piece| Block::Piece(piece.to_owned())).into();
+                page.blocks = AWAY.map(|piece| Block::Fragment(piece.to_owned())).into();
             }
             Ok(other) => page.errors = errors(other),
             Err(failure) => {
                 code = failure.code;
-                page.errors = failure.details.iter().cloned().chain([failure.words("crm_mon")]).collect();
+                page.errors = failure.details.iter().cloned().chain([failure.error_line("crm_mon")]).collect();
             }
         }
         let head = if self.cgi { "Content-Type: text/html\n\n" } else { "" };
@@ -159,8 +159,8 @@ impl Frame<'_> {
     fn view<T>(&self, snapshot: &Snapshot, look: impl FnOnce(View<'_>) -> T) -> T {
         let Settings { sections, show, ban_prefix, only_node, only_resource, .. } = self.settings;
         let cluster = &snapshot.cluster;
-        let nodes = Only::nodes(cluster, only_node.as_deref());
-        let resources = Only::resources(cluster, only_resource.as_deref());
+        let nodes = NameFilter::nodes(cluster, only_node.as_deref());
+        let resources = NameFilter::resources(cluster, only_resource.as_deref());
         // That nobody decides is said whatever is left out.
         let sections = Sections { dc: sections.dc || cluster.dc.is_none(), ..*sections };
         look(View {
@@ -193,7 +193,7 @@ impl Frame<'_> {
                 };
                 let mut report =
                     Output::new("crm_mon", self.request, format, false, streams.out, streams.err);
-                let said = report.say(&Version).map(|()| ExitCode::OK);
+                let said = report.emit(&Version).map(|()| ExitCode::OK);
                 report.finish(said)
             }
             Form::None => ExitCode::OK,

@@ -9,7 +9,7 @@ use super::show::Streams;
 use super::source::Answer;
 use super::{Monitor, source, wall_time};
 use model::ExitCode;
-use output::terminal::printed;
+use output::terminal::exit_code_after_write;
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::sync::mpsc::{RecvTimeoutError, channel};

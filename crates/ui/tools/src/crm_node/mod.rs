@@ -149,7 +149,7 @@ fn work(
     let answer = match command {
         Command::List | Command::Partition => {
             let list = NodeList { members: members(&ask("list-nodes", None)?), command };
-            return out.say(&list).map(|()| ExitCode::OK);
+            return out.emit(&list).map(|()| ExitCode::OK);
         }
         Command::Remove => {
             purge(options.remove.as_deref().unwrap_or_default())?;
@@ -166,7 +166,7 @@ fn work(
         }),
     };
     match answer {
-        Some(answer) => out.say(&answer).map(|()| ExitCode::OK),
+        Some(answer) => out.emit(&answer).map(|()| ExitCode::OK),
         None => {
             out.error("Node is not known to cluster");
             Ok(ExitCode::NOSUCH)

@@ -58,7 +58,7 @@ impl Forgotten {
     fn tell_fencers(&self, program: &str) -> Result<(), Failure> {
         const TASK: &str = "rm_node_cache";
         let mut client = Client::connect("stonith-ng", &ClientOptions::from_environment())
-            .map_err(|error| Failure::connecting("the fencer", &error))?;
+            .map_err(|error| Failure::connection_failed("the fencer", &error))?;
         let mut request = Envelope::request(TASK, format!("{TASK}-{program}"), "stonith-ng", program);
         request.extra.extend(self.id.map(|id| ("id", id.to_string())));
         request.extra.extend(self.name.clone().map(|name| ("uname", name)));
@@ -66,7 +66,7 @@ impl Forgotten {
         message.set_attr("t", "stonith-ng");
         // The fencers' own name for what is asked.
         message.set_attr("st_op", TASK);
-        client.send(&message).map_err(|error| Failure::asking("the fencer", &error))
+        client.send(&message).map_err(|error| Failure::request_failed("the fencer", &error))
     }
 
     /// Both at once or neither.

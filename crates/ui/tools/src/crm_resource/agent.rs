@@ -30,17 +30,17 @@ pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) 
     let spec = options.agent_spec.as_deref().unwrap_or_default();
     match command {
         Command::ListOptions(Kind::Primitive) => {
-            out.say(&OptionList::primitive(options.all))?;
+            out.emit(&OptionList::primitive(options.all))?;
             Ok(ExitCode::OK)
         }
         Command::ListOptions(Kind::Fencing) => {
-            out.say(&OptionList::fencing(options.all))?;
+            out.emit(&OptionList::fencing(options.all))?;
             Ok(ExitCode::OK)
         }
         Command::ListStandards => {
             let all = wait(standards(&finder))?;
             let items = all.iter().map(|standard| Entry::new("item").text(standard));
-            say(&all, plain_list("standards", items.collect()), out)
+            emit(&all, plain_list("standards", items.collect()), out)
         }
         Command::ListProviders => {
             let all = finder.ocf_providers();
@@ -49,7 +49,7 @@ pub(super) fn answer(options: &Options, command: Command, out: &mut Output<'_>) 
                 return Err(refused(NOTHING));
             }
             let entry = Entry::new("providers").attr("standard", "ocf");
-            say(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
+            emit(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
         }
         Command::ListAlternatives => alternatives(&finder, spec, out),
         Command::Metadata => metadata(&finder, spec, out),
@@ -68,9 +68,9 @@ async fn standards(finder: &Finder) -> Vec<String> {
     all
 }
 
-fn say(names: &[String], entry: Entry, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
+fn emit(names: &[String], entry: Entry, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
     let text = names.iter().map(|name| format!("{name}\n")).collect();
-    out.say(&Said { text, entry })?;
+    out.emit(&Said { text, entry })?;
     Ok(ExitCode::OK)
 }
 
@@ -82,7 +82,7 @@ fn alternatives(finder: &Finder, agent: &str, out: &mut Output<'_>) -> Result<Ex
         return Err(refused(NOTHING));
     }
     let entry = Entry::new("providers").attr("for", agent);
-    say(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
+    emit(&all, entry.items(all.iter().map(|name| Entry::new("provider").text(name))), out)
 }
 
 fn list(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
@@ -105,7 +105,7 @@ fn list(finder: &Finder, spec: &str, out: &mut Output<'_>) -> Result<ExitCode, F
         return Err(Failure::bare(ExitCode::ERROR));
     }
     let entry = Entry::new("agents").attr("standard", standard).attr_opt("provider", of);
-    say(&all, entry.items(all.iter().map(|name| Entry::new("agent").text(name))), out)
+    emit(&all, entry.items(all.iter().map(|name| Entry::new("agent").text(name))), out)
 }
 
 /// `STANDARD:PROVIDER:AGENT` for a standard that has providers, else `STANDARD:AGENT`.

@@ -27,7 +27,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
         AttributeKind::Instance => site.cluster.parameters_on(id, node).get(name).map(ToString::to_string),
     };
     match value {
-        Some(value) => out.say(&Said {
+        Some(value) => out.emit(&Said {
             text: format!("{value}\n"),
             entry: plain_list("attributes", vec![Entry::new("item").attr("name", name).text(value)]),
         })?,

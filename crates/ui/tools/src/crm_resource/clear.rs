@@ -113,7 +113,7 @@ fn remove(site: &mut Site<'_>, gone: Vec<String>) -> Result<(), Failure> {
 /// Takes back what had a lifetime that is over: of the named resource, for the named node, or all.
 fn clear_expired(site: &mut Site<'_>) -> Result<(), Failure> {
     let cib = site.cluster.cib.clone();
-    let now = date::here_and_now();
+    let now = date::local_now();
     for constraint in constraints(&cib) {
         let Some(id) = constraint.id() else { continue };
         let end_id = if id.starts_with("cli-ban-") {

@@ -108,6 +108,6 @@ pub(super) fn show(
         let digest = Entry::new("digest").attr("type", kind).attr("hash", hash);
         entry = entry.item(digest.child(Entry::from(&parameters)));
     }
-    out.say(&Said { text, entry })?;
+    out.emit(&Said { text, entry })?;
     Ok(ExitCode::OK)
 }

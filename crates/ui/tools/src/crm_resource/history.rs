@@ -11,7 +11,7 @@ use diagnostics::Failure;
 use model::{ExitCode, Interval, table_order};
 use output::Output;
 use scheduler::{NodeId, ResourceId};
-use status::find::Naming;
+use status::find::NameMatch;
 use status::find::{base_name, find, find_by_history};
 use xml::Element;
 
@@ -113,7 +113,7 @@ fn forget_resource(
         }
     }
     if !out.is_quiet() {
-        out.say(&Checks::of(&site.cluster, id, site.node).said())?;
+        out.emit(&Checks::of(&site.cluster, id, site.node).said())?;
     }
     settle(site, memory, out)
 }
@@ -199,7 +199,7 @@ fn forget_failed(
         let here = failure.node.eq_ignore_ascii_case(site.node_name(node));
         let wanted = || match only {
             None => true,
-            Some(only) => find(cluster, &failure.resource, Naming::Anonymous) == Some(only),
+            Some(only) => find(cluster, &failure.resource, NameMatch::Anonymous) == Some(only),
         };
         if !here || !operation {
             continue;

@@ -38,7 +38,7 @@ pub(super) fn names(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, F
     let leaves = find::in_order(cluster).map(|id| cluster.resource(id));
     let names: Vec<&str> = leaves.filter(|leaf| leaf.children.is_empty()).map(|leaf| &*leaf.id).collect();
     let item = |name: &&str| Entry::new("item").attr("name", "resource").text(*name);
-    out.say(&Said {
+    out.emit(&Said {
         text: names.iter().map(|name| format!("{name}\n")).collect(),
         entry: plain_list("resource names", names.iter().map(item).collect()),
     })?;

@@ -101,7 +101,7 @@ pub(super) fn show(site: &Site<'_>, out: &mut Output<'_>) -> Result<ExitCode, Fa
         let state = place.promoted.then_some("promoted");
         Entry::new("node").attr_opt("state", state).text(site.node_name(place.node))
     };
-    out.say(&Said {
+    out.emit(&Said {
         text: places.iter().map(line).collect(),
         entry: Entry::new("nodes").attr("resource", requested).items(places.iter().map(entry)),
     })?;

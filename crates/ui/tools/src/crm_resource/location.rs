@@ -248,7 +248,7 @@ fn end_of(lifetime: &str, out: &mut Output<'_>) -> Result<Option<String>, Failur
         ));
         return Ok(None);
     };
-    let until = date::here_and_now().plus(&duration).text(DateForm::Calendar, true);
+    let until = date::local_now().plus(&duration).text(DateForm::Calendar, true);
     out.info(format_args!("Migration will take effect until: {until}"))?;
     Ok(Some(until))
 }

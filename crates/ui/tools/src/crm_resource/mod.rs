@@ -31,7 +31,7 @@ use cib_client::CibSession;
 use diagnostics::Failure;
 use model::{ExitCode, StandardRc, WallTime};
 use options::{Command, Options};
-use output::terminal::printing;
+use output::terminal::with_stdout;
 use output::{Entry, Message, Output};
 use site::Site;
 use std::ffi::OsString;

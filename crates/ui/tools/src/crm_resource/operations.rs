@@ -24,7 +24,7 @@ pub(super) fn list(site: &Site<'_>, only_active: bool, out: &mut Output<'_>) -> 
     if all.is_empty() {
         return Ok(ExitCode::OK);
     }
-    out.say(&Said {
+    out.emit(&Said {
         text: all.iter().map(|done| line(site, done)).collect(),
         entry: Entry::new("operations").items(all.iter().map(|done| entry(site, done))),
     })?;

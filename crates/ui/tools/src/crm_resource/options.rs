@@ -5,7 +5,7 @@
 use crate::command_line::{CommonOptions, Group, NotUnderstood, Order, Tool};
 use clap::{ArgAction, Parser};
 use model::lenient::timeout_ms;
-use status::find::Naming;
+use status::find::NameMatch;
 
 /// crm_resource - perform tasks related to Pacemaker cluster resources
 #[derive(Clone, Debug, Parser)]
@@ -443,7 +443,7 @@ pub(super) struct Needs {
     /// A resource must be named.
     pub resource: bool,
     /// How the resource is looked for, if it is.
-    pub naming: Option<Naming>,
+    pub naming: Option<NameMatch>,
     /// An instance of a clone cannot be meant.
     pub whole: bool,
 }
@@ -460,7 +460,7 @@ impl Command {
             whole: false,
         };
         let cluster = Needs { cib: true, cluster: true, ..nothing };
-        let may_name = Needs { naming: Some(Naming::Anonymous), ..cluster };
+        let may_name = Needs { naming: Some(NameMatch::Anonymous), ..cluster };
         let must_name = Needs { resource: true, ..may_name };
         match self {
             Command::ListOptions(_)
@@ -485,9 +485,9 @@ impl Command {
             | Command::QueryXmlRaw
             | Command::GetParameter
             | Command::SetParameter
-            | Command::DeleteParameter => Needs { naming: Some(Naming::Base), ..must_name },
+            | Command::DeleteParameter => Needs { naming: Some(NameMatch::Base), ..must_name },
             Command::Fail => {
-                Needs { naming: Some(Naming::History), controller: true, node: true, ..must_name }
+                Needs { naming: Some(NameMatch::History), controller: true, node: true, ..must_name }
             }
             // What is deleted by name need not be understood.
             Command::Delete => Needs { cib: true, resource: true, ..nothing },

@@ -12,7 +12,7 @@ use diagnostics::Failure;
 use model::{ExitCode, StandardRc};
 use output::Output;
 use scheduler::{Cluster, NodeId, ResourceId, Variant};
-use status::find::Naming;
+use status::find::NameMatch;
 use status::find::{base_name, find, find_by_history, in_order};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -292,7 +292,7 @@ fn wait_for_starts(
     tell("start again", &left, out)?;
     let patience = Patience::new(site);
     let is_up = |site: &Site<'_>| {
-        let id = find(&site.cluster, &restart.name, Naming::History);
+        let id = find(&site.cluster, &restart.name, NameMatch::History);
         id.is_some_and(|id| is_running(&site.cluster, id, restart.host))
     };
     while !left.is_empty() || !is_up(site) {

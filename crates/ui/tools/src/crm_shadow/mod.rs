@@ -11,7 +11,7 @@ use cib_client::{
     CibAccess, CibLocation, DocumentError, bytes_for, make_shadow_folder, read_file, replace_file,
     shadow_file,
 };
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use messages::cib::{Command as Request, option};
 use model::{ExitCode, LegacyRc};
 use options::{Command, Options};
@@ -88,7 +88,7 @@ impl Shadow {
 
     fn must_exist(&self) -> Result<(), Failure> {
         fs::metadata(&self.path).map(drop).map_err(|error| {
-            let text = format!("Could not access shadow instance '{}': {}", self.name, system_words(&error));
+            let text = format!("Could not access shadow instance '{}': {}", self.name, os_error_text(&error));
             Failure::new(exit_code(&error), text)
         })
     }
@@ -96,12 +96,12 @@ impl Shadow {
     fn read(&self) -> Result<Element, Failure> {
         read_file(&self.path).map_err(|error: DocumentError| {
             let text = format!("Could not parse XML from input file '{}'", self.path.display());
-            Failure::new(ExitCode::NOINPUT, text).with_detail(error.place_and_problem())
+            Failure::new(ExitCode::NOINPUT, text).with_detail(error.located_message())
         })
     }
 
     fn show(&self, what: Shown, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
-        out.say(&View { shadow: self, what })?;
+        out.emit(&View { shadow: self, what })?;
         Ok(ExitCode::OK)
     }
 
@@ -116,7 +116,7 @@ impl Shadow {
         let real = query_real()?;
         let patch = patch::listed(&real, &self.read()?, AttributeOrder::Counts);
         let code = if patch.is_some() { ExitCode::ERROR } else { ExitCode::OK };
-        out.say(&View { shadow: self, what: Shown::Patch(patch) })?;
+        out.emit(&View { shadow: self, what: Shown::Patch(patch) })?;
         Ok(code)
     }
 }
@@ -225,7 +225,7 @@ impl Task<'_> {
             .and_then(|()| bytes_for(path, cib))
             .and_then(|bytes| replace_file(path, &bytes));
         written.map_err(|error| {
-            let why = system_words(&error);
+            let why = os_error_text(&error);
             let text = format!("Could not {verb} the shadow instance '{}': {why}", self.shadow.name);
             Failure::new(exit_code(&error), text)
         })
@@ -274,7 +274,7 @@ impl Task<'_> {
         }
         match fs::remove_file(&self.shadow.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                let why = system_words(&error);
+                let why = os_error_text(&error);
                 let text = format!("Could not remove shadow instance '{}': {why}", self.shadow.name);
                 Err(Failure::new(exit_code(&error), text))
             }
@@ -307,7 +307,7 @@ impl Task<'_> {
 
 /// The cluster's own CIB, whatever copy is in use.
 fn open_real() -> Result<CibAccess, Failure> {
-    let opened = CibAccess::open_at(CibLocation::beneath_shadow(), PROGRAM);
+    let opened = CibAccess::open_at(CibLocation::ignoring_shadow(), PROGRAM);
     opened.map_err(|error| error.failure("Could not connect to CIB"))
 }
 

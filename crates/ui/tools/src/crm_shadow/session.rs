@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Starts a shell or an editor on a shadow copy, or prints how to activate it.
 
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use model::{ExitCode, LegacyRc};
 use output::{Entry, Message, Output};
 use std::os::unix::process::CommandExt;
@@ -75,12 +75,12 @@ pub(super) fn set_up(
             true => "To switch to the named shadow instance",
             false => "A new shadow instance was created. To begin using it",
         };
-        return out.say(&Instruction(format!(
+        return out.emit(&Instruction(format!(
             "{lead}, enter the following into your shell:\n\texport CIB_shadow={name}"
         )));
     };
     out.info("Setting up shadow instance")?;
-    out.say(&Instruction("Press Ctrl+D to exit the crm_shadow shell".to_owned()))?;
+    out.emit(&Instruction("Press Ctrl+D to exit the crm_shadow shell".to_owned()))?;
     out.flush()?;
     let mut command = Command::new(shell);
     if Path::new(shell).file_name().is_some_and(|name| name == "bash") {
@@ -89,7 +89,7 @@ pub(super) fn set_up(
     }
     let error = command.env("PS1", prompt(name)).env("CIB_shadow", name).exec();
     let code = error.raw_os_error().map_or(ExitCode::ERROR, |number| LegacyRc::new(-number).exit_code());
-    Err(Failure::new(code, format_args!("Failed to launch shell '{shell}': {}", system_words(&error))))
+    Err(Failure::new(code, format_args!("Failed to launch shell '{shell}': {}", os_error_text(&error))))
 }
 
 /// Says what is left to do when a copy is gone that was in use.
@@ -107,7 +107,7 @@ pub(super) fn tear_down(
             "Remember to unset the CIB_shadow variable by entering the following into your shell:\n\tunset CIB_shadow"
         }
     };
-    out.say(&Instruction(text.to_owned()))
+    out.emit(&Instruction(text.to_owned()))
 }
 
 /// Becomes the user's editor; returns only why it could not. The variable may hold options as well.
@@ -117,6 +117,6 @@ pub(super) fn edit(surroundings: &Surroundings, file: &Path) -> Failure {
         return Failure::new(ExitCode::NOT_CONFIGURED, "No value for EDITOR defined");
     };
     let error = Command::new(editor).args(options).arg(file).exec();
-    let (editor, file, why) = (words.join(" "), file.display(), system_words(&error));
+    let (editor, file, why) = (words.join(" "), file.display(), os_error_text(&error));
     Failure::new(ExitCode::OSFILE, format_args!("Could not invoke EDITOR ({editor} {file}): {why}"))
 }

@@ -29,11 +29,11 @@ pub(super) fn inject(
         if model::parse_bool(quorum).is_none() {
             return Err(Failure::usage(format_args!("Invalid quorum '{quorum}': expected true or false")));
         }
-        reporter.words(format_args!("Setting quorum: {quorum}"));
+        reporter.text_item(format_args!("Setting quorum: {quorum}"));
         status_edit::counted(cib, |cib| cib.set_attr("have-quorum", quorum));
     }
     if let Some(watchdog) = watchdog {
-        reporter.words(format_args!("Setting watchdog: {watchdog}"));
+        reporter.text_item(format_args!("Setting watchdog: {watchdog}"));
         set_property(cib, "have-watchdog", watchdog);
     }
     inject_nodes(reporter, cib, options)?;

@@ -90,7 +90,7 @@ impl Moment {
     fn new(options: &Options, now: WallTime) -> Result<Moment, Failure> {
         let wanted = match &options.set_datetime {
             Some(text) => {
-                let moment = rules::DateTime::parse(text, &date::here_and_now()).map_err(Failure::usage)?;
+                let moment = rules::DateTime::parse(text, &date::local_now()).map_err(Failure::usage)?;
                 Some(WallTime::from_secs(moment.epoch_s()))
             }
             None => None,

@@ -4,7 +4,7 @@
 use super::source::usable;
 use super::{Moment, Options};
 use cib_client::{read_file, with_status};
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use dry_run::reporter::Reporter;
 use model::{ExitCode, LegacyRc};
 use nix::time::{ClockId, clock_gettime};
@@ -29,7 +29,7 @@ pub(super) fn profile(
     reporter.begin("Timings", Entry::new("timings"));
     for path in files {
         let read = read_file(&path).and_then(with_status);
-        let read = read.map_err(|error| Failure::new(error.exit_code(), error.place_and_problem()));
+        let read = read.map_err(|error| Failure::new(error.exit_code(), error.located_message()));
         let cib = match read.and_then(|cib| usable(&cib, reporter)) {
             Ok(cib) => cib,
             Err(failure) => {
@@ -57,7 +57,7 @@ pub(super) fn profile(
 fn files_of(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let unread = |error: std::io::Error| {
         let code = error.raw_os_error().map_or(ExitCode::ERROR, |errno| LegacyRc::new(-errno).exit_code());
-        Failure::new(code, format_args!("{}: {}", folder.display(), system_words(&error)))
+        Failure::new(code, format_args!("{}: {}", folder.display(), os_error_text(&error)))
     };
     let mut files = Vec::new();
     for entry in fs::read_dir(folder).map_err(unread)? {

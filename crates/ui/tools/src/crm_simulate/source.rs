@@ -8,7 +8,7 @@ use cib_client::upgrade::acceptable;
 use cib_client::{
     CibLocation, DocumentError, bytes_for, bytes_of, read_file, read_pipe, replace_file, with_status,
 };
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use dry_run::reporter::Reporter;
 use graph::TransitionGraph;
 use model::{ExitCode, LegacyRc};
@@ -36,7 +36,7 @@ fn unreadable(error: DocumentError) -> Failure {
     match error {
         DocumentError::NotACib(_) => Failure::new(error.exit_code(), error),
         _ => Failure::new(error.exit_code(), "Could not read input XML: Bad input value provided")
-            .with_detail(error.place_and_problem()),
+            .with_detail(error.located_message()),
     }
 }
 
@@ -59,7 +59,7 @@ pub(super) fn write_cib(path: &Path, cib: &Element) -> Result<(), Failure> {
     write_document(path, cib).map_err(|error| {
         let code =
             error.raw_os_error().map_or(ExitCode::CANTCREAT, |errno| LegacyRc::new(-errno).exit_code());
-        Failure::new(code, format_args!("Could not create '{}': {}", path.display(), system_words(&error)))
+        Failure::new(code, format_args!("Could not create '{}': {}", path.display(), os_error_text(&error)))
     })
 }
 
@@ -83,7 +83,7 @@ fn write_document(path: &Path, document: &Element) -> io::Result<()> {
 }
 
 fn unwritten(what: &str, path: &Path, error: &io::Error) -> Failure {
-    let why = system_words(error);
+    let why = os_error_text(error);
     Failure::new(ExitCode::IOERR, format_args!("Could not write {what} file '{}': {why}", path.display()))
 }
 

@@ -62,7 +62,7 @@ fn work(
             if constraints.is_empty() {
                 return Err(failed("Could not show ticket constraints", NOTHING));
             }
-            out.say(&Constraints(constraints)).map(|()| ExitCode::OK)
+            out.emit(&Constraints(constraints)).map(|()| ExitCode::OK)
         }
         Command::GetAttribute => attribute(options, &known, out),
         Command::Cleanup => site.forget(&mut session, ticket.ok_or_else(no_ticket)?, out),
@@ -92,7 +92,7 @@ fn list(
         Some(id) => vec![(id, known.get(id).ok_or_else(|| unknown(id))?)],
         None => known.iter().map(|(id, ticket)| (id.as_str(), ticket)).collect(),
     };
-    out.say(&List { tickets, detail }).map(|()| ExitCode::OK)
+    out.emit(&List { tickets, detail }).map(|()| ExitCode::OK)
 }
 
 fn state(cib: &Element, ticket: Option<&str>, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
@@ -107,7 +107,7 @@ fn state(cib: &Element, ticket: Option<&str>, out: &mut Output<'_>) -> Result<Ex
             Element::new("xpath-query").with_children(several.iter().map(|state| (*state).clone()))
         }
     };
-    out.say(&States { shown, states }).map(|()| ExitCode::OK)
+    out.emit(&States { shown, states }).map(|()| ExitCode::OK)
 }
 
 fn attribute(options: &Options, known: &change::Known, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
@@ -117,7 +117,7 @@ fn attribute(options: &Options, known: &change::Known, out: &mut Output<'_>) -> 
     let name = options.get_attr.as_deref().unwrap_or_default();
     let value = known.get(ticket).and_then(|ticket| ticket.attribute(name)).or(options.default.as_deref());
     match value {
-        Some(value) => out.say(&Attribute { ticket, name, value }).map(|()| ExitCode::OK),
+        Some(value) => out.emit(&Attribute { ticket, name, value }).map(|()| ExitCode::OK),
         // The exit code says it.
         None => Ok(ExitCode::NOSUCH),
     }

@@ -12,7 +12,7 @@ use ::cib::schema::{self, SchemaVersion};
 use cib_client::upgrade::acceptable;
 use cib_client::{AccessError, CibAccess, DocumentError, bytes_for, read_bytes_or_stdin, replace_file};
 use diagnostics::log::Log;
-use diagnostics::{Failure, system_words};
+use diagnostics::{Failure, os_error_text};
 use messages::cib::{Command, option};
 use model::{CompatLevel, ExitCode, FeatureSet, WallTime};
 use options::Options;
@@ -114,7 +114,7 @@ fn source(options: &Options, stdin: &mut dyn Read) -> Result<Given, Failure> {
             Given::read(Some(path), &bytes)
                 .map_err(|source| DocumentError::Parse { path: path.to_owned(), source })
         });
-        read.map_err(|error| unread(error.place_and_problem()))
+        read.map_err(|error| unread(error.located_message()))
     };
     let from_text =
         |text: &str| Given::read(None, text.as_bytes()).map_err(|error| unread(error.to_string()));
@@ -157,7 +157,7 @@ fn live() -> Result<Element, Failure> {
 fn save(path: &Path, cib: &Element) -> Result<(), Failure> {
     let written = bytes_for(path, cib).and_then(|bytes| replace_file(path, &bytes));
     written.map_err(|error| {
-        let why = system_words(&error);
+        let why = os_error_text(&error);
         Failure::new(
             ExitCode::CANTCREAT,
             format_args!("Could not save the configuration to {}: {why}", path.display()),

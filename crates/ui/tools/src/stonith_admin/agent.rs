@@ -116,7 +116,7 @@ struct Validation {
 
 impl Validation {
     fn told(self, out: &mut Output<'_>) -> Result<(), Failure> {
-        out.say(&self)?;
+        out.emit(&self)?;
         if self.code == ExitCode::OK { Ok(()) } else { Err(Failure::bare(self.code)) }
     }
 }

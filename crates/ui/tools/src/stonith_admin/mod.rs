@@ -61,7 +61,7 @@ fn carry_out(options: &Options, timeout_s: u32, action: Action, out: &mut Output
     match action {
         Action::Installed => {
             let agents = Finder::from_environment().fence_agents();
-            out.say(&List::devices("Installed fence devices", agents))
+            out.emit(&List::devices("Installed fence devices", agents))
         }
         Action::Metadata { agent } => agent::show_metadata(&agent, timeout_s, out),
         Action::Validate { agent, device, parameters } => {
@@ -88,13 +88,13 @@ fn ask(
             let answer = session.request(query, 0, what)?;
             let devices = QueryReply::from_xml(&answer).map(|reply| reply.devices).unwrap_or_default();
             let ids: Vec<String> = devices.into_iter().map(|device| device.id).collect();
-            out.say(&List::devices("Registered fence devices", ids))
+            out.emit(&List::devices("Registered fence devices", ids))
         }
         Action::Targets { device } => {
             let request = Request::Execute { device, action: "list".into(), target: None };
             let reply = session.expect(request, 0, "Couldn't list targets")?;
             let targets = agents::fence::targets(reply.result.output.as_deref().unwrap_or_default());
-            out.say(&List::targets(targets))
+            out.emit(&List::targets(targets))
         }
         Action::Query { device } => {
             let request = |action: &str| Request::Execute {
@@ -136,7 +136,7 @@ fn ask(
             let history = session.history(Some(target.clone()), flags)?;
             let done = history.iter().filter(|entry| entry.state == OpState::Done);
             let at_s = done.map(|entry| entry.completed.secs).max();
-            out.say(&LastFenced { target, at_s })
+            out.emit(&LastFenced { target, at_s })
         }
         Action::History { target } => show_history(session, options, target, out),
         Action::Installed | Action::Metadata { .. } | Action::Validate { .. } | Action::Fence { .. } => {
@@ -177,7 +177,7 @@ fn show_history(
         // Without the option, the output is Pacemaker's.
         history.iter_mut().for_each(|entry| entry.reason = None);
     }
-    out.say(&history::Shown {
+    out.emit(&history::Shown {
         history,
         all: options.common.verbose > 0 && !(out.is_quiet() && out.is_text()),
     })

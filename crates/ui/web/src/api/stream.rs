@@ -48,14 +48,14 @@ pub async fn watch(app: Arc<App>, request: ApiRequest) -> Result<Reply, ApiError
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, why)
     })?;
     let since = request.last_event.clone().or_else(|| request.parameter("since").map(str::to_owned));
-    let (sender, pieces) = channel(4);
+    let (sender, items) = channel(4);
     let token = request.token.unwrap_or_default();
     tokio::spawn(async move {
         // The stream ends on disconnect or logout.
         let _listener = listener;
         let _gone = send_events(&app, &visitor, &token, since, &sender).await;
     });
-    Ok(Reply { content: Content::Stream(pieces), ..Reply::whole("text/event-stream", "") })
+    Ok(Reply { content: Content::Stream(items), ..Reply::whole("text/event-stream", "") })
 }
 
 /// Sends the full state, or the changes after `since`, and then each further change.
@@ -121,10 +121,10 @@ async fn send_filtered(
 ) -> Option<()> {
     match before {
         None => send(to, event("state", revision, &now.to_json(revision))).await,
-        Some(before) if before.pieces() == now.pieces() && before.trouble == now.trouble => Some(()),
+        Some(before) if before.items() == now.items() && before.trouble == now.trouble => Some(()),
         Some(before) => {
             let changes =
-                difference(before.pieces(), now.pieces()).unwrap_or_else(|| "\"set\":{},\"gone\":{}".into());
+                difference(before.items(), now.items()).unwrap_or_else(|| "\"set\":{},\"gone\":{}".into());
             let change = now.change(revision, &changes);
             send(to, event("change", revision, &change)).await
         }

@@ -41,13 +41,13 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
     let up = Family::gauge("systole_cluster_up", "Whether the cluster is reachable")
         .with(&[], flag(snapshot.cib.is_some()));
     let Some(cib) = &snapshot.cib else { return vec![up] };
-    let pieces = |section: &'static str| {
-        let of_section = snapshot.pieces().iter().filter(move |((known, _), _)| known == section);
+    let items = |section: &'static str| {
+        let of_section = snapshot.items().iter().filter(move |((known, _), _)| known == section);
         of_section.filter_map(|(_, piece)| serde_json::from_str::<Value>(piece).ok())
     };
     let mut nodes =
         Family::gauge("ha_cluster_pacemaker_nodes", "The status of each node: one line for each status");
-    for node in pieces("node") {
+    for node in items("node") {
         let name = node["name"].as_str().unwrap_or_default();
         for (ours, theirs) in NODE {
             let labels =
@@ -60,10 +60,10 @@ pub fn families(snapshot: &Snapshot) -> Vec<Family> {
         "The status of each resource: one line for each status",
     );
     for section in ["resource", "group", "clone", "bundle"] {
-        pieces(section).for_each(|piece| add_resources(&mut resources, &piece));
+        items(section).for_each(|piece| add_resources(&mut resources, &piece));
     }
     let summary = |name: &str| {
-        let piece = snapshot.pieces().get(&("summary".to_owned(), name.to_owned()));
+        let piece = snapshot.items().get(&("summary".to_owned(), name.to_owned()));
         piece.and_then(|piece| serde_json::from_str::<Value>(piece).ok()).unwrap_or_default()
     };
     let fencing = summary("cluster_options")["stonith-enabled"] == true;

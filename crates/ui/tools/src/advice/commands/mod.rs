@@ -125,7 +125,7 @@ fn work(options: &Options, stdin: &mut dyn Read, out: &mut Output<'_>) -> Result
             commands
         }
     };
-    out.say(&Script { program: options.program, commands })?;
+    out.emit(&Script { program: options.program, commands })?;
     Ok(ExitCode::OK)
 }
 

@@ -115,7 +115,7 @@ fn work(options: &Options, out: &mut Output<'_>) -> Result<ExitCode, Failure> {
         Some(Severity::Warning) => WARNINGS,
         Some(Severity::Notice) | None => ExitCode::OK,
     };
-    out.say(&report)?;
+    out.emit(&report)?;
     Ok(code)
 }
 

@@ -55,7 +55,7 @@ pub(super) fn fence(
     let on = stage.fence(node, "on")?;
     let stays_off = (!on.is_ok()).then(|| on.reason.unwrap_or_else(|| on.status.as_str().to_owned()));
     keep(cib, now, node)?;
-    out.say(&Proof { node: node.to_owned(), took_ms, witness, stays_off })?;
+    out.emit(&Proof { node: node.to_owned(), took_ms, witness, stays_off })?;
     Ok(ExitCode::OK)
 }
 

@@ -28,7 +28,7 @@ pub(super) struct Stage {
 impl Stage {
     pub fn open(timeout_s: u32) -> Result<Stage, Failure> {
         let client = Client::connect("stonith-ng", &ClientOptions::from_environment())
-            .map_err(|error| Failure::connecting("the fencer", &error))?;
+            .map_err(|error| Failure::connection_failed("the fencer", &error))?;
         let mut stage = Stage { client, timeout_s, last_call: 0, has_status: BTreeMap::new() };
         let hello = Command::new(Request::Register { client_name: "systole-rehearse".into() }, 0, 0, 0);
         stage.client.request(&hello.to_xml(), None).map_err(lost)?;
@@ -124,5 +124,5 @@ fn says_off(result: &ActionResult) -> bool {
 }
 
 fn lost(error: ipc::RequestError) -> Failure {
-    Failure::asking("the fencer", &error)
+    Failure::request_failed("the fencer", &error)
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// A source of cluster status: a node or a CIB file.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct Source {
     /// The node name, if known in advance.
     pub node: Option<String>,
     /// A CIB file to watch instead of a cluster.
@@ -20,11 +20,11 @@ pub struct Place {
     pub root: PathBuf,
 }
 
-impl Place {
+impl Source {
     /// Returns the local node, or `CIB_file` if it is set.
-    pub fn here() -> Place {
+    pub fn local() -> Source {
         let file = std::env::var_os("CIB_file").filter(|file| !file.is_empty());
-        Place {
+        Source {
             environment: file.iter().map(|file| ("CIB_file".to_owned(), file.clone())).collect(),
             file: file.map(PathBuf::from),
             node: std::env::var("SYSTOLE_NODE").ok().filter(|name| !name.is_empty()),
@@ -41,16 +41,16 @@ impl Place {
 
 /// The available nodes, and the binary that provides the tools.
 #[derive(Clone, Debug)]
-pub struct Site {
+pub struct Sources {
     /// The first reachable node with quorum is used.
-    pub places: Vec<Place>,
+    pub places: Vec<Source>,
     /// Our own binary.
     pub program: PathBuf,
 }
 
-impl Site {
+impl Sources {
     /// This node, and the running program.
-    pub fn here() -> std::io::Result<Site> {
-        Ok(Site { places: vec![Place::here()], program: std::env::current_exe()? })
+    pub fn local() -> std::io::Result<Sources> {
+        Ok(Sources { places: vec![Source::local()], program: std::env::current_exe()? })
     }
 }
