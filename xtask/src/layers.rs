@@ -1,111 +1,91 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Which room may depend on which: the table, and its check against what cargo knows.
+//! Checks the dependencies between the workspace's crates against a table of allowed ones.
 
-use anyhow::{Context, Result, bail};
-use std::collections::{BTreeMap, BTreeSet};
+use anyhow::{Context, Result, bail, ensure};
+use dev_support::{cargo, output};
+use std::collections::BTreeSet;
 
-const DAEMONS: [&str; 7] = ["pacemakerd", "based", "attrd", "execd", "fenced", "schedulerd", "controld"];
-
-/// Each room, and the rooms it may name. What is not here may not be.
-const ROOMS: [(&str, &[&str]); 27] = [
-    ("model", &[]),
-    ("xml", &["model"]),
-    ("cib", &["model", "xml", "rules"]),
-    ("rules", &["model", "xml"]),
-    ("graph", &["model", "xml"]),
-    ("scheduler", &["model", "xml", "cib", "rules", "graph"]),
-    ("advice", &["model", "xml", "cib", "rules", "graph", "scheduler", "fencing-topology"]),
-    ("messages", &["model", "xml"]),
-    ("sys", &[]),
-    ("ipc", &["model", "compat", "xml", "messages", "sys"]),
-    ("cluster", &["model", "xml", "messages", "ipc"]),
-    ("agents", &["model", "xml", "sys"]),
-    ("election", &["model", "xml", "messages"]),
-    ("alerts", &["model", "xml", "rules", "messages"]),
-    ("fencing-topology", &["model", "xml", "rules", "messages"]),
-    ("remote", &["model", "xml", "messages", "sys"]),
-    ("compat", &["model"]),
-    ("runtime", &["model", "compat", "xml", "messages", "sys", "ipc", "cluster"]),
-    (
-        "tools",
-        &[
-            "model",
-            "xml",
-            "cib",
-            "rules",
-            "graph",
-            "scheduler",
-            "advice",
-            "compat",
-            "messages",
-            "ipc",
-            "agents",
-            "remote",
-        ],
-    ),
-    ("migrate", &["model", "xml", "cib", "graph", "scheduler", "agents", "compat", "runtime", "tools"]),
-    ("watch", &["model", "xml", "cib", "scheduler", "messages", "ipc", "tools"]),
-    ("web", &["model", "xml", "messages", "remote", "sbd", "tools", "watch"]),
-    ("top", &["model", "watch"]),
-    (
-        "DAEMON",
-        &[
-            "model",
-            "xml",
-            "cib",
-            "rules",
-            "graph",
-            "scheduler",
-            "messages",
-            "sys",
-            "ipc",
-            "cluster",
-            "agents",
-            "election",
-            "alerts",
-            "fencing-topology",
-            "compat",
-            "remote",
-            "runtime",
-        ],
-    ),
-    ("sbd", &["model", "xml", "cib", "scheduler", "messages", "sys", "ipc", "cluster", "runtime"]),
-    ("fuzz_targets", &["model", "xml", "cib", "rules"]),
-    ("xtask", &["model", "xml", "cib", "graph", "scheduler", "tools", "migrate", "fuzz_targets"]),
+/// Each crate, and the workspace crates that it may depend on besides `workspace-hack`.
+const ALLOWED: &[(&str, &str)] = &[
+    // domain
+    ("model", ""),
+    ("shell-quoting", ""),
+    ("xml", "model"),
+    ("rules", "model xml"),
+    ("cib", "model xml rules"),
+    ("graph", "model xml"),
+    ("messages", "model xml"),
+    ("scheduler", "model xml rules graph"),
+    ("election", "model messages"),
+    ("alerts", "model xml rules messages"),
+    ("fencing-topology", "model xml rules messages"),
+    ("advice", "model xml cib rules graph scheduler fencing-topology shell-quoting"),
+    // io
+    ("sys", ""),
+    ("compat", "model"),
+    ("agents", "model xml sys"),
+    ("ipc", "model xml messages sys compat"),
+    ("remote", "model xml messages sys"),
+    ("cluster", "model xml messages ipc"),
+    ("runtime", "model xml messages sys compat ipc cluster"),
+    ("diagnostics", "model xml scheduler ipc"),
+    ("cib-client", "model xml cib messages scheduler compat ipc remote diagnostics"),
+    // daemons: none depends on another
+    ("attrd", "model xml cib rules messages election alerts runtime"),
+    ("based", "model xml cib messages agents ipc remote runtime"),
+    ("controld", "model xml graph messages scheduler election alerts agents ipc remote runtime"),
+    ("execd", "model xml messages agents remote runtime"),
+    ("fenced", "model xml rules messages scheduler fencing-topology agents runtime"),
+    ("pacemakerd", "model xml messages sys compat ipc cluster runtime"),
+    ("sbd", "model xml cib messages scheduler sys ipc cluster runtime"),
+    ("schedulerd", "model xml cib graph messages scheduler agents runtime"),
+    // ui: `watch`, `web` and `top` must not depend on `tools`
+    ("output", "model xml rules shell-quoting diagnostics"),
+    ("status", "model xml messages scheduler cib-client output"),
+    ("dry-run", "model xml graph scheduler diagnostics output status"),
+    ("reports", "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status dry-run"),
+    ("tools", "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
+         cib-client output status dry-run reports"),
+    ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
+    ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
+    ("web", "model xml messages remote sbd status reports watch"),
+    ("top", "model watch"),
+    ("demo", "model xml shell-quoting ipc watch web"),
+    ("systole", "model sys agents cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
+         output tools migrate web top demo"),
+    // testing and development
+    ("workspace-hack", ""),
+    ("dev-support", ""),
+    ("fuzz_targets", "model xml cib rules"),
+    ("lab", "xml dev-support"),
+    ("bench", "model xml cib scheduler tools dev-support lab"),
+    ("conformance", "model xml cib scheduler tools migrate dev-support"),
+    ("simulator", "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
+         sbd schedulerd"),
+    ("xtask", "model cib dev-support fuzz_targets"),
 ];
 
-/// Checks every dependency between the workspace's crates, those of tests excepted.
+/// Fails on a dependency that [`ALLOWED`] does not list. Dev-dependencies are exempt.
 pub fn verify() -> Result<()> {
-    let output =
-        dev_support::cargo().args(["metadata", "--format-version", "1", "--no-deps", "--locked"]).output()?;
-    anyhow::ensure!(output.status.success(), "cargo metadata: {}", String::from_utf8_lossy(&output.stderr));
-    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout)?;
-    let packages = metadata["packages"].as_array().context("cargo metadata names no packages")?;
-    let ours: BTreeSet<&str> = packages.iter().filter_map(|package| package["name"].as_str()).collect();
-    let allowed: BTreeMap<&str, &[&str]> = ROOMS.into_iter().collect();
-    let mut wrong = Vec::new();
+    let metadata = output(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--locked"]))?;
+    let metadata: serde_json::Value = serde_json::from_str(&metadata)?;
+    let packages = metadata["packages"].as_array().context("cargo metadata lists no packages")?;
+    let members: BTreeSet<&str> = packages.iter().filter_map(|package| package["name"].as_str()).collect();
+    let mut violations = Vec::new();
     for package in packages {
-        let name = package["name"].as_str().context("a package without a name")?;
-        let Some(may) = allowed.get(if DAEMONS.contains(&name) { "DAEMON" } else { name }) else {
-            // The simulator, the lab and the binary put everything together: they may name any room below them.
-            if matches!(name, "simulator" | "demo" | "systole") {
-                continue;
-            }
-            bail!("{name} has no row in xtask/src/arrows.rs: say which rooms it may depend on");
+        let name = package["name"].as_str().context("a package has no name")?;
+        let Some((_, allowed)) = ALLOWED.iter().find(|(listed, _)| *listed == name) else {
+            bail!("{name} is not listed in {}: add it with its allowed dependencies", file!());
         };
         for dependency in package["dependencies"].as_array().into_iter().flatten() {
             let target = dependency["name"].as_str().unwrap_or_default();
-            let for_tests_only = dependency["kind"] == "dev";
-            if ours.contains(target) && !for_tests_only && !may.contains(&target) {
-                wrong.push(format!("{name} -> {target}"));
+            let is_allowed = target == "workspace-hack" || allowed.split_whitespace().any(|name| name == target);
+            if members.contains(target) && dependency["kind"] != "dev" && !is_allowed {
+                violations.push(format!("{name} -> {target}"));
             }
         }
     }
-    anyhow::ensure!(
-        wrong.is_empty(),
-        "arrows that the plan of the house does not have: {}",
-        wrong.join(", ")
-    );
-    println!("arrows: {} crates, all as planned", packages.len());
+    ensure!(violations.is_empty(), "dependencies not allowed by {}: {}", file!(), violations.join(", "));
+    println!("layers: {} crates have only allowed dependencies", packages.len());
     Ok(())
 }

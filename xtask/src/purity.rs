@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Cores decide, shells do: pure code must not name a clock, a file, a process, a socket, the environment or chance.
+//! Checks that the domain crates, the daemons' cores and the simulator are deterministic and do no I/O.
+//!
+//! The check is a text search for the APIs of clocks, files, processes, threads, sockets, the environment and RNGs.
 
 use anyhow::Result;
 use std::path::{Path, PathBuf};
 
-/// Folders of pure code, with the files in them that are not (the store does files, that is its job).
-const PURE: [(&str, &[&str]); 21] = [
+/// Directories of pure code, each with the names of its exempt files and subdirectories.
+const PURE: &[(&str, &[&str])] = &[
     ("crates/domain/model/src", &[]),
     ("crates/domain/xml/src", &[]),
-    ("crates/domain/cib/src", &["store.rs", "store"]),
+    ("crates/domain/cib/src", &["store"]),
     ("crates/domain/rules/src", &[]),
-    ("crates/testing/fuzz_targets/src", &[]),
+    ("crates/domain/shell-quoting/src", &[]),
     ("crates/domain/graph/src", &[]),
     ("crates/domain/scheduler/src", &[]),
     ("crates/domain/advice/src", &[]),
@@ -26,10 +28,11 @@ const PURE: [(&str, &[&str]); 21] = [
     ("crates/daemons/schedulerd/src/core", &[]),
     ("crates/daemons/controld/src/core", &[]),
     ("crates/daemons/sbd/src/core", &[]),
+    ("crates/testing/fuzz_targets/src", &[]),
     ("crates/testing/simulator/src", &["main.rs", "flaws.rs", "many.rs", "say.rs"]),
 ];
 
-const FORBIDDEN: [&str; 14] = [
+const FORBIDDEN: &[&str] = &[
     "SystemTime",
     "time::Instant",
     "Instant::now",
@@ -46,38 +49,38 @@ const FORBIDDEN: [&str; 14] = [
     "jiff::Timestamp::now",
 ];
 
-/// Reads all pure code and names every line that is not.
+/// Fails with a list of the lines in pure code that use a forbidden API.
 pub fn verify() -> Result<()> {
-    let (mut files, mut wrong) = (0, Vec::new());
-    for (folder, impure) in PURE {
+    let (mut files, mut violations) = (0, Vec::new());
+    for (folder, exempt) in PURE {
         let folder = dev_support::root().join(folder);
-        anyhow::ensure!(folder.is_dir(), "{} is listed as pure code but is not there", folder.display());
+        anyhow::ensure!(folder.is_dir(), "{} is listed as pure code but does not exist", folder.display());
         let mut sources = Vec::new();
-        collect(&folder, impure, &mut sources)?;
+        collect(&folder, exempt, &mut sources)?;
         files += sources.len();
         for path in sources {
             let text = std::fs::read_to_string(&path)?;
             let code = text.lines().enumerate().filter(|(_, line)| !line.trim_start().starts_with("//"));
             for (number, line) in code {
                 if let Some(word) = FORBIDDEN.iter().find(|word| line.contains(**word)) {
-                    wrong.push(format!("{}:{}: {word}", path.display(), number + 1));
+                    violations.push(format!("{}:{}: {word}", path.display(), number + 1));
                 }
             }
         }
     }
-    anyhow::ensure!(wrong.is_empty(), "pure code names the outside world:\n{}", wrong.join("\n"));
-    println!("purity: {files} files name no clock, file, process, socket, environment or chance");
+    anyhow::ensure!(violations.is_empty(), "pure code uses forbidden APIs:\n{}", violations.join("\n"));
+    println!("purity: {files} files use no I/O, clock or system randomness");
     Ok(())
 }
 
-fn collect(folder: &Path, impure: &[&str], into: &mut Vec<PathBuf>) -> Result<()> {
+fn collect(folder: &Path, exempt: &[&str], into: &mut Vec<PathBuf>) -> Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
-        if path.file_name().and_then(|name| name.to_str()).is_some_and(|name| impure.contains(&name)) {
+        if path.file_name().and_then(|name| name.to_str()).is_some_and(|name| exempt.contains(&name)) {
             continue;
         }
         if path.is_dir() {
-            collect(&path, impure, into)?;
+            collect(&path, exempt, into)?;
         } else if path.extension().is_some_and(|extension| extension == "rs") {
             into.push(path);
         }
