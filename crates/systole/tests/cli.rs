@@ -22,10 +22,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test's helpers panic as the test does")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
-use not_run::not_run;
+use dev_support::not_run;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;

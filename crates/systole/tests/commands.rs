@@ -8,10 +8,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
-use not_run::not_run;
+use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -51,7 +49,7 @@ impl Stage {
         {
             std::os::unix::fs::symlink(binary, bin.join(name)).unwrap();
         }
-        let schemas = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../schemas").canonicalize().unwrap();
+        let schemas = dev_support::root().join("schemas").canonicalize().unwrap();
         fs::create_dir_all(folder.path().join(".config/crm")).unwrap();
         let settings = format!("[path]\ncrm_dtd_dir = {}\n", schemas.display());
         fs::write(folder.path().join(".config/crm/crm.conf"), settings).unwrap();
@@ -136,10 +134,7 @@ fn plain(element: &Element, is_named: bool) -> String {
 
 /// Some CIBs of the corpus; none if it is not here, which has been said then.
 fn some_of_corpus(rounds: usize) -> Vec<PathBuf> {
-    let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/corpus"),
-    };
+    let corpus = dev_support::corpus();
     let mut files: Vec<PathBuf> = fs::read_dir(corpus.join("scheduler/xml"))
         .into_iter()
         .flatten()

@@ -7,10 +7,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
-use not_run::not_run;
+use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};

@@ -6,10 +6,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
-use not_run::not_run;
+use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -20,10 +18,7 @@ const DEBIAN: &str = "/usr/sbin/cibadmin";
 
 /// The CIBs of the corpus; `None` if there are none, which has been said then.
 fn documents() -> Option<Vec<PathBuf>> {
-    let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/corpus"),
-    };
+    let corpus = dev_support::corpus();
     let mut found = Vec::new();
     for folder in ["scheduler/xml", "schemas/test-2/xml", "schemas/test-3/xml"] {
         let files = fs::read_dir(corpus.join(folder)).into_iter().flatten();

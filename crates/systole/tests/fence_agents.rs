@@ -6,13 +6,11 @@
 //! `CI=true`, fails.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
 use demo::cluster::{Cluster, Options, wait_for};
 use demo::layout::Layout;
 use demo::scenario;
-use not_run::not_run;
+use dev_support::not_run;
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::{TcpListener, UdpSocket};
@@ -62,7 +60,7 @@ fn free_udp_port() -> String {
 
 /// The parameters that a page gives the device of an agent: `primitive ID stonith:AGENT params NAME=VALUE... op ...`.
 fn documented(agent: &str) -> BTreeMap<String, String> {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/fencing.md");
+    let page = dev_support::root().join("docs/fencing.md");
     // Lines that end with a backslash go on.
     let page = fs::read_to_string(page).unwrap().replace(" \\\n    ", " ");
     let line = page

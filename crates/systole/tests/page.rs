@@ -123,7 +123,7 @@ fn a_person_goes_through_the_demo() -> Result<()> {
 fn names_are_text_everywhere() -> Result<()> {
     let Some(mut browser) = Browser::start("names_are_text_everywhere")? else { return Ok(()) };
     let hostile = "<img src=x onerror=window.hurt=1>'\"</script><script>window.hurt=1</script>\n&amp;";
-    let text = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/example.xml"))?;
+    let text = std::fs::read_to_string(dev_support::root().join("docs/example.xml"))?;
     let mut cib = xml::parse(&text)?;
     let mut renamed = 0;
     let mut open = vec![&mut cib];

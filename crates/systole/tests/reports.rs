@@ -7,10 +7,8 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-#[path = "common/not_run.rs"]
-mod not_run;
 
-use not_run::not_run;
+use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -53,7 +51,7 @@ fn reports_in(case: &str) -> Vec<String> {
 fn all_reports_are_as_their_schema_says() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let corpus =
-        std::env::var_os("SYSTOLE_CORPUS").map_or(root.join("../../../shared/corpus"), PathBuf::from);
+        dev_support::corpus();
     let clusters = files(&corpus.join("scheduler/xml"), "xml");
     if clusters.is_empty() {
         return not_run("reports are not checked", &format!("there is no corpus in {}", corpus.display()));
@@ -89,7 +87,7 @@ fn all_reports_are_as_their_schema_says() {
             keep(tool, &output.stdout);
         }
     }
-    let schema = root.join("../../schemas/api/api-result.rng");
+    let schema = dev_support::root().join("schemas/api/api-result.rng");
     let output = Command::new("xmllint")
         .args(["--noout", "--relaxng"])
         .arg(schema)

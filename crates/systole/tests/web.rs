@@ -25,7 +25,7 @@ impl Server {
     fn start(options: &[&str]) -> Result<Server> {
         let folder = tempfile::tempdir()?;
         let cib = folder.path().join("cib.xml");
-        std::fs::copy(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/example.xml"), &cib)?;
+        std::fs::copy(dev_support::root().join("docs/example.xml"), &cib)?;
         let mut command = Command::new(env!("CARGO_BIN_EXE_systole"));
         command.args(["web", "--listen=127.0.0.1:0", "--login=key"]).args(options).env("CIB_file", &cib);
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;

@@ -314,8 +314,7 @@ mod tests {
         let Some(folder) = std::env::var_os(FOLDER) else {
             let unshare = || std::process::Command::new("unshare");
             if !unshare().args(["--mount", "true"]).status().is_ok_and(|status| status.success()) {
-                eprintln!("\n*** NOT RUN: {TEST}: needs root and unshare ***\n");
-                return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+                return dev_support::not_run(TEST, "needs root and unshare");
             }
             let folder = tempfile::tempdir().unwrap();
             let script = r#"cd "$SYSTOLE_TEST_FOLDER" && chmod 755 . && echo extra:x:4711:nobody >group &&

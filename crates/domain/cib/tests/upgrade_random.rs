@@ -98,11 +98,7 @@ fn anonymous(mut cib: Element) -> Element {
 #[test]
 fn debians_pacemaker_comes_to_the_same() {
     if !Path::new(DEBIAN).exists() {
-        eprintln!("\n*** NOT RUN: debians_pacemaker_comes_to_the_same: {DEBIAN} is not installed ***\n");
-        assert!(
-            std::env::var("CI").as_deref() != Ok("true"),
-            "this must run in CI: {DEBIAN} is not installed"
-        );
+        dev_support::not_run("debians_pacemaker_comes_to_the_same", &format!("{DEBIAN} is not installed"));
         return;
     }
     let folder = tempfile::tempdir().unwrap();

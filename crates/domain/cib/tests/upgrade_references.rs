@@ -19,10 +19,7 @@ use std::path::{Path, PathBuf};
 use xml::{Element, Node};
 
 fn corpus() -> Option<PathBuf> {
-    let folder = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
-    };
+    let folder = dev_support::corpus();
     let folder = folder.join("schemas");
     if folder.is_dir() {
         return Some(folder);
@@ -31,8 +28,7 @@ fn corpus() -> Option<PathBuf> {
         "no references at {}; put Pacemaker's cts/schemas (release 3.0.2) there, or set SYSTOLE_CORPUS",
         folder.display()
     );
-    assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
-    eprintln!("WARNING: upgrades are not compared with Pacemaker's references: {missing}");
+    dev_support::not_run("upgrades are not compared with Pacemaker's references", &missing);
     None
 }
 

@@ -134,10 +134,7 @@ fn damage(document: &mut Vec<u8>, numbers: &mut Numbers) {
 
 /// The documents to begin with; `None` if they, or `xmllint`, are not here, which has been said then.
 fn documents() -> Option<Vec<Vec<u8>>> {
-    let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
-    };
+    let corpus = dev_support::corpus();
     let folders = ["scheduler/xml", "schemas/test-2/xml", "schemas/test-3/xml"];
     let files = folders.iter().flat_map(|folder| fs::read_dir(corpus.join(folder)).into_iter().flatten());
     let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
@@ -152,8 +149,7 @@ fn documents() -> Option<Vec<Vec<u8>>> {
         documents.push(b"<?xml version='1.0' encoding='utf-8' standalone='no' ?>\n<a x='1' y=\"2\"><b/><!-- c --><?p q?>t</a>".to_vec());
         return Some(documents);
     };
-    eprintln!("\n*** NOT RUN: what is well-formed is not compared with libxml2: {missing} ***\n");
-    assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
+    dev_support::not_run("what is well-formed is not compared with libxml2", &missing);
     None
 }
 

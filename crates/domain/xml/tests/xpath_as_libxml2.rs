@@ -315,8 +315,7 @@ fn compare(questions: &[String]) {
 fn is_here() -> bool {
     let here = Command::new("xmllint").arg("--version").output().is_ok();
     if !here {
-        eprintln!("\n*** NOT RUN: XPath is not compared with libxml2: xmllint is not installed ***\n");
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI");
+        dev_support::not_run("XPath is not compared with libxml2", "xmllint is not installed");
     }
     here
 }

@@ -23,7 +23,7 @@ impl Lab {
         let folder = tempfile::tempdir().unwrap();
         let ocf_root = folder.path().join("ocf");
         std::fs::create_dir_all(&ocf_root).unwrap();
-        let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../agents/ocf");
+        let shipped = dev_support::root().join("agents/ocf");
         std::os::unix::fs::symlink(shipped, ocf_root.join("resource.d")).unwrap();
         Lab { folder, finder: Finder { ocf_root, fence_path: Vec::new(), ..Finder::default() } }
     }
@@ -328,8 +328,7 @@ async fn agents_do_not_inherit_the_priority_of_their_daemon() {
             .status
             .success()
         {
-            eprintln!("\n*** NOT RUN: raising the priority needs root ***\n");
-            return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+            return dev_support::not_run("agent priority", "needs root");
         }
     }
     let invocation = ocf::describe(&lab.finder, "test", "Priority").unwrap();

@@ -59,8 +59,7 @@ async fn what_no_signal_ends_is_waited_for_after_it_is_told() {
     let disk = Disk::new();
     let file = disk.path().join("written");
     if !disk.freeze() {
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI");
-        eprintln!("NOT RUN: no file system can be mounted and frozen here");
+        dev_support::not_run("stuck agents", "no file system can be mounted and frozen here");
         return;
     }
     let invocation = Invocation {

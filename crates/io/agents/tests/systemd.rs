@@ -20,8 +20,7 @@ struct Lab {
 impl Lab {
     async fn new() -> Option<Lab> {
         let Some(systemd) = Systemd::new().await else {
-            assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI");
-            eprintln!("NOT RUN: there is no dbus-daemon here");
+            dev_support::not_run("systemd agents", "there is no dbus-daemon here");
             return None;
         };
         let finder = Finder { units: systemd.units(), init: systemd.settings(), ..Finder::default() };

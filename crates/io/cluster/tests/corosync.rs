@@ -44,8 +44,7 @@ async fn a_real_corosync_serves_us() {
     let corosync = format!("{}/usr/sbin/corosync", std::env::var("QEMU_LD_PREFIX").unwrap_or_default());
     let can_isolate = isolated().args(["ip", "link"]).output().is_ok_and(|ended| ended.status.success());
     if !can_isolate || !std::path::Path::new(&corosync).exists() {
-        eprintln!("\n*** NOT RUN: {TEST}: needs root, unshare, ip and {corosync} ***\n");
-        return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+        return dev_support::not_run(TEST, &format!("needs root, unshare, ip and {corosync}"));
     }
     let mut command = isolated();
     command.args(["sh", "-c", SCRIPT, "sh"]).arg(std::env::current_exe().unwrap()).args(["--exact", TEST]);

@@ -164,8 +164,7 @@ mod tests {
         let output = match Command::new("qb-blackbox").arg(path).env("TZ", "UTC").output() {
             Ok(output) => String::from_utf8(output.stdout).unwrap(),
             Err(_) => {
-                eprintln!("\n*** NOT RUN: qb-blackbox is not installed (Debian's libqb-tools) ***\n");
-                assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI");
+                dev_support::not_run("blackbox format", "qb-blackbox is not installed (Debian's libqb-tools)");
                 return;
             }
         };

@@ -111,8 +111,7 @@ mod tests {
             String::from_utf8(bytes).unwrap().trim().to_owned()
         };
         if output("ionice", &["-c1", "nice", "-n", "-40", "nice"]) != "-20" {
-            eprintln!("\n*** NOT RUN: raising priorities needs CAP_SYS_NICE ***\n");
-            return assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI");
+            return dev_support::not_run("process priorities", "needs CAP_SYS_NICE");
         }
         let in_own_thread = move || {
             // The kernel refuses SCHED_RR with priority 0.

@@ -28,8 +28,7 @@ impl Browser {
         let is_there =
             |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|run| run.status.success());
         let Some(name) = names.into_iter().find(is_there) else {
-            eprintln!("NOT RUN: {test}: this machine has no chromium");
-            ensure!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI: {test}");
+            dev_support::not_run(test, "this machine has no chromium");
             return Ok(None);
         };
         let profile = tempfile::tempdir()?;

@@ -5,8 +5,7 @@
 //! a systemd that knows nginx.
 
 use crate::desk::Desk;
-use crate::not_run::not_run;
-use crate::pages::root;
+use dev_support::{not_run, root};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 

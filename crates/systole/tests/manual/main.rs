@@ -15,8 +15,6 @@
 mod compare;
 mod desk;
 mod first_cluster;
-#[path = "../common/not_run.rs"]
-mod not_run;
 mod options;
 mod pages;
 mod settings;
@@ -25,7 +23,8 @@ mod untyped;
 
 use compare::{difference, fitted};
 use desk::Desk;
-use pages::{Block, pages, root};
+use dev_support::root;
+use pages::{Block, pages};
 use regex_lite::Regex;
 use std::time::{Duration, Instant};
 use terminal::COLUMNS;

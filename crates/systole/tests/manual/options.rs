@@ -2,8 +2,7 @@
 //! Whether a command exists, and has the options it is shown with, by what it says when it is asked for help.
 
 use crate::desk::Desk;
-use crate::not_run::not_run;
-use crate::pages::root;
+use dev_support::{not_run, root};
 use std::process::{Command, Stdio};
 
 /// Whether code within a text is a command of ours with arguments.

@@ -2,12 +2,7 @@
 //! README.md, CONTRIBUTING.md and the pages under docs/: where their blocks are, and the sessions in them.
 
 use std::ops::Range;
-use std::path::{Path, PathBuf};
-
-/// The project's folder.
-pub fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap()
-}
+use dev_support::root;
 
 pub struct Page {
     /// Its path in the project.

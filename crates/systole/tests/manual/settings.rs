@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Holds docs/settings.md to the variables that the daemons read, and to the settings file that is installed.
 
-use crate::pages::root;
+use dev_support::root;
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::fs;

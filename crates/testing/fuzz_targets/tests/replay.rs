@@ -2,7 +2,6 @@
 //! Replays the saved fuzzing corpus as a regression test.
 
 use fuzz_targets::TARGETS;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// An input that takes longer counts as a hang, even in a debug build on a busy machine.
@@ -10,7 +9,7 @@ const LONGEST: Duration = Duration::from_secs(10);
 
 #[test]
 fn corpus_replays_without_panic_or_hang() {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../fuzz/corpus");
+    let corpus = dev_support::root().join("fuzz/corpus");
     for target in TARGETS {
         let folder = corpus.join(target.name);
         let mut inputs: Vec<_> =

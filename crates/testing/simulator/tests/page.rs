@@ -14,8 +14,7 @@ fn drawn(test: &str, page: &str, moment: &str) -> Option<String> {
     let is_there =
         |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|run| run.status.success());
     let Some(browser) = browsers.into_iter().find(is_there) else {
-        eprintln!("NOT RUN: {test}: this machine has no chromium");
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI: {test}");
+        dev_support::not_run(test, "this machine has no chromium");
         return None;
     };
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(test);

@@ -2,8 +2,6 @@
 //! `systole migrate check` on made-up nodes and reports, with the `crm_simulate` of Debian 12 (Pacemaker 2.1.5).
 #![allow(clippy::unwrap_used)]
 
-#[path = "../../../systole/tests/common/not_run.rs"]
-mod not_run;
 mod support;
 
 use std::fs;

@@ -6,8 +6,6 @@
 
 #[path = "../../src/core/executor/digests.rs"]
 mod digests;
-#[path = "../../../../systole/tests/common/not_run.rs"]
-mod not_run;
 
 use agents::{Catalogue, Description, Finder, Standard};
 use messages::execd::{OpResult, ParameterLists, Parameters};
@@ -80,7 +78,7 @@ async fn check(standard: Standard, provider: &str, prefix: &str, package: &str) 
     let finder = Finder::default();
     let installed = standard.agents(&finder, Some(provider)).await;
     if let Some(missing) = expected.keys().find(|name| !installed.iter().any(|agent| agent == *name)) {
-        return not_run::not_run(
+        return dev_support::not_run(
             "Debian's agents",
             &format!("{prefix}{missing} is not installed ({package})"),
         );

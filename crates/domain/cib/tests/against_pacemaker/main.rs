@@ -82,8 +82,7 @@ fn theirs() -> Option<Theirs> {
     }
     let missing =
         format!("there is no {}; install pacemaker-cli-utils, or set SYSTOLE_CIBADMIN", program.display());
-    assert!(env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
-    eprintln!("WARNING: operations are not compared with Pacemaker's: {missing}");
+    dev_support::not_run("operations are not compared with Pacemaker's", &missing);
     None
 }
 

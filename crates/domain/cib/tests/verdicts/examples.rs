@@ -21,8 +21,7 @@ const FOLDERS: [&str; 5] =
 /// All of them, always in the same order.
 pub fn all() -> Vec<Example> {
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let corpus = std::env::var_os("SYSTOLE_CORPUS")
-        .map_or_else(|| manifest.join("../../../../shared/corpus"), PathBuf::from);
+    let corpus = dev_support::corpus();
     let mut examples = in_folder(&manifest.join("tests/verdicts/cibs"));
     assert!(!examples.is_empty(), "our own examples are gone");
     for folder in FOLDERS {

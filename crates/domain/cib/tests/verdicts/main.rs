@@ -35,8 +35,7 @@ struct Trial {
 
 /// Says that something is missing; under `CI=true` that is a failure.
 fn missing(what: &str) {
-    eprintln!("NOT TESTED: {what}");
-    assert!(std::env::var_os("CI").is_none_or(|value| value != "true"), "{what}");
+    dev_support::not_run("schema validation", what);
 }
 
 fn number(variable: &str, default: usize) -> usize {
@@ -59,7 +58,7 @@ fn installed() -> Option<(Xmllint, CompatLevel)> {
 
 /// The RNG files that we ship, which are for Pacemaker 3.
 fn shipped() -> Option<Xmllint> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../schemas");
+    let folder = dev_support::root().join("schemas");
     let xmllint = Xmllint::with(&folder);
     xmllint.map_err(|problem| missing(&problem)).ok()
 }

@@ -3,14 +3,14 @@
 
 use super::{all_examples, missing};
 use cib::schema::{self, SchemaVersion};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 /// Larger examples add time, and no syntax.
 const EXAMPLE_BYTES_MAX: usize = 12_000;
 
 fn schemas() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../schemas")
+    dev_support::root().join("schemas")
 }
 
 #[test]

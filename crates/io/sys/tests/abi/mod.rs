@@ -34,8 +34,7 @@ pub fn assert_in_c(headers: &[&str], facts: &[(&str, i64)]) {
     let output = child.wait_with_output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     if errors.contains("No such file or directory") || errors.contains("file not found") {
-        eprintln!("\n*** NOT RUN: a header is missing, see CONTRIBUTING.md: {errors} ***\n");
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "this must run in CI: {errors}");
+        dev_support::not_run("a header is missing, see CONTRIBUTING.md", &errors);
         return;
     }
     assert!(output.status.success(), "{errors}");

@@ -140,11 +140,10 @@ fn check_alert(alert: &Element, node: &LocalNode) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::path::Path;
 
     #[test]
     fn the_list_of_shipped_agents_is_current() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../agents/ocf/pacemaker");
+        let folder = dev_support::root().join("agents/ocf/pacemaker");
         let files = folder.read_dir().unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
         let mut files: Vec<String> = files.filter(|name| !name.starts_with('.')).collect();
         files.sort();

@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn the_list_is_that_of_the_manual() {
-        let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/settings.md"))
+        let page = std::fs::read_to_string(dev_support::root().join("docs/settings.md"))
             .unwrap();
         let rows = page.lines().filter(|line| line.starts_with("| `PCMK_"));
         let documented: BTreeSet<&str> =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A made-up Pacemaker 2.1.5 node below a temporary root, and CIBs for it.
 
-use crate::not_run::not_run;
+use dev_support::not_run;
 use serde_json::Value;
 use std::ffi::OsString;
 use std::fmt;

@@ -107,18 +107,14 @@ fn sections_come_and_go() {
 
 /// The CIBs of the corpus, found by `SYSTOLE_CORPUS` or beside the workspace; none if it is not here, which is said then.
 fn corpus() -> Vec<PathBuf> {
-    let folder = match std::env::var_os("SYSTOLE_CORPUS") {
-        Some(folder) => PathBuf::from(folder),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/corpus"),
-    };
+    let folder = dev_support::corpus();
     let files = std::fs::read_dir(folder.join("scheduler/xml")).into_iter().flatten();
     let mut files: Vec<PathBuf> = files.map(|entry| entry.unwrap().path()).collect();
     files.sort();
     if files.is_empty() {
         let missing =
             format!("no CIBs below {}; put the corpus there, or set SYSTOLE_CORPUS", folder.display());
-        eprintln!("\n*** NOT RUN: commands that make real configurations: {missing} ***\n");
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "this test must run in CI: {missing}");
+        dev_support::not_run("commands that make real configurations", &missing);
     }
     files
 }
