@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Device registration, host checks and queries.
-#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
-mod world;
 
 use messages::core::{ClientId, ClusterNode, Input};
 use messages::fencer::{
     ActionResult, Command, Device, OpState, QueryReply, Request, SupportFlags, Topic, options,
 };
 use model::{ExecStatus, ExitCode};
-use world::{World, all_and, configuration, device, failed};
+use crate::world::{World, all_and, configuration, device, failed};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2")];
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A timeout counts as fencing only with evidence that the target's watchdog must fire.
-#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
-mod world;
 
 use messages::fencer::{ActionResult, Command, Fence, RemoteReport, Request, SbdState, options};
 use model::ExitCode;
-use world::World;
+use crate::world::World;
 
 const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Requests wait for a current configuration, and need the right to record their result.
-#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
-mod world;
 
 use messages::fencer::{ActionResult, Command, ConfigVersion, Fence, Request, SupportFlags, options};
 use model::ExitCode;
-use world::{World, all_but, configuration, device};
+use crate::world::{World, all_but, configuration, device};
 use xml::Element;
 
 const ALL: (&str, &str) = ("pcmk_host_list", "n1 n2 n3");

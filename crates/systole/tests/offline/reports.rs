@@ -5,7 +5,6 @@
 //! Needs `xmllint` (Debian's libxml2-utils) and the corpus, found by `SYSTOLE_CORPUS` or beside the workspace at
 //! `../shared/corpus`. Where they are missing the test says so and, under `CI=true`, fails.
 
-#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 
 use dev_support::not_run;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Faults in small clusters: `systole explain` names them first, and its commands help. `cargo xtask faults` does the same with
 //! the scheduler's corpus, for as long as one likes.
-#![allow(clippy::unwrap_used)] // a test may
 
 #[allow(dead_code)]
-#[path = "../../domain/scheduler/tests/random_cib/choices.rs"]
+#[path = "../../../domain/scheduler/tests/random_cib/choices.rs"]
 mod choices;
-#[path = "faults/mod.rs"]
+#[path = "../faults/mod.rs"]
 mod judge;
 
 use choices::Choices;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The test harness: several fencers in virtual time, with totally ordered messages, mock agents and a mock CIB
 //! manager.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, dead_code)] // helpers of several test programs
 
 use fenced::core::{Capabilities, Config, Effect, Event, Fencer, Run};
 use messages::cib;

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The steps of a fencing operation: choice of peers, timeouts and fallback.
-#![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
-mod world;
 
 use fenced::core::Run;
 use messages::core::{ClusterNode, Input};
 use messages::fencer::{ActionResult, Command, Fence, FenceNotice, OpState, Request, SupportFlags, options};
 use model::ExecStatus;
-use world::{World, all_and, all_but, configuration, device, failed};
+use crate::world::{World, all_and, all_but, configuration, device, failed};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Nodes that are fenced by their own watchdogs: they are told, if they can be, and waited for.
-#![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
-mod world;
 
 use messages::fencer::{ActionResult, Device, Request, SbdState};
 use model::{ExecStatus, ExitCode};
-use world::{World, device, failed};
+use crate::world::{World, device, failed};
 use xml::Element;
 
 fn configuration(timeout: &str, resources: &str, topology: &str) -> Element {

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! Tests of the command-line tools that need no running daemon.
+
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod commands;
+mod debian_dates;
+mod debian_digests;
+mod faults;
+mod reports;
