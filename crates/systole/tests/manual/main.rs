@@ -7,6 +7,8 @@
 //! | `sh` | commands that a test cannot type. Each stands in a list with the reason (`untyped`) |
 //! | anything else | text: files, settings |
 //!
+//! The reference pages are generated from tables in the code (`reference`).
+//!
 //! `SYSTOLE_BLESS=1 cargo test -p systole --test manual` writes what the commands say now into the pages: look at the
 //! difference before you believe it. `SYSTOLE_PAGE=NAME` takes only pages whose name contains NAME.
 
@@ -17,6 +19,7 @@ mod desk;
 mod first_cluster;
 mod options;
 mod pages;
+mod reference;
 mod settings;
 mod terminal;
 mod untyped;
