@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod commands;
+mod crm_report;
 mod debian_dates;
 mod debian_digests;
 mod faults;
