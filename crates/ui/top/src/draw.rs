@@ -217,6 +217,8 @@ mod tests {
         };
         assert_eq!(action.line(), "crm_resource --resource=mail --move --node=node2");
         screen.answer(number + 1, Ok("late".into()));
+        assert_eq!(press(&mut screen, KeyCode::Char('y')), None, "the preview is not shown yet");
+        assert!(!drawn(&mut screen).contains("y apply"));
         screen.answer(number, Ok("MOVED mail".into()));
         let text = drawn(&mut screen);
         assert!(text.contains("MOVED mail") && text.contains("y apply"), "{text}");

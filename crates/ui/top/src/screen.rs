@@ -43,6 +43,8 @@ pub struct Screen {
     pub is_searching: bool,
     pub dialog: Option<Dialog>,
     number: u64,
+    /// The action whose preview is being computed. It cannot be applied until the preview is shown.
+    awaiting_preview: Option<Action>,
 }
 
 pub const KEYS: &str = "\
@@ -97,7 +99,10 @@ impl Screen {
             return;
         };
         *text = match answer {
-            Ok(output) => output,
+            Ok(output) => {
+*action = self.awaiting_preview.take();
+output
+}
             Err(why) => {
                 *action = None;
                 *title = "Request failed".into();
@@ -109,8 +114,8 @@ impl Screen {
     fn ask(&mut self, title: String, request: impl FnOnce(u64) -> Request) -> Option<Request> {
         self.number += 1;
         let request = request(self.number);
-        let action = if let Request::Plan(_, action) = &request { Some(action.clone()) } else { None };
-        self.dialog = Some(Dialog::Text { title, text: "Working ...".into(), from: 0, action });
+        self.awaiting_preview = if let Request::Plan(_, action) = &request { Some(action.clone()) } else { None };
+        self.dialog = Some(Dialog::Text { title, text: "Working ...".into(), from: 0, action: None });
         Some(request)
     }
 
@@ -195,7 +200,9 @@ impl Screen {
             }
             KeyCode::Esc => self.search.clear(),
             KeyCode::Char('?' | 'h') | KeyCode::F(1) => {
-                self.dialog =
+                // A late reply must not replace the help.
+                self.number += 1;
+self.dialog =
                     Some(Dialog::Text { title: "Keys".into(), text: KEYS.into(), from: 0, action: None });
             }
             code => return self.press_on(code, &row?),
