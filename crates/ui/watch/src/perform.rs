@@ -5,7 +5,7 @@
 use crate::action::Action;
 use crate::source::{Source, Sources};
 use std::io::{Read, Write};
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use xml::Element;
@@ -135,9 +135,9 @@ fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
     });
     let mut child = command.spawn()?;
     let since = Instant::now();
-    let code = loop {
+    let status = loop {
         if let Some(status) = child.try_wait()? {
-            break status.code();
+            break Some(status);
         }
         if since.elapsed() > COMMAND_TIMEOUT {
             child.kill()?;
@@ -151,11 +151,26 @@ fn run(mut command: Command, action: &Action) -> std::io::Result<Outcome> {
     std::io::Seek::rewind(&mut output)?;
     output.take(OUTPUT_BYTES_MAX).read_to_end(&mut text)?;
     let mut output = String::from_utf8_lossy(&text).into_owned();
-    if code.is_none() {
+    if status.is_none() {
         output.push_str(&format!(
             "\nThe command timed out after {} s and was killed.",
             COMMAND_TIMEOUT.as_secs()
         ));
+    } else if let Some(signal) = status.and_then(|status| status.signal()) {
+        output.push_str(&format!("\nThe command was terminated by signal {signal}."));
     }
-    Ok(Outcome { code, output })
+    Ok(Outcome { code: status.and_then(|status| status.code()), output })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_signal_is_not_reported_as_a_timeout() {
+        let argv = ["sh", "-c", "kill -KILL $$"].map(str::to_owned).to_vec();
+        let outcome = run(Command::new("sh"), &Action { argv, input: None }).unwrap();
+        assert_eq!(outcome.code, None);
+        assert_eq!(outcome.output.trim(), "The command was terminated by signal 9.");
+    }
 }
