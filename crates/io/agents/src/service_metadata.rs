@@ -26,7 +26,8 @@ impl ServiceMetadata<'_> {
     /// Renders the XML document.
     pub fn text(&self) -> String {
         let q = self.quote;
-        let attribute = |name: &str, value: &str| format!(" {name}={q}{}{q}", escaped(value));
+        let entity = if q == '"' { "&quot;" } else { "&apos;" };
+        let attribute = |name: &str, value: &str| format!(" {name}={q}{}{q}", escaped(value).replace(q, entity));
         let mut actions = String::new();
         for (name, timeout, interval) in self.actions {
             let interval = interval.map(|interval| attribute("interval", interval)).unwrap_or_default();
@@ -68,4 +69,18 @@ fn escaped(text: &str) -> String {
         }
     }
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quotes_in_attribute_values_are_escaped() {
+        let name = "a'b\"c";
+        for quote in ['"', '\''] {
+            let metadata = ServiceMetadata { quote, name, long: "", short: "", actions: &[], special: "LSB", details: &[] };
+            assert_eq!(xml::parse(&metadata.text()).unwrap().attr("name"), Some(name));
+        }
+    }
 }
