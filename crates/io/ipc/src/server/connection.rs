@@ -212,7 +212,7 @@ impl Connection {
                 () = hang_up(&self.stream) => self.hung_up = true,
                 command = self.commands.recv() => match command {
                     Some(command) => if let Some(end) = self.execute(command) { return end },
-                        None => self.finish(),
+                    None => self.finish(),
                 },
                 () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
                 ready = self.channels.requests.writable(), if may_send && !self.responses.is_empty() => {
@@ -226,7 +226,6 @@ impl Connection {
                     // The daemon is exiting, but its queued messages are still sent.
                     _ => self.finish(),
                 },
-                () = sleep_until(self.finish_at), if self.finishing => return End::Finished,
                 datagram = receive(&self.channels.requests), if may_read => match datagram {
                     Ok(datagram) if datagram.uid != Some(self.channels.client_uid) => {
                         tracing::warn!("Ignoring a message from another user on client {}'s socket", self.client.0);
