@@ -40,7 +40,8 @@ impl Trace {
 
     /// Appends a timestamped line. Write errors are ignored, so that tracing cannot fail an action.
     pub fn line(&self, words: &[&str]) {
-        let (secs, micros) = (now_us() / 1_000_000, now_us() % 1_000_000);
+        let now = now_us();
+        let (secs, micros) = (now / 1_000_000, now % 1_000_000);
         let text = format!("{secs}.{micros:06} {}\n", words.join(" "));
         if let Ok(mut file) = OpenOptions::new().create(true).append(true).open(&self.0) {
             let _ = file.write_all(text.as_bytes());
