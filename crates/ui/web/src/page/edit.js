@@ -20,7 +20,7 @@ function drawEdit() {
       h("div.head", {}, h("h2", {}, "Configuration"), h("span.soft.small", {}, `version ${edit.configuration}`)),
       text,
       seen.at ? null : h("div.row", {},
-        h("button.main", { "data-key": "plan", onclick: () => (text.value === edit.text ? say("No changes.") : plan({ deed: "edit", text: text.value })) }, "Preview"),
+        h("button.main", { "data-key": "plan", onclick: () => (text.value === edit.text ? say("No changes.") : plan({ action: "edit", text: text.value })) }, "Preview"),
         h("button", { "data-key": "again", onclick: loadEdit }, "Reload")),
     ];
   });

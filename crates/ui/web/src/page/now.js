@@ -36,8 +36,8 @@ function lastFenced() {
 // --- what is wrong --------------------------------------------------------------------------------------------------
 
 function drawProblems() {
-  const cards = troubles().filter((trouble) => trouble.deed || trouble.title !== verdict().title).map(({ tone, title, text, deed }) =>
-    h(`div.card.problem.${tone}`, {}, h("h3", {}, title), text && h("p", {}, text), deed && !seen.at && h("div.row", {}, deedButton(TITLES[deed]({}), { deed }))));
+  const cards = troubles().filter((trouble) => trouble.action || trouble.title !== verdict().title).map(({ tone, title, text, action }) =>
+    h(`div.card.problem.${tone}`, {}, h("h3", {}, title), text && h("p", {}, text), action && !seen.at && h("div.row", {}, deedButton(TITLES[action]({}), { action }))));
   const causes = new Map();
   for (const item of wrongItems()) {
     const key = item.cause || item.id;
@@ -59,7 +59,7 @@ function drawCause(cause, items) {
     items[0].cause && h("p", {}, `Because ${items[0].cause}.`),
     fixes.map((fix) => h("div.fix", {},
       h("div", {}, h("p", {}, `Possible fix: ${fix.text}`), fix.also && h("p.soft.small", {}, `Also ${list(fix.also, 4)}`)),
-      seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ deed: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
+      seen.at ? null : h("button", { "data-key": `fix ${fix.command}`, onclick: () => plan({ action: "command", command: fix.command }, capital(fix.text)) }, "Preview"))),
     h("div.row", {}, items.slice(0, 6).map((item) => h("button.link", { "data-key": `why ${item.id}`, onclick: () => why(item.id) }, `Why ${items.length > 1 ? item.id : ""}?`.replace(" ?", "?")))));
 }
 
@@ -76,7 +76,7 @@ function drawFailures(failures) {
       return h("li", {}, `${task ? capital(task[1]) : "An operation"} of ${nameOf(failure)} failed on ${failure.node} (${failure.exitstatus || "no status"})${reason}`);
     })),
     failures.length > 5 && h("p.soft", {}, `and ${failures.length - 5} more`),
-    seen.at ? null : h("div.row", {}, about.slice(0, 3).map((name) => deedButton(`Clean up ${name}`, { deed: "cleanup", resource: name }))));
+    seen.at ? null : h("div.row", {}, about.slice(0, 3).map((name) => deedButton(`Clean up ${name}`, { action: "cleanup", resource: name }))));
 }
 
 // --- nodes ----------------------------------------------------------------------------------------------------------
@@ -124,8 +124,8 @@ function drawNode(node, running, most) {
   const idle = node.online ? "No active resources." : node.unclean ? "Resource state is unknown." : "Not a cluster member.";
   const standby = node.standby || node.standby_onfail;
   const tools = seen.at || !node.online ? null : h("div.tools", {},
-    deedButton(standby ? "End standby" : "Standby", { deed: standby ? "online" : "standby", node: node.name }, "plain"),
-    deedButton(node.maintenance ? "End maintenance" : "Maintenance", { deed: node.maintenance ? "ready" : "maintenance", node: node.name }, "plain"));
+    deedButton(standby ? "End standby" : "Standby", { action: standby ? "online" : "standby", node: node.name }, "plain"),
+    deedButton(node.maintenance ? "End maintenance" : "Maintenance", { action: node.maintenance ? "ready" : "maintenance", node: node.name }, "plain"));
   return h(`article.card.node${node.online ? "" : ".away"}`, { "data-node": node.name },
     h("h3", {}, dot(node.tone), h("span", {}, node.name), word(node.tone, node.words), node.is_dc && word("", "DC", "Designated Controller")),
     items.length ? h("ul.runs", {}, items, rest > 0 && h("li.more.soft", {}, `and ${rest} more`)) : h("p.idle.soft", {}, idle),

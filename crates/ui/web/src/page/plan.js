@@ -18,10 +18,10 @@ const TITLES = {
 };
 
 function deedButton(label, wish, style) {
-  return h(`button${style ? `.${style}` : ""}`, { "data-key": `${wish.deed} ${wish.resource || ""} ${wish.node || ""}`, "data-deed": wish.deed, onclick: () => plan(wish) }, label);
+  return h(`button${style ? `.${style}` : ""}`, { "data-key": `${wish.action} ${wish.resource || ""} ${wish.node || ""}`, "data-deed": wish.action, onclick: () => plan(wish) }, label);
 }
 
-async function plan(wish, title = TITLES[wish.deed](wish)) {
+async function plan(wish, title = TITLES[wish.action](wish)) {
   const dialog = $("plan");
   const show = (...content) => dialog.replaceChildren(h("form", { method: "dialog", onsubmit: (event) => event.preventDefault() }, h("h2", { id: "plan-title" }, `${title}?`), ...content.flat(9).filter(Boolean)));
   const close = (label) => h("button", { type: "button", onclick: () => dialog.close() }, label);
@@ -43,7 +43,7 @@ async function plan(wish, title = TITLES[wish.deed](wish)) {
       if (!done.ok) throw new Error(done.said.trim() || `The command exited with code ${done.code}.`);
       dialog.close();
       say(`Done: ${title}`);
-      if (wish.deed === "edit") edited();
+      if (wish.action === "edit") edited();
     } catch (error) {
       show(h("div.sum.bad", {}, h("b", {}, "The change failed"), error.message), h("footer", {}, close("Close"), error.status === 409 && h("button.main", { type: "button", onclick: () => plan(wish, title) }, "Preview again")));
     }

@@ -67,9 +67,9 @@ function drawWhy(resource, said) {
       choice && h(`p${said.cause ? ".soft" : ".because"}`, {}, capital(choice)),
       (said.note || []).map((note) => h("p.soft", {}, capital(note)))),
     seen.at ? null : h("div.row", {},
-      deedButton(off ? "Start" : "Stop", { deed: off ? "start" : "stop", resource }),
-      moved && deedButton("Clear moves and bans", { deed: "clear", resource }),
-      deedButton("Clean up", { deed: "cleanup", resource })),
+      deedButton(off ? "Start" : "Stop", { action: off ? "start" : "stop", resource }),
+      moved && deedButton("Clear moves and bans", { action: "clear", resource }),
+      deedButton("Clean up", { action: "cleanup", resource })),
     detailed && h("div.places", {}, h("h3", {}, detailed === said ? "Scores by node" : `Scores by node for ${detailed.resource}`), [...detailed.node].sort((a, b) => (b.verdict === "chosen") - (a.verdict === "chosen") || order(a.name, b.name)).slice(0, 40).map((node) => drawPlace(resource, node))),
     h("div", {}, h("h3", {}, "What would move it"),
       changes.length ? changes.map(drawChange) : said.changes ? h("p.soft", {}, "None of the tested changes.") : h("button", { "data-key": "try", onclick: () => why(resource, false, 15) }, "Search (may take a while)"),
@@ -83,7 +83,7 @@ const VERDICTS = { chosen: ["good", "chosen"], possible: ["", "possible"], banne
 
 function drawPlace(resource, node) {
   const [tone, text] = VERDICTS[node.verdict] || ["bad", node.verdict];
-  const wish = (deed, label) => deedButton(label, { deed, resource, node: node.name });
+  const wish = (action, label) => deedButton(label, { action, resource, node: node.name });
   const telling = (node.term || []).filter((term) => term.cause !== "node" || term.value !== 0);
   const reasons = (node.reason || []).filter((reason) => !telling.some((term) => term.text === reason));
   return h(`div.place${node.verdict === "chosen" ? ".chosen" : ""}`, {},
@@ -98,5 +98,5 @@ const score = (value) => (Math.abs(value) >= 1000000 ? (value < 0 ? "−INFINITY
 function drawChange(change) {
   return h("div.change", {},
     h("div", {}, h("p", {}, capital(change.text)), h("p.soft.small", {}, `Then it ${change.to ? `moves to ${change.to}` : "stops"}${change.also ? `; also ${list(change.also, 3)}` : ""}`)),
-    change.command && !seen.at && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ deed: "command", command: change.command }, capital(change.text)) }, "Preview"));
+    change.command && !seen.at && h("button", { "data-key": `change ${change.command}`, onclick: () => plan({ action: "command", command: change.command }, capital(change.text)) }, "Preview"));
 }
