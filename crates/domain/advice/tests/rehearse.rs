@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)] // a test may
 
 use advice::lint::Severity;
-use advice::rehearse::{Outcome, TargetPlan, Problem, Trial, evaluate, target_plans, real_test_blocker};
+use advice::rehearse::{Outcome, TargetPlan, Problem, Trial, target_plans, real_test_blocker};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
@@ -73,7 +73,7 @@ fn evaluate(parameters: &str, trials: &[(&str, Outcome, u64)]) -> Vec<Problem> {
     };
     let trials: Vec<Trial> = trials.iter().map(trial).collect();
     let own = BTreeSet::from(["n2".to_owned(), "192.0.2.2".to_owned()]);
-    evaluate(&cib, NOW, &parts, &trials, &BTreeMap::from([("n2".to_owned(), own)]))
+    advice::rehearse::evaluate(&cib, NOW, &parts, &trials, &BTreeMap::from([("n2".to_owned(), own)]))
 }
 
 #[test]

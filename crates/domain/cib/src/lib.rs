@@ -16,7 +16,7 @@
 //!     last_written: cib::last_written(WallTime::from_secs(0), 0),
 //!     acl: cib::acl::Facts::default(),
 //!     cib_is_valid: false,
-//!     may_go_back: false,
+//!     allows_older_version: false,
 //!     has_pacemaker_peers: false,
 //! };
 //! let old = cib::empty(context.compat);

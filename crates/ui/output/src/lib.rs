@@ -245,7 +245,7 @@ impl<'a> Output<'a> {
             Format::Json => json::write(&report),
         };
         let written = self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush());
-        printed(written, code, &self.program, self.err)
+        exit_code_after_write(written, code, &self.program, self.err)
     }
 }
 

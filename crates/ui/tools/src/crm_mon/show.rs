@@ -96,7 +96,7 @@ impl Frame<'_> {
             Some(text) => streams.out.write_all(text.as_bytes()).and_then(|()| streams.out.flush()),
             None => Ok(()),
         });
-        printed(written, code, "crm_mon", streams.err)
+        exit_code_after_write(written, code, "crm_mon", streams.err)
     }
 
     fn show_page(&self, answer: Result<&Answer, Failure>, now: WallTime, streams: Streams<'_>) -> ExitCode {
@@ -119,7 +119,7 @@ impl Frame<'_> {
         let head = if self.cgi { "Content-Type: text/html\n\n" } else { "" };
         let text = format!("{head}{}", page.with(&outline));
         let written = streams.out.write_all(text.as_bytes()).and_then(|()| streams.out.flush());
-        printed(written, code, "crm_mon", streams.err)
+        exit_code_after_write(written, code, "crm_mon", streams.err)
     }
 
     fn show_report(&self, answer: Result<&Answer, Failure>, now: WallTime, streams: Streams<'_>) -> ExitCode {
@@ -203,7 +203,7 @@ impl Frame<'_> {
 
 fn written(streams: Streams<'_>, text: &str) -> ExitCode {
     let written = streams.out.write_all(text.as_bytes()).and_then(|()| streams.out.flush());
-    printed(written, ExitCode::OK, "crm_mon", streams.err)
+    exit_code_after_write(written, ExitCode::OK, "crm_mon", streams.err)
 }
 
 /// Why there is nothing to show.

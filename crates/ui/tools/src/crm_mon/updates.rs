@@ -121,5 +121,5 @@ impl Monitor<'_> {
 
 /// Whatever there was to show: what cannot be written ends it.
 fn unless_unwritable(written: io::Result<()>, code: ExitCode, err: &mut dyn Write) -> ExitCode {
-    if written.is_ok() { code } else { printed(written, ExitCode::OK, "crm_mon", err) }
+    if written.is_ok() { code } else { exit_code_after_write(written, ExitCode::OK, "crm_mon", err) }
 }

@@ -45,7 +45,7 @@ const NOTHING: StandardRc = StandardRc::new(6);
 
 /// Runs the program; the first argument is its name.
 pub fn main(args: Vec<OsString>) -> ExitCode {
-    printing(|out| run(&args, now(), || CibSession::open(PROGRAM), out, &mut io::stderr()))
+    with_stdout(|out| run(&args, now(), || CibSession::open(PROGRAM), out, &mut io::stderr()))
 }
 
 /// Returns the command-line definition, for the man page and completion.
