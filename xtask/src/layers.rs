@@ -43,16 +43,25 @@ const ALLOWED: &[(&str, &str)] = &[
     ("output", "model xml rules shell-quoting diagnostics"),
     ("status", "model xml messages scheduler cib-client output"),
     ("dry-run", "model xml graph scheduler diagnostics output status"),
-    ("reports", "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status dry-run"),
-    ("tools", "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
-         cib-client output status dry-run reports"),
+    (
+        "reports",
+        "model xml cib scheduler advice shell-quoting agents diagnostics cib-client output status dry-run",
+    ),
+    (
+        "tools",
+        "model xml cib rules graph messages scheduler advice shell-quoting compat agents ipc diagnostics \
+         cib-client output status dry-run reports",
+    ),
     ("migrate", "model xml cib graph scheduler compat agents runtime output tools"),
     ("watch", "model xml cib messages scheduler shell-quoting ipc cib-client status"),
     ("web", "model xml messages remote sbd status reports watch"),
     ("top", "model watch"),
     ("demo", "model xml shell-quoting ipc watch web"),
-    ("systole", "model sys agents cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
-         output tools migrate web top demo"),
+    (
+        "systole",
+        "model sys agents cluster diagnostics attrd based controld execd fenced pacemakerd sbd schedulerd \
+         output tools migrate web top demo",
+    ),
     // testing and development
     ("workspace-hack", ""),
     ("dev-support", ""),
@@ -60,8 +69,11 @@ const ALLOWED: &[(&str, &str)] = &[
     ("lab", "xml dev-support"),
     ("bench", "model xml cib scheduler tools dev-support lab"),
     ("conformance", "model xml cib scheduler tools migrate dev-support"),
-    ("simulator", "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
-         sbd schedulerd"),
+    (
+        "simulator",
+        "model xml cib messages sys agents cluster runtime attrd based controld execd fenced pacemakerd \
+         sbd schedulerd",
+    ),
     ("xtask", "model cib dev-support fuzz_targets"),
 ];
 
@@ -79,7 +91,8 @@ pub fn verify() -> Result<()> {
         };
         for dependency in package["dependencies"].as_array().into_iter().flatten() {
             let target = dependency["name"].as_str().unwrap_or_default();
-            let is_allowed = target == "workspace-hack" || allowed.split_whitespace().any(|name| name == target);
+            let is_allowed =
+                target == "workspace-hack" || allowed.split_whitespace().any(|name| name == target);
             if members.contains(target) && dependency["kind"] != "dev" && !is_allowed {
                 violations.push(format!("{name} -> {target}"));
             }

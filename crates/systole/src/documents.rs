@@ -23,7 +23,9 @@ pub fn man(arguments: &[OsString]) -> ExitCode {
     let Some(command) = command_of(name) else { return unknown(name) };
     let source = match manual::source(command) {
         Ok(source) => source,
-        Err(error) => return terminal::exit_code_after_write(Err(error), ExitCode::OK, ALL, &mut io::stderr()),
+        Err(error) => {
+            return terminal::exit_code_after_write(Err(error), ExitCode::OK, ALL, &mut io::stderr());
+        }
     };
     if !io::stdout().is_terminal() {
         return print(source.as_bytes());

@@ -22,7 +22,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a test's helpers panic as the test does")]
 
-
 use dev_support::not_run;
 use std::collections::BTreeMap;
 use std::fs;

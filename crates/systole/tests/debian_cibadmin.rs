@@ -7,7 +7,6 @@
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-
 use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -6,7 +6,6 @@
 //! `CI=true`, fails.
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
-
 use demo::cluster::{Cluster, Options, wait_for};
 use demo::layout::Layout;
 use demo::scenario;

@@ -59,7 +59,8 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     browser.open(&demo.address.clone())?;
 
     // The service is there, and all is well.
-    browser.wait("document.querySelector('#verdict')?.innerText.includes('The cluster is healthy')", PATIENCE)?;
+    browser
+        .wait("document.querySelector('#verdict')?.innerText.includes('The cluster is healthy')", PATIENCE)?;
     browser.wait("document.querySelector('.served')?.dataset.served", PATIENCE)?;
     let on = "[...document.querySelectorAll('[data-node]')].find((node) => node.innerText.includes('shop-db'))?.dataset.node";
     let victim = browser.find(on)?.as_str().context("the page does not say where the shop is")?.to_owned();
@@ -85,11 +86,14 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     ensure!(late < Duration::from_secs(1), "the page shows it {late:?} after the service was there again");
 
     // Why is it there?
-    browser.wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
+    browser
+        .wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
     let host = browser.find(on)?.as_str().context("the shop is nowhere")?.to_owned();
     browser.click(&format!("[data-node='{host}'] button.item"), "shop")?;
-    browser
-        .wait(&format!("document.querySelector('#why')?.innerText.includes('Running on {host}')"), PATIENCE)?;
+    browser.wait(
+        &format!("document.querySelector('#why')?.innerText.includes('Running on {host}')"),
+        PATIENCE,
+    )?;
 
     // What if it were moved? Then it is.
     // The reasons are said anew whenever something happens, also while a button among them is pressed.
@@ -113,7 +117,8 @@ fn a_person_goes_through_the_demo() -> Result<()> {
     browser.click("#past button", "Show the status at this time")?;
     browser.wait("document.querySelector('#then').innerText.includes('Status as of')", PATIENCE)?;
     browser.click("#then button", "Back to live status")?;
-    browser.wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
+    browser
+        .wait("document.querySelector('#verdict').innerText.includes('The cluster is healthy')", PATIENCE)?;
     ensure!(browser.errors().is_empty(), "{:?}", browser.errors());
     Ok(())
 }

@@ -31,8 +31,12 @@ fn fencing_is_rehearsed() {
     cluster.settle(Duration::from_secs(30)).unwrap();
     let (code, said, error) = rehearse(&["--for-real", "n3"]);
     assert_eq!(code, Some(0), "{said}{error}\n{}", town.logs());
-    assert!(said.starts_with("n3 was off after ") && said.contains("confirmed by power (queried from n"), "{said}");
-    let proof = cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
+    assert!(
+        said.starts_with("n3 was off after ") && said.contains("confirmed by power (queried from n"),
+        "{said}"
+    );
+    let proof =
+        cluster.tool_stdout("n1", "crm_attribute", &["-N", "n3", "-n", "fencing-proof", "-G", "-q"]).unwrap();
     assert!(proof.trim().parse::<u64>().unwrap() > 1_700_000_000);
 
     cluster.tool_stdout("n1", "crm_resource", &["-r", "power", "-p", "switch", "-v", "/nowhere"]).unwrap();

@@ -85,8 +85,11 @@ fn failures_are_shown_until_cleaned_up(town: &Town) -> Result<()> {
     let page =
         Watcher::new(town, node, "html", &["--external-agent", &script, "--external-recipient", "you"])?;
     page.shows("Node List")?;
-    let answer =
-        town.cluster.tool_stdout(node, "crm_resource", &["--fail", "--resource", &resource, "--node", node])?;
+    let answer = town.cluster.tool_stdout(
+        node,
+        "crm_resource",
+        &["--fail", "--resource", &resource, "--node", node],
+    )?;
     ensure!(answer.contains("got reply (done)"), "{answer}");
     page.shows("Failed Resource Actions")?;
     let line = format!("{node} {resource} asyncmon 1 you");
@@ -101,8 +104,11 @@ fn failures_are_shown_until_cleaned_up(town: &Town) -> Result<()> {
 
 fn a_restart_ends_with_the_service_back(town: &Town) -> Result<()> {
     let (node, shop) = (&town.cluster.nodes()[1], &town.shops[1]);
-    let answer =
-        town.cluster.tool_stdout(node, "crm_resource", &["--restart", "--resource", shop.name(), "-T", "60s"])?;
+    let answer = town.cluster.tool_stdout(
+        node,
+        "crm_resource",
+        &["--restart", "--resource", shop.name(), "-T", "60s"],
+    )?;
     ensure!(answer.contains("resources to start again"), "{answer}");
     ensure!(shop.served_by().as_deref() == Some(node), "{} is not served by {node}", shop.name());
     town.cluster.tool_stdout(node, "crm_resource", &["--wait", "--timeout", "60s"])?;

@@ -172,7 +172,9 @@ fn too_much_half_of_it_or_nonsense_is_refused_and_the_others_are_served() -> Res
         .ask("POST", "/api/v1/do", &[], "{\"deed\":\"command\",\"command\":\"cibadmin --erase --force\"}")?
         .refused(400, "offered")?;
     server.ask("GET", "/api/v1/explain?tries=x", &[], "")?.refused(400, "expected a number from 0 to 200")?;
-    server.ask("GET", "/api/v1/state?at=../../etc/passwd", &[], "")?.refused(404, "is not a saved scheduler input")?;
+    server
+        .ask("GET", "/api/v1/state?at=../../etc/passwd", &[], "")?
+        .refused(404, "is not a saved scheduler input")?;
     server.ask("GET", "/api/v1/nothing", &[], "")?.refused(404, "openapi.json")?;
     server.ask("PUT", "/api/v1/state", &[], "")?.refused(405, "takes GET")?;
     Answer::read(rest)?.refused(408, "body timed out")?;

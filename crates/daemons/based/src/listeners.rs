@@ -7,7 +7,7 @@
 use ipc::ServerEvent;
 use messages::cib;
 use messages::core::{ClientId, Credentials};
-use remote::{CIB_KEYS, Connection, RemoteListener, ClientHandler, Settings, TlsTrust, login};
+use remote::{CIB_KEYS, ClientHandler, Connection, RemoteListener, Settings, TlsTrust, login};
 use runtime::FIRST_REMOTE_CLIENT;
 use std::ffi::CString;
 use std::net::SocketAddr;
@@ -97,7 +97,8 @@ impl RemoteListeners {
             return;
         };
         let Some(guests) = self.guests.get_mut(endpoint) else { return };
-        let (encrypted, first) = if endpoint == 0 { (true, FIRST_REMOTE_CLIENT) } else { (false, FIRST_IN_CLEAR) };
+        let (encrypted, first) =
+            if endpoint == 0 { (true, FIRST_REMOTE_CLIENT) } else { (false, FIRST_IN_CLEAR) };
         let (keys, pam_slots) = (self.keys.clone(), Arc::clone(&self.pam_slots));
         let settings = Settings::load();
         guests.listen(
@@ -143,8 +144,13 @@ impl Listener {
         }
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.cib_server(&self.keys).map_err(|error| error.to_string())?;
-        let agreed =
-            Connection::establish(stream, remote::TlsSide::Server, &credentials, &self.settings, LOGIN_TIMEOUT);
+        let agreed = Connection::establish(
+            stream,
+            remote::TlsSide::Server,
+            &credentials,
+            &self.settings,
+            LOGIN_TIMEOUT,
+        );
         agreed.await.map_err(|error| error.to_string())
     }
 

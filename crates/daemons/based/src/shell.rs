@@ -5,7 +5,7 @@ use crate::core::{Based, Config, Effect, Event};
 use crate::listeners::RemoteListeners;
 use agents::option_list;
 use cib::acl::{self, Groups};
-use cib::store::{Loaded, StoredMetadata, Source, Store};
+use cib::store::{Loaded, Source, Store, StoredMetadata};
 use clap::Arg;
 use ipc::ServerEvent;
 use messages::core::{ClientId, EffectId, Service};

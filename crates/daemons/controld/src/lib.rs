@@ -4,8 +4,8 @@
 //! [`core`] decides; the shell connects it with the cluster, the other daemons and the clock.
 
 pub mod core;
-mod remote_connections;
 mod load;
+mod remote_connections;
 mod shell;
 
 pub use shell::main;

@@ -50,7 +50,9 @@ impl RemoteConnections {
                         RemoteEnd::Executor { host, port } => {
                             to_executor(id, &host, port, &settings, outgoing, &outcomes).await
                         }
-                        RemoteEnd::Daemon { name } => to_daemon(id, &name, &options, outgoing, &outcomes).await,
+                        RemoteEnd::Daemon { name } => {
+                            to_daemon(id, &name, &options, outgoing, &outcomes).await
+                        }
                     };
                     if let Err((reason, is_permanent)) = ended {
                         outcomes.send(id, Event::Closed { reason, is_permanent });
@@ -90,7 +92,8 @@ async fn to_executor(
         Ok(Err(error)) => return Err((format!("cannot connect to {where_to}: {error}"), false)),
         Err(_) => return Err((format!("connection to {where_to} timed out"), false)),
     };
-    let agreed = Connection::establish(stream, TlsSide::Client, &credentials, settings, HANDSHAKE_TIMEOUT).await;
+    let agreed =
+        Connection::establish(stream, TlsSide::Client, &credentials, settings, HANDSHAKE_TIMEOUT).await;
     let mut connection = agreed.map_err(|error| (explain(&where_to, &error), false))?;
     outcomes.send(id, Event::Opened);
     loop {

@@ -2,8 +2,8 @@
 //! Starts the controller's core in a process of its own.
 
 use crate::core::{Config, Controld, Effect, Event};
-use crate::remote_connections::RemoteConnections;
 use crate::load;
+use crate::remote_connections::RemoteConnections;
 use agents::option_list;
 use messages::core::{EffectId, Service};
 use model::ExitCode;

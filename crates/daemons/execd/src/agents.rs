@@ -3,8 +3,8 @@
 
 use crate::core::{Effect, Event, Orphan};
 use crate::machine::Machine;
-use agents::run::{Ledger, KilledAgent};
-use agents::{CallResult, Finder, AgentEnvironment, Verdict};
+use agents::run::{KilledAgent, Ledger};
+use agents::{AgentEnvironment, CallResult, Finder, Verdict};
 use messages::core::EffectId;
 use messages::execd::ParameterLists;
 use model::{ExecStatus, OcfCode};

@@ -4,7 +4,7 @@
 use crate::core::remoted::{Event, LinkId};
 use messages::core::EffectId;
 use nix::sys::socket::{setsockopt, sockopt};
-use remote::{Connection, RemoteListener, ClientHandler, LinkError, Settings, TlsSide};
+use remote::{ClientHandler, Connection, LinkError, RemoteListener, Settings, TlsSide};
 use runtime::{Outcomes, Paths};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -85,7 +85,8 @@ impl ClientHandler for Listener {
         // Read for each connection, so that a new key needs no restart.
         let credentials = self.settings.credentials(TlsSide::Server).map_err(|error| error.to_string())?;
         let agreed =
-            Connection::establish(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT).await;
+            Connection::establish(stream, TlsSide::Server, &credentials, &self.settings, HANDSHAKE_TIMEOUT)
+                .await;
         let connection = agreed.map_err(|error| match error {
             LinkError::Tls(_) => format!("{error} (do both nodes have the same /etc/pacemaker/authkey?)"),
             error => error.to_string(),

@@ -4,7 +4,7 @@
 use crate::core::Run;
 use crate::metadata_errors::MetadataErrors;
 use agents::secrets::Secrets;
-use agents::{Call, Catalogue, CallResult, Finder, Reload, Standard, AgentEnvironment, Verdict, alert};
+use agents::{AgentEnvironment, Call, CallResult, Catalogue, Finder, Reload, Standard, Verdict, alert};
 use messages::execd::{Agent, Alert, ParameterLists, Parameters};
 use model::{ExecStatus, OcfCode};
 use std::future::Future;

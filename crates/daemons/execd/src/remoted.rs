@@ -9,7 +9,7 @@ use clap::Arg;
 use messages::core::{EffectId, Service};
 use model::ExitCode;
 use remote::Settings;
-use runtime::{Daemon, Effects, Environment, DaemonNames, Outcomes, Paths, command_line};
+use runtime::{Daemon, DaemonNames, Effects, Environment, Outcomes, Paths, command_line};
 use std::ffi::OsString;
 
 const GUISE: DaemonNames = DaemonNames {

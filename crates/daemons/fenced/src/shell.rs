@@ -6,7 +6,7 @@ use crate::redaction::masked;
 use crate::watchdog_file::WatchdogFile;
 use agents::option_list;
 use agents::secrets::Secrets;
-use agents::{Catalogue, Finder, Standard, AgentEnvironment, fence, run};
+use agents::{AgentEnvironment, Catalogue, Finder, Standard, fence, run};
 use messages::core::{EffectId, Service};
 use messages::fencer::{ActionResult, SbdState};
 use model::options::Reader;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Checks, spawns and signals the subdaemons' processes.
 
-use crate::core::{Effect, ProcessExit, Endpoint, Event, CheckResult, Pacemakerd, StopSignal};
+use crate::core::{CheckResult, Effect, Endpoint, Event, Pacemakerd, ProcessExit, StopSignal};
 use crate::membership;
 use ipc::{ClientOptions, ConnectError};
 use messages::core::{EffectId, Service};

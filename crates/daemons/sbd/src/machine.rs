@@ -94,7 +94,8 @@ impl Machine {
             self.log.write("sbd", Level::Error, &format!("{}: {error}", self.trigger().display()));
         }
         if self.is_real() && fate != PanicAction::Crashdump {
-            let mode = if fate == PanicAction::Off { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
+            let mode =
+                if fate == PanicAction::Off { RebootMode::RB_POWER_OFF } else { RebootMode::RB_AUTOBOOT };
             let Err(error) = reboot(mode);
             self.log.write("sbd", Level::Error, &format!("reboot: {}", error.desc()));
         }

@@ -30,7 +30,10 @@ fn advice() -> AgentRecommendations {
         advised("promote", 60_000, None),
         advised("monitor", 20_000, Some(10_000)),
     ];
-    AgentRecommendations::from([(("ocf".to_owned(), Some("pacemaker".to_owned()), "Dummy".to_owned()), actions)])
+    AgentRecommendations::from([(
+        ("ocf".to_owned(), Some("pacemaker".to_owned()), "Dummy".to_owned()),
+        actions,
+    )])
 }
 
 /// The ids of the rules that a configuration breaks.

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)] // a test may
 
 use advice::lint::Severity;
-use advice::rehearse::{Outcome, TargetPlan, Problem, Trial, target_plans, real_test_blocker};
+use advice::rehearse::{Outcome, Problem, TargetPlan, Trial, real_test_blocker, target_plans};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;

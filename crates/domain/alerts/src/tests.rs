@@ -143,8 +143,9 @@ fn agents_are_told_by_all_names_they_may_know() {
 #[test]
 fn probes_that_find_what_they_should_are_no_news() {
     let probe = result("monitor", 0);
-    let triggers_alerts =
-        |target_rc| Event { node: "n1", kind: EventKind::Resource { result: &probe, target_rc } }.triggers_alerts();
+    let triggers_alerts = |target_rc| {
+        Event { node: "n1", kind: EventKind::Resource { result: &probe, target_rc } }.triggers_alerts()
+    };
     assert!(!triggers_alerts(OcfCode::NOT_RUNNING));
     assert!(triggers_alerts(OcfCode::OK));
 }

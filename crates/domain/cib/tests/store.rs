@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 use cib::Version;
-use cib::store::{StoredMetadata, Source, Store, StoreError};
+use cib::store::{Source, Store, StoreError, StoredMetadata};
 use model::CompatLevel;
 use std::fs;
 use std::process::Command;
@@ -59,7 +59,8 @@ fn notes_alone_take_no_backups_place() {
     store.write(&numbered(5), WHEN).unwrap();
     let backups = || fs::read_dir(folder.path()).unwrap().count();
     let before = backups();
-    let notes = StoredMetadata { quorum_record: Some("12/8 1 3".parse().unwrap()), ..StoredMetadata::default() };
+    let notes =
+        StoredMetadata { quorum_record: Some("12/8 1 3".parse().unwrap()), ..StoredMetadata::default() };
     store.write_with_metadata(&numbered(5), WHEN, &notes).unwrap();
     assert_eq!((store.read().unwrap().notes, backups()), (notes, before));
     store.write(&numbered(6), WHEN).unwrap();

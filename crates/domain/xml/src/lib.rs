@@ -30,7 +30,7 @@ pub use digest::{digest_v1, digest_v1_sorted, digest_v2};
 pub use id::sanitized_id;
 pub use markup::{Markup, TextMarkup, TreeMarkup};
 pub use parse::{
-    Limits, ParseError, ParseErrorKind, ChunkParser, Position, TextPolicy, ChunkError, locate, locate_all,
+    ChunkError, ChunkParser, Limits, ParseError, ParseErrorKind, Position, TextPolicy, locate, locate_all,
     locate_attribute, parse, parse_bytes, parse_with, text_of,
 };
 pub use tree::{

@@ -3,7 +3,7 @@
 //! take no action argument.
 
 use crate::standard::CallResult;
-use crate::{End, Invocation, Outcome, AgentEnvironment, Verdict, run, verdict_without_code};
+use crate::{AgentEnvironment, End, Invocation, Outcome, Verdict, run, verdict_without_code};
 use model::{ExecStatus, OcfCode};
 use nix::unistd::{Gid, Uid, User};
 use std::collections::BTreeMap;

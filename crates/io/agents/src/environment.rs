@@ -95,7 +95,8 @@ mod tests {
         let lookup = |name: &str| {
             environment.iter().find(|(known, _)| *known == name).map(|(_, value)| OsString::from(value))
         };
-        let all = AgentEnvironment::from_lookup("pacemaker-execd", log.map(Path::new), debug, lookup).variables;
+        let all =
+            AgentEnvironment::from_lookup("pacemaker-execd", log.map(Path::new), debug, lookup).variables;
         let of_agents = all.into_iter().filter(|(name, _)| name.starts_with("HA_"));
         of_agents.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
     }

@@ -25,6 +25,7 @@ pub mod alert;
 pub mod catalogue;
 mod changes;
 pub mod describe;
+pub mod environment;
 pub mod fence;
 pub mod fence_lab;
 pub mod find;
@@ -35,16 +36,15 @@ pub mod run;
 pub mod secrets;
 mod service_metadata;
 pub mod standard;
-pub mod environment;
 pub mod systemd;
 
 pub use catalogue::{Catalogue, DescribeError};
 pub use changes::Reload;
 pub use describe::{Description, MetadataError};
+pub use environment::AgentEnvironment;
 pub use find::Finder;
 pub use run::{End, Invocation, OUTPUT_LIMIT, Outcome};
-pub use standard::{Call, CallResult, Standard, Execution};
-pub use environment::AgentEnvironment;
+pub use standard::{Call, CallResult, Execution, Standard};
 
 use model::{ExecStatus, Interval, OcfCode};
 

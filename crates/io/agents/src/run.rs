@@ -4,15 +4,15 @@
 //! Processes that survive SIGKILL are returned as [`KilledAgent`], and the caller must hold back conflicting actions
 //! until they exit. Agents outlive a daemon that exits; the optional [`Ledger`] lets its successor find them.
 
+mod killed_agent;
 mod ledger;
 mod process;
-mod killed_agent;
 
-pub use ledger::{Ledger, Orphan};
 pub use killed_agent::KilledAgent;
+pub use ledger::{Ledger, Orphan};
 
-use crate::standard::Call;
 use crate::environment::PRIVATE;
+use crate::standard::Call;
 use nix::sys::signal::Signal;
 use nix::unistd::{Gid, Pid, Uid};
 use std::future::Future;

@@ -27,7 +27,8 @@ impl ServiceMetadata<'_> {
     pub fn text(&self) -> String {
         let q = self.quote;
         let entity = if q == '"' { "&quot;" } else { "&apos;" };
-        let attribute = |name: &str, value: &str| format!(" {name}={q}{}{q}", escaped(value).replace(q, entity));
+        let attribute =
+            |name: &str, value: &str| format!(" {name}={q}{}{q}", escaped(value).replace(q, entity));
         let mut actions = String::new();
         for (name, timeout, interval) in self.actions {
             let interval = interval.map(|interval| attribute("interval", interval)).unwrap_or_default();
@@ -79,7 +80,15 @@ mod tests {
     fn quotes_in_attribute_values_are_escaped() {
         let name = "a'b\"c";
         for quote in ['"', '\''] {
-            let metadata = ServiceMetadata { quote, name, long: "", short: "", actions: &[], special: "LSB", details: &[] };
+            let metadata = ServiceMetadata {
+                quote,
+                name,
+                long: "",
+                short: "",
+                actions: &[],
+                special: "LSB",
+                details: &[],
+            };
             assert_eq!(xml::parse(&metadata.text()).unwrap().attr("name"), Some(name));
         }
     }

@@ -5,7 +5,7 @@
 use crate::find::BadName;
 use crate::run::{self, KilledAgent};
 use crate::{
-    DescribeError, Description, End, Finder, Invocation, Outcome, AgentEnvironment, Verdict, fence, lsb, ocf,
+    AgentEnvironment, DescribeError, Description, End, Finder, Invocation, Outcome, Verdict, fence, lsb, ocf,
     verdict_without_code,
 };
 use model::{ExecStatus, OcfCode};

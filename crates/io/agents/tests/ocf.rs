@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)] // helpers of tests count as tests
 
 use agents::run::Ledger;
-use agents::{Call, Catalogue, End, Finder, Standard, AgentEnvironment, Verdict, ocf, run};
+use agents::{AgentEnvironment, Call, Catalogue, End, Finder, Standard, Verdict, ocf, run};
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;

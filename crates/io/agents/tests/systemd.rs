@@ -5,7 +5,7 @@
 #[path = "common/systemd.rs"]
 mod mock;
 
-use agents::{Call, Finder, Standard, AgentEnvironment, Verdict};
+use agents::{AgentEnvironment, Call, Finder, Standard, Verdict};
 use mock::Systemd;
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;

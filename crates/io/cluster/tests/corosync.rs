@@ -57,7 +57,9 @@ async fn converse() {
     let mut shutdown = loop {
         match Shutdown::watch().await {
             Ok(shutdown) => break shutdown,
-            Err(cluster::JoinError::CorosyncUnreachable) => tokio::time::sleep(Duration::from_millis(50)).await,
+            Err(cluster::JoinError::CorosyncUnreachable) => {
+                tokio::time::sleep(Duration::from_millis(50)).await
+            }
             Err(error) => panic!("{error}"),
         }
     };

@@ -303,7 +303,8 @@ mod tests {
         let (stream, _) = listener.accept().await.unwrap();
         let credentials = Arc::new(TlsCredentials::shared_key(TlsSide::Server, "lrmd", b"key").unwrap());
         let short = Duration::from_millis(100);
-        let end = Connection::establish(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
+        let end =
+            Connection::establish(stream, TlsSide::Server, &credentials, &Settings::default(), short).await;
         assert!(matches!(end, Err(LinkError::HandshakeTimeout(_))));
     }
 

@@ -17,7 +17,7 @@ pub use cib::CIB_KEYS;
 
 pub use connection::{Connection, LinkError};
 pub use frame::FrameError;
-pub use server::{RemoteListener, ClientHandler};
+pub use server::{ClientHandler, RemoteListener};
 pub use settings::{PORT, Settings, SettingsError};
 pub use sys::{TlsCredentials, TlsSide, TlsTrust};
 

@@ -36,7 +36,12 @@ pub trait ClientHandler: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(Connection, Self::Identity), String>> + Send;
 
     /// Reports an authenticated client, which `link` identifies in later calls.
-    fn connected(&self, link: u64, from: SocketAddr, guest: Self::Identity) -> impl Future<Output = ()> + Send;
+    fn connected(
+        &self,
+        link: u64,
+        from: SocketAddr,
+        guest: Self::Identity,
+    ) -> impl Future<Output = ()> + Send;
 
     /// Handles a client's message. Nothing more is read from that client until this completes.
     fn on_message(&self, link: u64, message: Element) -> impl Future<Output = ()> + Send;

@@ -6,7 +6,7 @@ use crate::group::Group;
 use crate::log::{Log, Reason};
 use crate::run::FIRST_REMOTE_CLIENT;
 use crate::services::{ServiceEvent, Services};
-use crate::{Clock, Daemon, Effects, Environment, DaemonNames, Outcomes};
+use crate::{Clock, Daemon, DaemonNames, Effects, Environment, Outcomes};
 use cluster::ClusterEvent;
 use ipc::{ListenError, Server, ServerEvent};
 use messages::core::{Core, EffectId, Input, Level, Output};
@@ -201,7 +201,9 @@ impl<C: Core, E: Effects<C>> Driver<C, E> {
             {
                 self.effects.send_to_remote_client(client, message);
             }
-            Output::Disconnect { client } if client.0 >= FIRST_REMOTE_CLIENT => self.effects.disconnect_remote_client(client),
+            Output::Disconnect { client } if client.0 >= FIRST_REMOTE_CLIENT => {
+                self.effects.disconnect_remote_client(client)
+            }
             Output::Respond { client, request, message } => self.server.respond(client, request, message),
             Output::Event { client, message } => self.server.event(client, message),
             Output::Disconnect { client } => self.server.disconnect(client),

@@ -25,6 +25,6 @@ pub use core_clock::CoreClock;
 pub use environment::{Clock, Environment, LogOptions, Paths};
 pub use local_time::utc_offsets;
 pub use log::Log;
-pub use run::{Daemon, Effects, FIRST_REMOTE_CLIENT, DaemonNames, Outcomes, run, run_as};
+pub use run::{Daemon, DaemonNames, Effects, FIRST_REMOTE_CLIENT, Outcomes, run, run_as};
 pub use syslog::SyslogOptions;
 pub use traced::Traced;

@@ -4,8 +4,8 @@
 //! The folder passes for the project's: it has the example's configuration in its place. Until the page starts a cluster
 //! (`systole demo`), it is as if it was typed on a node of the example's.
 
-use dev_support::root;
 use crate::terminal::typed;
+use dev_support::root;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::fs::{self, File};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! README.md, CONTRIBUTING.md and the pages under docs/: where their blocks are, and the sessions in them.
 
-use std::ops::Range;
 use dev_support::root;
+use std::ops::Range;
 
 pub struct Page {
     /// Its path in the project.

@@ -5,14 +5,16 @@ use dev_support::root;
 use model::options::{Audience, CLUSTER_OPTIONS, FENCING_PARAMETERS, OptionInfo, PRIMITIVE_META_ATTRIBUTES};
 use std::fs;
 
-const MARKER: &str = "<!-- The rest is generated: SYSTOLE_BLESS=1 cargo test -p systole --test manual reference -->\n";
+const MARKER: &str =
+    "<!-- The rest is generated: SYSTOLE_BLESS=1 cargo test -p systole --test manual reference -->\n";
 
 #[test]
 fn lint_page_is_current() {
     let mut text = "\n| ID | name | severity | risk | remedy |\n|---|---|---|---|---|\n".to_owned();
     for rule in advice::lint::rules() {
         let (risk, remedy) = (escape(rule.consequence), escape(rule.remedy));
-        text += &format!("| {} | `{}` | {} | {risk} | {remedy} |\n", rule.id, rule.name, rule.severity.as_str());
+        text +=
+            &format!("| {} | `{}` | {} | {risk} | {remedy} |\n", rule.id, rule.name, rule.severity.as_str());
     }
     check_or_write("docs/lint.md", &text);
 }
@@ -20,7 +22,11 @@ fn lint_page_is_current() {
 #[test]
 fn options_page_is_current() {
     let mut text = String::new();
-    for (title, options) in [("Cluster options", CLUSTER_OPTIONS), ("Resource meta-attributes", PRIMITIVE_META_ATTRIBUTES), ("Fencing parameters", FENCING_PARAMETERS)] {
+    for (title, options) in [
+        ("Cluster options", CLUSTER_OPTIONS),
+        ("Resource meta-attributes", PRIMITIVE_META_ATTRIBUTES),
+        ("Fencing parameters", FENCING_PARAMETERS),
+    ] {
         text += &format!("\n## {title}\n\n");
         text += "| name | old name | type or values | default | description |\n|---|---|---|---|---|\n";
         text.extend(options.iter().map(option_row));
@@ -29,7 +35,9 @@ fn options_page_is_current() {
 }
 
 fn option_row(option: &OptionInfo) -> String {
-    let code = |text: Option<&str>| text.filter(|text| !text.is_empty()).map(|text| format!("`{text}`")).unwrap_or_default();
+    let code = |text: Option<&str>| {
+        text.filter(|text| !text.is_empty()).map(|text| format!("`{text}`")).unwrap_or_default()
+    };
     let kind = match option.kind.values() {
         [] => option.kind.as_str().replace('_', " "),
         values => format!("`{}`", values.join("`, `")),
@@ -58,7 +66,10 @@ fn check_or_write(page: &str, expected: &str) {
     let text = fs::read_to_string(&path).unwrap();
     let (head, actual) = text.split_once(MARKER).unwrap();
     if actual != expected {
-        assert!(std::env::var_os("SYSTOLE_BLESS").is_some(), "{page} is outdated; run this test with SYSTOLE_BLESS=1");
+        assert!(
+            std::env::var_os("SYSTOLE_BLESS").is_some(),
+            "{page} is outdated; run this test with SYSTOLE_BLESS=1"
+        );
         // The other tests read the page concurrently, so replace it atomically.
         let temporary = path.with_extension("new");
         fs::write(&temporary, [head, MARKER, expected].concat()).unwrap();

@@ -6,8 +6,6 @@
 //! workspace, some at a time (`SYSTOLE_SEED` and `SYSTOLE_ROUNDS` say which and how many), and one that is made to be hard
 //! to quote. A test that cannot run says so and, under `CI=true`, fails.
 
-
-
 use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -28,6 +28,11 @@ fn secrets_of_equal_length_are_all_masked() {
     fs::write(folder.path().join("cib.xml"), cib.concat()).unwrap();
     fs::write(folder.path().join("log"), format!("tried {}\n", secrets.join(" "))).unwrap();
 
-    let output = Command::new("sh").arg("-c").arg(functions.concat() + DRIVER).current_dir(folder.path()).output().unwrap();
+    let output = Command::new("sh")
+        .arg("-c")
+        .arg(functions.concat() + DRIVER)
+        .current_dir(folder.path())
+        .output()
+        .unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "tried **** **** **** ****\n", "{output:?}");
 }

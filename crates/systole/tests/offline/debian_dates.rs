@@ -5,8 +5,6 @@
 //! Debian's are of an older Pacemaker. Only what did not change since is asked: offsets after a blank, and spans of
 //! which no part is one second. Where they are missing the test says so and, under `CI=true`, fails.
 
-
-
 use dev_support::not_run;
 use std::collections::BTreeSet;
 use std::fmt::Write;

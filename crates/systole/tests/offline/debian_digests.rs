@@ -4,8 +4,6 @@
 //! Needs Debian's Pacemaker tools (2.1, so it is the older escaping) and the corpus, found by `SYSTOLE_CORPUS` or beside
 //! the workspace at `../shared/corpus`. Where they are missing the test says so and, under `CI=true`, fails.
 
-
-
 use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -5,8 +5,6 @@
 //! Needs `xmllint` (Debian's libxml2-utils) and the corpus, found by `SYSTOLE_CORPUS` or beside the workspace at
 //! `../shared/corpus`. Where they are missing the test says so and, under `CI=true`, fails.
 
-
-
 use dev_support::not_run;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -49,8 +47,7 @@ fn reports_in(case: &str) -> Vec<String> {
 #[test]
 fn all_reports_are_as_their_schema_says() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let corpus =
-        dev_support::corpus();
+    let corpus = dev_support::corpus();
     let clusters = files(&corpus.join("scheduler/xml"), "xml");
     if clusters.is_empty() {
         return not_run("reports are not checked", &format!("there is no corpus in {}", corpus.display()));

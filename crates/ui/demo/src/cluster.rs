@@ -178,7 +178,8 @@ impl Cluster {
 
     /// Queries the CIB on a running node.
     pub fn cib(&self, node: &str) -> Result<Element> {
-        xml::parse(&self.tool_stdout(node, "cibadmin", &["--query"])?).with_context(|| format!("the CIB of {node}"))
+        xml::parse(&self.tool_stdout(node, "cibadmin", &["--query"])?)
+            .with_context(|| format!("the CIB of {node}"))
     }
 
     /// Waits until the DC is in `S_IDLE`.

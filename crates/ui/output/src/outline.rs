@@ -121,7 +121,9 @@ impl Outline {
                 OutlineItem::End => lists.end(),
                 OutlineItem::Line { text, .. } => lists.item(text),
                 OutlineItem::Spans { label: Some(label), spans } => lists.labelled(label, words(spans)),
-                OutlineItem::Spans { label: None, spans } | OutlineItem::Open(spans) => lists.item(words(spans)),
+                OutlineItem::Spans { label: None, spans } | OutlineItem::Open(spans) => {
+                    lists.item(words(spans))
+                }
                 OutlineItem::Close => {}
                 OutlineItem::Spacer => lists.spacer(),
                 OutlineItem::Banner(text) => lists.raw(format_args!("{text}")),

@@ -63,7 +63,12 @@ pub fn is_dumb() -> bool {
 
 /// Returns `code`, or `IOERR` if a write failed in an otherwise successful run. Reports write errors other than a
 /// broken pipe.
-pub fn exit_code_after_write(written: io::Result<()>, code: ExitCode, program: &str, err: &mut dyn Write) -> ExitCode {
+pub fn exit_code_after_write(
+    written: io::Result<()>,
+    code: ExitCode,
+    program: &str,
+    err: &mut dyn Write,
+) -> ExitCode {
     let Err(error) = written else { return code };
     if error.kind() != io::ErrorKind::BrokenPipe {
         // If this write fails, the exit code still reports the error.

@@ -2,7 +2,7 @@
 //! Recommended timeouts and intervals from the meta-data of locally installed agents. If an agent lists an action more
 //! than once, the smallest values apply.
 
-use ::advice::lint::{AgentRecommendations, Recommendation, AgentName};
+use ::advice::lint::{AgentName, AgentRecommendations, Recommendation};
 use agents::{Catalogue, Description, Finder, Standard};
 use model::Interval;
 use std::collections::BTreeSet;

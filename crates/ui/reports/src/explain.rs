@@ -5,7 +5,7 @@ use super::effective_time;
 use super::overview;
 use super::sandbox::Sandbox;
 use advice::explain::{
-    self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, Term, Verdict, SearchRequest,
+    self, ActionView, Budget, Explanation, NodeView, Place, Question, Search, SearchRequest, Term, Verdict,
 };
 use diagnostics::Failure;
 use diagnostics::names::unknown;
@@ -439,8 +439,9 @@ fn action_entry(action: &ActionView) -> Entry {
 }
 
 fn search_entry(search: &Search) -> Entry {
-    let entry =
-        Entry::new("changes").attr("runs", search.runs).attr("complete", !search.budget_exhausted && search.untried == 0);
+    let entry = Entry::new("changes")
+        .attr("runs", search.runs)
+        .attr("complete", !search.budget_exhausted && search.untried == 0);
     let side_effects = search.causes.iter().skip(1);
     let entry = entry.items(side_effects.map(|cause| Entry::new("other-cause").text(cause)));
     let entry = entry.items(search.changes.iter().map(|change| {

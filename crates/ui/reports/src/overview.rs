@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The report of `systole explain` without a resource: resources that are stopped or about to change, and why.
 
-use ::advice::explain::{Outlook, Item, Overview, Place};
+use ::advice::explain::{Item, Outlook, Overview, Place};
 use output::{Entry, Message, Style};
 use std::fmt::Write as _;
 

@@ -20,7 +20,8 @@ pub(crate) fn ask(program: &str, body: Body) -> Result<Element, Failure> {
     let mut client = Client::connect("attrd", &ClientOptions::from_environment())
         .map_err(|error| Failure::connection_failed(MANAGER, &error))?;
     let message = Message::new(program, body).to_xml("create_attrd_op");
-    let answer = client.request(&message, timeout).map_err(|error| Failure::request_failed(MANAGER, &error))?;
+    let answer =
+        client.request(&message, timeout).map_err(|error| Failure::request_failed(MANAGER, &error))?;
     let status = answer.attr("status").filter(|_| answer.name() == "ack");
     let status = status.and_then(|text| text.parse().ok()).map(ExitCode::new);
     match status {

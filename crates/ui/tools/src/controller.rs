@@ -91,8 +91,10 @@ impl Controller {
         let end = Instant::now() + timeout;
         loop {
             let left = end.saturating_duration_since(Instant::now());
-            let event =
-                self.client.next_event(Some(left)).map_err(|error| Failure::request_failed(CONTROLLER, &error))?;
+            let event = self
+                .client
+                .next_event(Some(left))
+                .map_err(|error| Failure::request_failed(CONTROLLER, &error))?;
             let Some(message) = event else { return Ok(None) };
             if message.name() == "ack" {
                 continue;

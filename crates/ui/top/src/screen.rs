@@ -100,9 +100,9 @@ impl Screen {
         };
         *text = match answer {
             Ok(output) => {
-*action = self.awaiting_preview.take();
-output
-}
+                *action = self.awaiting_preview.take();
+                output
+            }
             Err(why) => {
                 *action = None;
                 *title = "Request failed".into();
@@ -114,7 +114,8 @@ output
     fn ask(&mut self, title: String, request: impl FnOnce(u64) -> Request) -> Option<Request> {
         self.number += 1;
         let request = request(self.number);
-        self.awaiting_preview = if let Request::Plan(_, action) = &request { Some(action.clone()) } else { None };
+        self.awaiting_preview =
+            if let Request::Plan(_, action) = &request { Some(action.clone()) } else { None };
         self.dialog = Some(Dialog::Text { title, text: "Working ...".into(), from: 0, action: None });
         Some(request)
     }
@@ -202,7 +203,7 @@ output
             KeyCode::Char('?' | 'h') | KeyCode::F(1) => {
                 // A late reply must not replace the help.
                 self.number += 1;
-self.dialog =
+                self.dialog =
                     Some(Dialog::Text { title: "Keys".into(), text: KEYS.into(), from: 0, action: None });
             }
             code => return self.press_on(code, &row?),

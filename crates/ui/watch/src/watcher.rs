@@ -5,8 +5,8 @@
 use crate::changes::{ChangeLog, difference};
 use crate::fencing;
 use crate::follow::Follower;
-use crate::source::{Source, Sources};
 use crate::snapshot::Snapshot;
+use crate::source::{Source, Sources};
 use ipc::Client;
 use messages::cib::{self, Notification, Reply};
 use model::WallTime;

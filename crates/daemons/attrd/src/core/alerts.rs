@@ -5,7 +5,7 @@
 
 use super::Attrd;
 use super::cib::Purpose;
-use alerts::{Alerts, Event, LocalTime, EventKind};
+use alerts::{Alerts, Event, EventKind, LocalTime};
 use messages::cib::{Command, option};
 use messages::core::{Level, Output, Service};
 use messages::execd;

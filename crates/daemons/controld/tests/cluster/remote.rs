@@ -139,7 +139,8 @@ impl Remote {
                     }
                     None if self.daemons.iter().any(|(line, _)| *line == on) => {
                         self.asked.push(message);
-                        let event = Event::Received { answers: Some(number), message: Element::new("answer") };
+                        let event =
+                            Event::Received { answers: Some(number), message: Element::new("answer") };
                         world.input(node, Input::Done { effect: on, event });
                     }
                     None => {}

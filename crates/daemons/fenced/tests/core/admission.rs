@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Requests wait for a current configuration, and need the right to record their result.
 
-
+use crate::world::{World, all_but, configuration, device};
 use messages::fencer::{ActionResult, Command, ConfigVersion, Fence, Request, SupportFlags, options};
 use model::ExitCode;
-use crate::world::{World, all_but, configuration, device};
 use xml::Element;
 
 const ALL: (&str, &str) = ("pcmk_host_list", "n1 n2 n3");

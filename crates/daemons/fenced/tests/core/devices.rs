@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Device registration, host checks and queries.
 
-
+use crate::world::{World, all_and, configuration, device, failed};
 use messages::core::{ClientId, ClusterNode, Input};
 use messages::fencer::{
     ActionResult, Command, Device, OpState, QueryReply, Request, SupportFlags, Topic, options,
 };
 use model::{ExecStatus, ExitCode};
-use crate::world::{World, all_and, configuration, device, failed};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2")];
 

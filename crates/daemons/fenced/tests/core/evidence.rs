@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! A timeout counts as fencing only with evidence that the target's watchdog must fire.
 
-
+use crate::world::World;
 use messages::fencer::{ActionResult, Command, Fence, RemoteReport, Request, SbdState, options};
 use model::ExitCode;
-use crate::world::World;
 
 const ARMED: SbdState = SbdState::Armed { timeout_s: 5 };
 

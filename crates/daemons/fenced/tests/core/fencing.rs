@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Fencing operations on three fencers, with mock agents and virtual time.
 
-
+use crate::world::{World, all_and, all_but, configuration, device, failed};
 use fenced::core::Run;
 use messages::fencer::{
     ActionResult, Command, Fence, Level, LevelTarget, OpState, Request, SupportFlags, options,
 };
 use model::ExecStatus;
-use crate::world::{World, all_and, all_but, configuration, device, failed};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The steps of a fencing operation: choice of peers, timeouts and fallback.
 
-
+use crate::world::{World, all_and, all_but, configuration, device, failed};
 use fenced::core::Run;
 use messages::core::{ClusterNode, Input};
 use messages::fencer::{ActionResult, Command, Fence, FenceNotice, OpState, Request, SupportFlags, options};
 use model::ExecStatus;
-use crate::world::{World, all_and, all_but, configuration, device, failed};
 
 const ALL: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Unfencing uses all devices that require it, whether or not they are in a level.
 
-
+use crate::world::{World, all_and, all_but, configuration, device, failed};
 use fenced::core::Run;
 use messages::fencer::{ActionResult, Command, Fence, Request, SupportFlags, options};
 use model::ExecStatus;
-use crate::world::{World, all_and, all_but, configuration, device, failed};
 
 const LOCAL: &[(&str, &str)] = &[("pcmk_host_list", "n1")];
 

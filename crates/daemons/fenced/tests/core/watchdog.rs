@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Nodes that are fenced by their own watchdogs: they are told, if they can be, and waited for.
 
-
+use crate::world::{World, device, failed};
 use messages::fencer::{ActionResult, Device, Request, SbdState};
 use model::{ExecStatus, ExitCode};
-use crate::world::{World, device, failed};
 use xml::Element;
 
 fn configuration(timeout: &str, resources: &str, topology: &str) -> Element {

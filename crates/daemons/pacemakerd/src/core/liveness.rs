@@ -2,7 +2,7 @@
 //! Handles the results of liveness checks: adopts, kills or respawns subdaemons.
 
 use super::child::{Liveness, Process};
-use super::{CHECKS_MAX, Endpoint, CheckResult, Pacemakerd, Phase, Purpose, StopSignal};
+use super::{CHECKS_MAX, CheckResult, Endpoint, Pacemakerd, Phase, Purpose, StopSignal};
 use messages::core::{Level, Output};
 use model::{ExitCode, Now};
 

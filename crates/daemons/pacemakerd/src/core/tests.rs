@@ -76,8 +76,8 @@ impl Machine {
             Effect::Check { service, pid } => {
                 let found = self.running.get(&service).copied();
                 let serving = found.filter(|_| !self.deaf.contains(&service));
-                let endpoint =
-                    serving.map_or(Endpoint::Unresponsive, |(pid, _)| Endpoint::Trusted { pid, is_program: true });
+                let endpoint = serving
+                    .map_or(Endpoint::Unresponsive, |(pid, _)| Endpoint::Trusted { pid, is_program: true });
                 let is_alive = pid.is_some() && found.map(|(pid, _)| pid) == pid;
                 self.feed(id, Event::Checked(CheckResult { endpoint, is_alive }));
             }
@@ -437,8 +437,7 @@ fn nothing_starts_before_the_cluster_layer_and_comes_back_with_it() {
 #[test]
 fn a_ping_of_sbd_counts_although_it_comes_before_corosync() {
     let mut machine = Machine::off();
-    machine.core =
-        Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).with_sbd_sync();
+    machine.core = Pacemakerd::new(Config { compat: CompatLevel::NEWEST, fail_fast: false }).with_sbd_sync();
     machine.ask_as("7_sbd:pcmk", "ping", true);
     assert_eq!(machine.did("start").len(), SUBDAEMONS.len());
 }

@@ -139,7 +139,11 @@ mod tests {
         assert_eq!(judge(0, "suicide", false), Health::Undecided);
         assert_eq!(judge(0, "stop", false), Health::Undecided);
         assert_eq!(of_node(&cluster(1, "stop", "", ""), "n7", false, &mut past).0, Health::Unhealthy);
-        assert_eq!(of_node(&cluster(1, "stop", "", ""), "n2", false, &mut past).0, Health::Unhealthy, "offline");
+        assert_eq!(
+            of_node(&cluster(1, "stop", "", ""), "n2", false, &mut past).0,
+            Health::Unhealthy,
+            "offline"
+        );
     }
 
     #[test]
@@ -162,7 +166,10 @@ mod tests {
             (of_layer(two, 2, true, 5).0, of_layer(two, 1, true, 5).0),
             (Health::Healthy, Health::Unhealthy)
         );
-        assert_eq!(of_layer(QuorumSettings { device_s: Some(30), two_node: false }, 3, true, 5).0, Health::Unhealthy);
+        assert_eq!(
+            of_layer(QuorumSettings { device_s: Some(30), two_node: false }, 3, true, 5).0,
+            Health::Unhealthy
+        );
         assert_eq!(of_layer(QuorumSettings::default(), 0, true, 5).0, Health::Unhealthy);
     }
 }

@@ -370,7 +370,8 @@ impl Inquisitor {
                         orders.push(Action::Log(Level::Notice, text.to_owned()));
                     }
                     ServantExit::Failed => {
-                        orders.push(Action::Log(Level::Warning, format!("Servant for {name} has terminated")));
+                        orders
+                            .push(Action::Log(Level::Warning, format!("Servant for {name} has terminated")));
                     }
                 }
             }

@@ -33,7 +33,9 @@ fn pass(inquisitor: &mut Inquisitor, from: u64, to: u64, well: &[usize]) -> Vec<
         for event in events {
             let new = inquisitor.handle(seconds(second), event);
             orders.extend(
-                new.into_iter().filter(|order| !matches!(order, Action::Log(..))).map(|order| (second, order)),
+                new.into_iter()
+                    .filter(|order| !matches!(order, Action::Log(..)))
+                    .map(|order| (second, order)),
             );
         }
     }
@@ -186,7 +188,11 @@ fn a_remote_node_watches_its_disk_until_its_resources_have_stopped() {
         (false, Event::Stop, exit.clone()),
         (true, Event::Active(false), exit.clone()),
         (true, Event::Ended(1, ServantExit::CleanStop), exit),
-        (true, Event::Ended(0, ServantExit::FenceRequested(PanicAction::Reset)), Action::Panic(PanicAction::Reset)),
+        (
+            true,
+            Event::Ended(0, ServantExit::FenceRequested(PanicAction::Reset)),
+            Action::Panic(PanicAction::Reset),
+        ),
     ] {
         let mut sbd = inquisitor(1, true, true);
         pass(&mut sbd, 0, 10, &[0, 1, 2]);

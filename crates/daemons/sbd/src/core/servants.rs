@@ -3,7 +3,7 @@
 //!
 //! Their processes (`watch`) and the simulator do the I/O.
 
-use super::health::{self, Health, QuorumSettings, HealthReport, Past};
+use super::health::{self, Health, HealthReport, Past, QuorumSettings};
 use messages::pacemakerd::{PingResponse, State};
 use model::{Flaw, Instant, Now, WallTime, flaw};
 use std::time::Duration;
@@ -154,7 +154,11 @@ impl ClusterServant {
 
     /// Returns the size of the group and the health for one loop; `None` if the size is unknown, or if `layer` is
     /// `None` because Corosync has not replied.
-    pub fn health_report(&self, layer: Option<QuorumSettings>, watchdog_s: u32) -> Option<(usize, HealthReport)> {
+    pub fn health_report(
+        &self,
+        layer: Option<QuorumSettings>,
+        watchdog_s: u32,
+    ) -> Option<(usize, HealthReport)> {
         let (members, layer) = self.members.zip(layer)?;
         Some((members, health::of_layer(layer, members, self.saw_peers, watchdog_s)))
     }

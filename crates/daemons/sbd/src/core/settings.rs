@@ -215,8 +215,9 @@ impl Settings {
         let watchdog = watchdog.unwrap_or_else(|| "/dev/watchdog".to_owned());
         let is_used =
             counted(line.uses_watchdog, truth("SBD_WATCHDOG").unwrap_or(true)) && watchdog != "/dev/null";
-        let (flushes, timeout_action) =
-            parse_timeout_action(line.timeout_action.clone().or_else(|| word("SBD_TIMEOUT_ACTION")).as_deref())?;
+        let (flushes, timeout_action) = parse_timeout_action(
+            line.timeout_action.clone().or_else(|| word("SBD_TIMEOUT_ACTION")).as_deref(),
+        )?;
         Ok(Settings {
             disks,
             disks_are_asked_for,

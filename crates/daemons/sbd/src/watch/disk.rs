@@ -5,7 +5,7 @@ use super::reporter::Reporter;
 use crate::Context;
 use crate::core::disk::{Header, MessageType};
 use crate::core::health::Health;
-use crate::core::inquisitor::{ServantExit, PanicAction};
+use crate::core::inquisitor::{PanicAction, ServantExit};
 use crate::device::{Disk, DiskError};
 use crate::work::allocate;
 use crate::workers::Progress;

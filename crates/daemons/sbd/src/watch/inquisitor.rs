@@ -4,7 +4,7 @@
 use super::pid_file::{self, PidFile};
 use super::{DOWN, UP, reporter};
 use crate::core::disk::Timeouts;
-use crate::core::inquisitor::{Event, PanicAction, Inquisitor, Action, Subject, InquisitorConfig};
+use crate::core::inquisitor::{Action, Event, Inquisitor, InquisitorConfig, PanicAction, Subject};
 use crate::role::Role;
 use crate::watchdog::Watchdog;
 use crate::workers::{self, Outcome};

@@ -6,7 +6,7 @@ use super::reporter::Reporter;
 use crate::Context;
 use crate::core::health::Health;
 use crate::core::inquisitor::ServantExit;
-use crate::core::servants::{CLIENT_NAME, PacemakerServant, PacemakerConfig, REPLY_TIMEOUT, Stack};
+use crate::core::servants::{CLIENT_NAME, PacemakerConfig, PacemakerServant, REPLY_TIMEOUT, Stack};
 use ipc::blocking::Client;
 use messages::cib::{self, Command, DIFF_NOTIFY, Notification, Reply, option};
 use messages::controller::{Envelope, References};

@@ -3,7 +3,7 @@
 
 use crate::Context;
 use crate::core::health::Health;
-use crate::core::inquisitor::{ServantExit, Event, PanicAction};
+use crate::core::inquisitor::{Event, PanicAction, ServantExit};
 use std::io::{self, Write as _};
 use std::process::ExitStatus;
 

@@ -25,7 +25,7 @@ use describe::NO_DEVICE;
 pub(crate) use describe::{blockers, is_cli_constraint};
 
 pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
-pub use overview::{Outlook, Item, Overview, overview};
+pub use overview::{Item, Outlook, Overview, overview};
 
 use scheduler::{Cluster, NodeId, ResourceId, Schedule, Variant};
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! An indexed view of the CIB, built once and shared by all lint rules.
 
-use super::{AgentRecommendations, Recommendation, AgentName, Found};
+use super::{AgentName, AgentRecommendations, Found, Recommendation};
 use model::lenient::timeout_ms;
 use model::{WallTime, parse_bool};
 use scheduler::{Cluster, Variant};

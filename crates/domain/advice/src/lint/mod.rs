@@ -102,7 +102,12 @@ pub fn agents(cib: &Element) -> BTreeSet<AgentName> {
 }
 
 /// Runs all rules whose ID or name is not in `ignored`. Findings are sorted by descending severity, then rule ID.
-pub fn lint(cib: &Element, now: WallTime, advice: &AgentRecommendations, ignored: &BTreeSet<String>) -> Vec<Finding> {
+pub fn lint(
+    cib: &Element,
+    now: WallTime,
+    advice: &AgentRecommendations,
+    ignored: &BTreeSet<String>,
+) -> Vec<Finding> {
     let facts = Facts::new(cib, now, advice);
     let mut findings = Vec::new();
     for rule in rules() {

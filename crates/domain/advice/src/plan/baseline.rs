@@ -66,7 +66,10 @@ pub(super) fn avoided(with: &[Outcome], without: Vec<Outcome>) -> Vec<Outcome> {
 }
 
 fn described(outcome: &Outcome) -> String {
-    let to =
-        if outcome.effect == Effect::Moved { format!(" to {}", outcome.to.join(", ")) } else { String::new() };
+    let to = if outcome.effect == Effect::Moved {
+        format!(" to {}", outcome.to.join(", "))
+    } else {
+        String::new()
+    };
     format!("{}{to}", outcome.effect.as_str())
 }

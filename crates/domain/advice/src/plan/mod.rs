@@ -10,7 +10,7 @@ mod outcome;
 pub use difference::{Difference, Kind};
 pub use outcome::{Effect, Outcome};
 
-use crate::explain::{View, fencing, blockers};
+use crate::explain::{View, blockers, fencing};
 use difference::differences;
 use graph::TransitionGraph;
 use model::WallTime;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Evaluates fence device tests to decide whether each node could be fenced.
 
-use super::{Outcome, TargetPlan, Device, Step, Trial, WATCHDOG};
+use super::{Device, Outcome, Step, TargetPlan, Trial, WATCHDOG};
 use crate::lint::{self, Severity};
 use model::WallTime;
 use std::collections::{BTreeMap, BTreeSet};

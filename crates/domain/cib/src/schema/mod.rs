@@ -58,7 +58,9 @@ pub fn stays_valid(valid: &Element, cib: &Element) -> bool {
     match DeclaredSchema::of(cib) {
         _ if cib.name() != "cib" => false,
         Ok(Some(DeclaredSchema::Nothing)) => true,
-        Ok(Some(DeclaredSchema::Version(version))) if DeclaredSchema::of(valid) == Ok(Some(DeclaredSchema::Version(version))) => {
+        Ok(Some(DeclaredSchema::Version(version)))
+            if DeclaredSchema::of(valid) == Ok(Some(DeclaredSchema::Version(version))) =>
+        {
             compiled_for(version, CompatLevel::NEWEST).is_ok_and(|ready| {
                 ready.with_machine(|machine| change::is_surely_valid(valid, cib, &ready.compiled, machine))
             })

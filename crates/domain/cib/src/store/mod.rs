@@ -236,7 +236,12 @@ impl Store {
     }
 
     /// Like [`Store::write`], with replication metadata.
-    pub fn write_with_metadata(&self, cib: &Element, last_written: &str, notes: &StoredMetadata) -> Result<(), StoreError> {
+    pub fn write_with_metadata(
+        &self,
+        cib: &Element,
+        last_written: &str,
+        notes: &StoredMetadata,
+    ) -> Result<(), StoreError> {
         let written = self.write_live(cib, last_written, notes);
         if !self.keeps_reserve {
             return written;
@@ -250,7 +255,12 @@ impl Store {
         written.and_then(|()| self.renew_reserve(notes))
     }
 
-    fn write_live(&self, cib: &Element, last_written: &str, notes: &StoredMetadata) -> Result<(), StoreError> {
+    fn write_live(
+        &self,
+        cib: &Element,
+        last_written: &str,
+        notes: &StoredMetadata,
+    ) -> Result<(), StoreError> {
         let live = self.folder.join(LIVE);
         self.finish_interrupted(&live);
         let on_disk = on_disk(cib, last_written);

@@ -6,7 +6,7 @@
 //! them, which needs no new blocks except on copy-on-write file systems. Freeing space by deleting a file
 //! would not work: the process that filled the disk could take it.
 
-use super::{StoredMetadata, Store, StoreError, files};
+use super::{Store, StoreError, StoredMetadata, files};
 use std::path::PathBuf;
 use xml::{Element, Escaping, digest_v1};
 

@@ -2,7 +2,7 @@
 //! Injects a crash or error at every system call, and checks that the old or the new CIB survives.
 
 use super::disk::{Disk, Owner};
-use super::{StoredMetadata, Source, Store};
+use super::{Source, Store, StoredMetadata};
 use model::CompatLevel;
 use std::collections::BTreeMap;
 use std::io;
@@ -374,7 +374,11 @@ fn backups_begin_again_after_the_last_number() {
 /// Builds metadata whose resource history has an ID of `bytes` bytes.
 fn notes(quorum_record: &str, bytes: usize) -> StoredMetadata {
     let left = Element::new("status").with_attr("id", "x".repeat(bytes));
-    StoredMetadata { quorum_record: quorum_record.parse().ok(), left: Some(left), ..StoredMetadata::default() }
+    StoredMetadata {
+        quorum_record: quorum_record.parse().ok(),
+        left: Some(left),
+        ..StoredMetadata::default()
+    }
 }
 
 /// Like [`written`], with metadata and a reserve.

@@ -170,8 +170,7 @@ fn upgrade_if(
     limit: SchemaVersion,
     mut follows: impl FnMut(&Element, SchemaVersion) -> bool,
 ) -> Upgraded {
-    let unchanged =
-        |from, error| Upgraded { cib: cib.clone(), from, to: from, error, events: Vec::new() };
+    let unchanged = |from, error| Upgraded { cib: cib.clone(), from, to: from, error, events: Vec::new() };
     let from = match DeclaredSchema::of(cib) {
         Ok(Some(DeclaredSchema::Version(version))) => version,
         Ok(Some(DeclaredSchema::Nothing)) => return unchanged(None, None),

@@ -3,8 +3,8 @@
 
 use super::bus::{self, Unit};
 use super::{Units, drop_in, full_name, is_name};
-use crate::standard::{Call, CallResult};
 use crate::Verdict;
+use crate::standard::{Call, CallResult};
 use model::{ExecStatus, Interval, OcfCode};
 use std::future::Future;
 use std::time::Duration;
@@ -169,7 +169,8 @@ pub fn verdict(action: &str, name: &str, state: &str, kind: &str) -> Verdict {
 
 /// The result of an action that timed out.
 pub fn timed_out(call: &Call<'_>) -> Verdict {
-    let (action, name, limit) = (call.action, full_name(call.agent, false), Interval::from_ms(call.timeout_ms).readable());
+    let (action, name, limit) =
+        (call.action, full_name(call.agent, false), Interval::from_ms(call.timeout_ms).readable());
     Verdict {
         status: ExecStatus::Timeout,
         ..failed(format!("systemd did not complete {action} of {name} within {limit}"))

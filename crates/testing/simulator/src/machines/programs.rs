@@ -179,7 +179,8 @@ impl Machines {
         let installed = || installed.map(|cib| Disk { cib, notes: StoredMetadata::default() });
         let found = self.disks.get(node).cloned().or_else(installed);
         let is_on_disk = self.disks.contains_key(node);
-        let disk = found.unwrap_or_else(|| Disk { cib: cib::empty(compat), notes: StoredMetadata::default() });
+        let disk =
+            found.unwrap_or_else(|| Disk { cib: cib::empty(compat), notes: StoredMetadata::default() });
         based::core::Config {
             compat: compat.into(),
             cib: disk.cib,

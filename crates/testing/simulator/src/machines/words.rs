@@ -5,7 +5,7 @@
 //! the rules of each standard, which are those that a real executor goes by (`agents::Standard`).
 
 use agents::ocf::EXIT_REASON_PREFIX;
-use agents::{Call, End, Finder, Outcome, Standard, Verdict, Execution, systemd};
+use agents::{Call, End, Execution, Finder, Outcome, Standard, Verdict, systemd};
 use execd::core::Run;
 use model::OcfCode;
 

@@ -61,7 +61,10 @@ pub(super) fn closed(reason: &str) -> controller::Event {
 }
 
 fn gone(link: u64) -> Traffic {
-    Traffic::ToRemote(remoted::Event::Disconnected { link: LinkId(link), reason: "connection closed".to_owned() })
+    Traffic::ToRemote(remoted::Event::Disconnected {
+        link: LinkId(link),
+        reason: "connection closed".to_owned(),
+    })
 }
 
 impl World {

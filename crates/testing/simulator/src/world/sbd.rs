@@ -7,9 +7,11 @@
 use super::{Caller, Delivery, IPC_DELAY, Place, World};
 use crate::topology::Feature;
 use ::sbd::core::health::{Health, QuorumSettings};
-use ::sbd::core::inquisitor::{ServantExit, Event, PanicAction, Inquisitor, Action, Subject, InquisitorConfig};
+use ::sbd::core::inquisitor::{
+    Action, Event, Inquisitor, InquisitorConfig, PanicAction, ServantExit, Subject,
+};
 use ::sbd::core::servants::{
-    CLIENT_NAME, ClusterServant, PacemakerServant, PacemakerConfig, REPLY_TIMEOUT, Stack,
+    CLIENT_NAME, ClusterServant, PacemakerConfig, PacemakerServant, REPLY_TIMEOUT, Stack,
 };
 use ::sbd::core::settings::{CommandLine, Settings};
 use messages::cib::{self, Command, DIFF_NOTIFY, Reply, option};
@@ -281,7 +283,9 @@ impl World {
             device_s: topology.has(Feature::QuorumDevice).then_some(SYNC_TIMEOUT_S),
         };
         let is_formed = servant.membership(members);
-        let health = servant.health_report(Some(layer), WATCHDOG_S).map_or(Health::Undecided, |(_, opinion)| opinion.0);
+        let health = servant
+            .health_report(Some(layer), WATCHDOG_S)
+            .map_or(Health::Undecided, |(_, opinion)| opinion.0);
         if is_formed {
             self.report(node, &Subject::Cluster, Event::Formed);
         }

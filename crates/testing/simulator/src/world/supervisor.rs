@@ -5,7 +5,7 @@ use super::{Delivery, IPC_DELAY, Place, World};
 use crate::AnyEvent;
 use messages::core::{EffectId, Input, Service};
 use model::ExitCode;
-use pacemakerd::core::{Effect, ProcessExit, Endpoint, Event, CheckResult, StopSignal};
+use pacemakerd::core::{CheckResult, Effect, Endpoint, Event, ProcessExit, StopSignal};
 use std::time::Duration;
 
 /// How long a daemon takes to come up.

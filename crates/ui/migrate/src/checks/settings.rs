@@ -69,8 +69,7 @@ mod tests {
 
     #[test]
     fn the_list_is_that_of_the_manual() {
-        let page = std::fs::read_to_string(dev_support::root().join("docs/settings.md"))
-            .unwrap();
+        let page = std::fs::read_to_string(dev_support::root().join("docs/settings.md")).unwrap();
         let rows = page.lines().filter(|line| line.starts_with("| `PCMK_"));
         let documented: BTreeSet<&str> =
             rows.flat_map(|row| row.split('`')).filter_map(|word| word.strip_prefix("PCMK_")).collect();

@@ -96,10 +96,7 @@ fn empty(options: &Options) -> Element {
 
 fn read_input(options: &Options, action: Action, stdin: &mut dyn Read) -> Result<Element, Failure> {
     let (source, read) = if let Some(file) = &options.xml_file {
-        (
-            file.display().to_string(),
-            read_file_or_stdin(file, stdin).map_err(|error| error.located_message()),
-        )
+        (file.display().to_string(), read_file_or_stdin(file, stdin).map_err(|error| error.located_message()))
     } else if let Some(text) = &options.xml_text {
         ("input string".to_owned(), xml::parse(text).map_err(|error| error.to_string()))
     } else if options.xml_pipe {

@@ -113,7 +113,8 @@ impl Frame<'_> {
             Ok(other) => page.errors = errors(other),
             Err(failure) => {
                 code = failure.code;
-                page.errors = failure.details.iter().cloned().chain([failure.error_line("crm_mon")]).collect();
+                page.errors =
+                    failure.details.iter().cloned().chain([failure.error_line("crm_mon")]).collect();
             }
         }
         let head = if self.cgi { "Content-Type: text/html\n\n" } else { "" };

@@ -6,7 +6,7 @@ use super::locate;
 use super::options::Options;
 use super::site::Site;
 use agents::secrets::Secrets;
-use agents::{Call, CallResult, Finder, Standard, AgentEnvironment, Verdict};
+use agents::{AgentEnvironment, Call, CallResult, Finder, Standard, Verdict};
 use diagnostics::Failure;
 use model::{ExecStatus, ExitCode, OcfCode, table_order};
 use output::{Entry, Output};

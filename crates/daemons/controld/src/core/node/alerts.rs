@@ -6,7 +6,7 @@ use crate::core::context::Alerter;
 use crate::core::daemons::CibReply;
 use crate::core::executor::target_rc;
 use crate::core::{Io, NodeId};
-use alerts::{Event, LocalTime, EventKind};
+use alerts::{Event, EventKind, LocalTime};
 use messages::core::Level;
 use messages::execd::{Command, OpResult, Request};
 use messages::fencer::FenceNotice;

@@ -229,7 +229,8 @@ impl Proxy<'_> {
             Event::Opened => {
                 proxied.is_open = true;
                 for (id, wants_response, message) in std::mem::take(&mut proxied.waiting) {
-                    self.remotes.emit(self.io, Effect::Send { on: link, number: id, wants_response, message });
+                    self.remotes
+                        .emit(self.io, Effect::Send { on: link, number: id, wants_response, message });
                 }
             }
             Event::Received { answers: Some(id), message } => {

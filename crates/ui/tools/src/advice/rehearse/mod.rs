@@ -8,7 +8,7 @@ mod stage;
 
 use crate::command_line::{self, CommonOptions, Tool};
 use ::advice::lint::{self, AgentRecommendations, Severity};
-use ::advice::rehearse::{self, Outcome, TargetPlan, Device, Trial, WATCHDOG};
+use ::advice::rehearse::{self, Device, Outcome, TargetPlan, Trial, WATCHDOG};
 use cib_client::live;
 use clap::Parser;
 use diagnostics::Failure;

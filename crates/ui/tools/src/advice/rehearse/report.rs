@@ -2,7 +2,7 @@
 //! The report of `systole rehearse`.
 
 use ::advice::lint::{Finding, Severity};
-use ::advice::rehearse::{Outcome, TargetPlan, Problem, Trial, seconds};
+use ::advice::rehearse::{Outcome, Problem, TargetPlan, Trial, seconds};
 use output::Style;
 use output::{Entry, Message};
 use std::fmt::Write as _;

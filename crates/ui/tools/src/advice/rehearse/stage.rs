@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Queries fence devices on any node through the local fencer.
 
-use ::advice::rehearse::{Outcome, Device, WATCHDOG};
+use ::advice::rehearse::{Device, Outcome, WATCHDOG};
 use agents::{Catalogue, Finder, Standard, fence};
 use diagnostics::Failure;
 use ipc::ClientOptions;
@@ -47,7 +47,12 @@ impl Stage {
     }
 
     /// Whether a node can use a device for a target, and how long that took to tell, in milliseconds.
-    pub fn try_device(&mut self, host: &str, device: &Device, target: &str) -> Result<(Outcome, u64), Failure> {
+    pub fn try_device(
+        &mut self,
+        host: &str,
+        device: &Device,
+        target: &str,
+    ) -> Result<(Outcome, u64), Failure> {
         if device.must_list {
             let listed = self.ask(host, &device.id, "list", target)?;
             let targets = fence::targets(listed.output.as_deref().unwrap_or_default());
