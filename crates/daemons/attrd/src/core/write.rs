@@ -150,6 +150,12 @@ impl Attrd {
         let (mut changes, mut unknown) = (Vec::new(), Vec::new());
         let level = self.config.compat.level();
         let Some(attribute) = self.attributes.get_mut(name) else { return (changes, unknown) };
+        // A value under a renamed node's former name would overwrite the current one in the CIB (rule A3).
+        let is_renamed = |name: &str, id: &str| {
+            let mut nodes = self.peers.values().map(|peer| &peer.node);
+            nodes.any(|node| id.parse() == Ok(node.id) && !node.name.eq_ignore_ascii_case(name))
+        };
+        attribute.values.retain(|_, value| !self.ids.of_value(value).is_some_and(|id| is_renamed(&value.node, &id)));
         let ids: Vec<Option<String>> =
             attribute.values.values().map(|value| self.ids.of_value(value)).collect();
         for (value, id) in attribute.values.values().zip(&ids) {
