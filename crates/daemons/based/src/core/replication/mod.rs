@@ -219,6 +219,19 @@ impl Replica {
         !would_erase_status && !sender_catches_up && self.group.reached_all(message)
     }
 
+    /// Raises the local epoch above that of a rejected CIB, because Pacemaker peers compare versions only (rule C4).
+    /// Returns whether that was necessary.
+    pub fn outbid(&mut self, cib: &mut Element, rejected: &Element) -> bool {
+        let (ours, theirs) = (Version::of(cib), Version::of(rejected));
+        let is_behind = self.has_quorum && ours.admin_epoch == theirs.admin_epoch && ours.epoch <= theirs.epoch;
+        if is_behind {
+            // As a change made without quorum, it outranks nothing that was agreed.
+            self.agreed.get_or_insert(ours);
+            cib.set_attr("epoch", theirs.epoch.saturating_add(1));
+        }
+        is_behind
+    }
+
     /// Updates the metadata for a change or an accepted sync.
     pub fn apply(&mut self, change: &Change<'_>, timers: &mut Timers, out: &mut Outbox) {
         let Change { request, message, is_local, old, new } = *change;
