@@ -3,6 +3,7 @@
 //! out from it.
 
 use crate::chance::Dice;
+use crate::fault::Fault;
 use crate::machines::Allowed;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
@@ -34,6 +35,8 @@ pub struct Workload {
     pub needs_quorum: bool,
     /// Clones that are ordered after nothing: no event elsewhere is a reason to stop an instance.
     pub independent: BTreeSet<String>,
+    /// `resource-stickiness` is above zero.
+    pub is_sticky: bool,
     /// The parts of `configuration` that add the fabric device; `None` in a topology without it.
     pub fabric: Option<Element>,
 }
@@ -118,7 +121,20 @@ impl Workload {
             wanted: draft.wanted,
             needs_quorum: policy != "freeze",
             independent: draft.independent,
+            is_sticky: stickiness > 0,
             fabric,
+        }
+    }
+
+    /// Whether this fault erases history in a way that makes Pacemaker's scheduler, and so ours, stop resources.
+    ///
+    /// Without stickiness it balances the nodes anew while probes are outstanding. And it restarts the resources that are ordered
+    /// after a group without waiting for the probe of the group's member.
+    pub fn is_disturbed_by(&self, fault: &Fault) -> bool {
+        match fault {
+            Fault::Refresh => !self.is_sticky,
+            Fault::CleanUp(resource, _) => !self.is_sticky || resource.starts_with('g'),
+            _ => false,
         }
     }
 

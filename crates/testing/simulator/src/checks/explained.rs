@@ -163,6 +163,13 @@ impl Causes {
         self.quiet_since = at;
     }
 
+    /// Records an order after which resources may move.
+    pub fn allow_moves(&mut self, at: Duration) {
+        self.open.moves = true;
+        self.count += 1;
+        self.quiet_since = at;
+    }
+
     /// Judges the new facts. `outvoted` are the nodes that have truly lost quorum since the last call; `is_whole` is asked whether
     /// all machines and the network work now.
     pub fn observe(

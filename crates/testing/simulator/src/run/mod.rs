@@ -126,6 +126,15 @@ fn are_together(world: &World, nodes: &[String]) -> bool {
         && listed().all(|node| is_whole(world, node, &Service::ALL) && world.can_hear(first, node))
 }
 
+/// Whether a listed node's stored CIB has maintenance mode on. An order to end it is lost if it was given without quorum.
+fn is_in_maintenance(world: &World) -> bool {
+    let disks = world.physics.disks.iter().filter(|(node, _)| world.is_listed(node));
+    let options = disks.filter_map(|(_, disk)| disk.cib.descend(&["configuration", "crm_config"]));
+    options
+        .flat_map(xml::Element::descendants)
+        .any(|pair| pair.attr("name") == Some("maintenance-mode") && pair.attr("value") == Some("true"))
+}
+
 impl Run {
     fn play(&mut self, scenario: &Scenario) -> Vec<Violation> {
         for moment in &scenario.faults {
@@ -203,6 +212,7 @@ impl Run {
                 && self.flaps.is_empty()
                 && self.procedures.is_empty()
                 && are_together(world, names)
+                && !is_in_maintenance(world)
         };
         self.causes.observe(at, world.physics.facts(), outvoted, is_whole);
     }
@@ -258,6 +268,9 @@ impl Run {
     fn apply(&mut self, fault: &Fault) {
         self.observe();
         self.causes.add(self.clock(), fault);
+        if self.workload.is_disturbed_by(fault) {
+            self.causes.allow_moves(self.clock());
+        }
         let witnesses = self.witnesses();
         let world = &mut self.world;
         let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
@@ -462,7 +475,7 @@ impl Run {
     /// Takes back all orders, and gives those that the topology's resources need.
     fn take_back(&mut self) {
         self.causes.add(self.clock(), &Fault::Maintenance(false));
-        self.causes.add(self.clock(), &Fault::Clear(String::new()));
+        self.causes.allow_moves(self.clock());
         self.operator.take_back(&mut self.world, &self.names);
         let needs = [
             (Feature::Unfencing, Fault::AddFabric),
