@@ -8,9 +8,10 @@
 //! with the wrong one, another machine loses its power. But nothing is planned here, and what has nothing to do with
 //! fence devices is not even read.
 
-use crate::cluster::Parameters;
-use crate::notation::interval_ms;
-use crate::{Cluster, NodeId, ResourceId, Variant};
+use crate::plan::{ConfigCache, Placement, Plan, Report, Status};
+use crate::resolve::Resolver;
+use crate::stage::scores::NodeScorer;
+use crate::{Cluster, NodeId, Parameters, ResourceId, Variant};
 use model::{Role, Score, WallTime};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -56,12 +57,15 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     let configuration = if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
     let Some(configuration) = configuration else { return FenceDevices::default() };
     let excerpt = excerpt(configuration, node);
-    let (mut cluster, _) = crate::unpack(&excerpt, now);
-    cluster.apply_criteria();
+    let (cluster, _) = crate::unpack(&excerpt, now);
+    let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(&cluster);
+    NodeScorer::new(&cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
+        .apply_criteria();
     let Some(local) = cluster.node_named(node) else { return FenceDevices::default() };
     let mut found = FenceDevices::default();
-    for resource in cluster.top.clone() {
-        cluster.collect_devices(resource, local, &mut found);
+    let mut collector = DeviceCollector::new(&cluster, &status, &placement, &mut cache, &mut report);
+    for &resource in &cluster.top {
+        collector.collect_devices(resource, local, &mut found);
     }
     found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
     found.acls_are_enabled = model::parse_bool(cluster.option("enable-acl")) == Some(true);
@@ -71,9 +75,9 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
         section.is_some_and(|section| section.descendants().any(|element| element.name() == "date_spec"))
     };
     if ["resources", "constraints", "rsc_defaults"].into_iter().any(says_not_when) {
-        cluster.recheck_at(now.secs + LOOK_AGAIN_S);
+        report.recheck_at(&cluster, now.secs + LOOK_AGAIN_S);
     }
-    found.recheck_by = cluster.recheck_by;
+    found.recheck_by = report.recheck_by;
     found
 }
 
@@ -90,15 +94,27 @@ pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option
     Some(words(list).chain(mapped).filter(|node| !node.is_empty()).map(str::to_lowercase).collect())
 }
 
-impl Cluster {
-    /// Returns `fencing-watchdog-timeout` if it enables watchdog fencing, as a negative value also does.
-    pub fn watchdog_timeout(&self) -> Option<&str> {
-        let value = self.option("fencing-watchdog-timeout");
-        (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
+pub(crate) struct DeviceCollector<'a> {
+    cluster: &'a Cluster,
+    status: &'a Status,
+    placement: &'a Placement,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> DeviceCollector<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a Status,
+        placement: &'a Placement,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, cache, report }
     }
 
     fn collect_devices(&mut self, id: ResourceId, local: NodeId, found: &mut FenceDevices) {
-        let resource = self.resource(id);
+        let resource = self.cluster.resource(id);
         let children = resource.children.clone();
         if !children.is_empty() {
             // The instances of a clone are one device.
@@ -106,31 +122,32 @@ impl Cluster {
             children.into_iter().take(count).for_each(|child| self.collect_devices(child, local, found));
             return;
         }
-        if !resource.state.fence_device {
+        if !self.status.resource(id).fence_device {
             return;
         }
         // An instance as good as any other is known without its number.
         let name = match resource.id.rsplit_once(':') {
-            Some((base, _)) if !resource.state.unique => Arc::from(base),
+            Some((base, _)) if !self.status.resource(id).unique => Arc::from(base),
             _ => resource.id.clone(),
         };
         if let Some(reason) = self.why_not_usable(id, local) {
             found.ignored.push((name, reason));
             return;
         }
-        let parameters = (*self.parameters(id, Some(local))).clone();
-        let resource = self.resource(id);
+        let parameters = (*self.resolver().parameters(id, Some(local))).clone();
+        let resource = self.cluster.resource(id);
         let agent = resource.agent.as_ref().map(|agent| agent.name.clone()).unwrap_or_default();
         let provides = resource.meta.get("provides").cloned();
         found.usable.push(FenceDevice { id: name, agent, provides, parameters });
     }
 
     fn why_not_usable(&self, id: ResourceId, local: NodeId) -> Option<String> {
-        if matches!(self.state(id).next_role, Role::Stopped | Role::Unpromoted) {
+        if matches!(self.status.resource(id).next_role, Role::Stopped | Role::Unpromoted) {
             return Some("it is disabled".to_owned());
         }
         let preference = |id: ResourceId| {
-            self.nodes_considered(id).find(|(node, _)| *node == local).map(|(_, score)| score)
+            let allowed = self.placement.resource(id).allowed.get(local.index())?.as_ref()?;
+            Some(Score::new(i64::from(allowed.score)))
         };
         match preference(id) {
             None => return Some("local node is not allowed to run it".to_owned()),
@@ -139,9 +156,17 @@ impl Cluster {
             }
             Some(_) => {}
         }
-        let group = self.resource(id).parent.filter(|id| self.resource(*id).variant == Variant::Group)?;
+        let group = self
+            .cluster
+            .resource(id)
+            .parent
+            .filter(|id| self.cluster.resource(*id).variant == Variant::Group)?;
         let score = preference(group).filter(|score| *score < Score::ZERO)?;
         Some(format!("local node has preference {score} for its group"))
+    }
+
+    fn resolver(&mut self) -> Resolver<'_> {
+        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }
 

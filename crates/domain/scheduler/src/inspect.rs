@@ -4,13 +4,17 @@
 //! Decides: nothing new; it gives away what the stages look at, too. Given: a cluster before any plan. Leaves to others:
 //! what is shown of it, and how.
 
-use crate::cluster::Parameters;
 use crate::notation::RuleNews;
-use crate::unpack::{active_range, compare_operations, sorted_operations};
-use crate::{Cluster, NodeId, ResourceId, Variant};
+use crate::plan::Plan;
+use crate::plan::placement::colocations::ColocationId;
+use crate::resolve::Resolver;
+use crate::stage::scores::NodeScorer;
+use crate::unpack::status::history::{active_range, compare_operations, sorted_operations};
+use crate::{Cluster, Digests, NodeId, Parameters, ResourceId, Variant};
 use model::{Role, Score};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use xml::Element;
 
 /// A colocation, as it is shown.
@@ -52,6 +56,67 @@ pub struct Traits {
 }
 
 impl Cluster {
+    /// Returns whether the cluster could fence the node.
+    pub fn can_fence(&self, node: NodeId) -> bool {
+        self.initial.status.can_fence(self, &self.initial.placement, node)
+    }
+
+    /// Finds a resource by ID or by history ID, such as a clone instance without its number.
+    pub fn resource_known_as(&self, name: &str) -> Option<ResourceId> {
+        self.initial.status.resource_known_as(self, name)
+    }
+
+    /// Returns whether any part of a resource is active or, with `all`, every part.
+    pub fn is_active(&self, id: ResourceId, all: bool) -> bool {
+        self.initial.status.is_active(self, id, all)
+    }
+
+    /// Returns the snapshot with the loss policies of missing tickets applied, for tools that show constraints.
+    #[must_use]
+    pub fn with_lost_tickets(mut self) -> Cluster {
+        let Plan { mut status, mut placement, mut actions, mut cache, mut report } =
+            std::mem::take(&mut self.initial);
+        NodeScorer::new(&self, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
+            .apply_tickets();
+        self.ticket_terms.clear();
+        self.seal(Plan { status, placement, actions, cache, report })
+    }
+
+    /// Returns the timeout of a non-recurring operation.
+    pub fn timeout_ms_of(&self, id: ResourceId, task: &str) -> u64 {
+        let config = self.operation_config(id, task, 0, true);
+        let meta = self.with_resolver(|resolver| resolver.action_meta(id, None, task, 0, config.as_ref()));
+        meta.get("timeout").and_then(|timeout| timeout.parse().ok()).unwrap_or_default()
+    }
+
+    /// Computes an operation's digests on a node from the configuration and `overrides`.
+    ///
+    /// `operation` is the history entry that they will be compared with, if any.
+    pub fn digests(
+        &self,
+        resource: ResourceId,
+        node: NodeId,
+        (task, interval_ms): (&str, u64),
+        operation: Option<&Element>,
+        overrides: &Parameters,
+    ) -> Digests {
+        self.with_resolver(|resolver| {
+            resolver.digests(resource, node, (task, interval_ms), operation, overrides)
+        })
+    }
+
+    /// Returns `cib`, from which this cluster was unpacked, with digests that match the current configuration.
+    ///
+    /// For tools that see only part of the configuration, and so cannot compare digests.
+    pub fn with_current_digests(self, cib: Element) -> Element {
+        self.with_resolver(|resolver| resolver.with_current_digests(cib))
+    }
+
+    fn with_resolver<T>(&self, query: impl FnOnce(&mut Resolver<'_>) -> T) -> T {
+        let Plan { status, placement, mut cache, mut report, .. } = Plan::new(self);
+        query(&mut Resolver::new(self, &status, &placement, &mut cache, &mut report))
+    }
+
     /// The outermost resource that one is in: itself, or the group or clone that holds it. A bundle does not count.
     pub fn outermost(&self, id: ResourceId) -> ResourceId {
         self.top_of(id)
@@ -64,21 +129,20 @@ impl Cluster {
 
     /// Inner properties of a resource.
     pub fn traits(&self, id: ResourceId) -> Traits {
-        let work = self.work(id);
         Traits {
-            promotable: work.promotable,
-            notify: work.notify,
-            unassigned: work.unassigned,
-            remote_connection: work.remote_connection,
-            nested: work.nested,
+            promotable: self.resource(id).promotable,
+            notify: self.resource(id).notify,
+            unassigned: self.initial.placement.resource(id).unassigned,
+            remote_connection: self.resource(id).remote_connection,
+            nested: self.resource(id).nested,
             container: self.resource_in_container(id).is_some(),
-            exclusive_probes: work.exclusive_probes,
+            exclusive_probes: self.initial.placement.resource(id).exclusive_probes,
         }
     }
 
     /// The role of a resource, or the highest of what is in it.
     pub fn role_of(&self, id: ResourceId) -> Role {
-        self.current_role(id)
+        self.initial.status.current_role(self, id)
     }
 
     /// The node a resource counts as running on, if it runs.
@@ -95,26 +159,28 @@ impl Cluster {
     /// fenced does no harm where it is lost.
     pub fn node_and_risks(&self, id: ResourceId) -> (Option<NodeId>, usize) {
         let (node, all, clean) = self.active_node(id);
-        (node, if self.state(id).needs_fencing { all } else { clean })
+        (node, if self.initial.status.resource(id).needs_fencing { all } else { clean })
     }
 
     /// Of a bundle, only its containers count.
     fn active_node(&self, id: ResourceId) -> (Option<NodeId>, usize, usize) {
         let resource = self.resource(id);
         if resource.variant != Variant::Bundle {
-            return self.active_nodes(id);
+            return self.initial.status.active_nodes(self, id);
         }
-        let runs = |id: &ResourceId| !self.state(*id).active_on.is_empty();
+        let runs = |id: &ResourceId| !self.initial.status.resource(*id).active_on.is_empty();
         let containers: Vec<ResourceId> =
             resource.replicas.iter().map(|replica| replica.container).filter(runs).collect();
         if let &[container] = containers.as_slice() {
-            return self.active_nodes(container);
+            return self.initial.status.active_nodes(self, container);
         }
-        let nodes: Vec<NodeId> =
-            containers.iter().flat_map(|&id| self.state(id).active_on.iter().copied()).collect();
+        let nodes: Vec<NodeId> = containers
+            .iter()
+            .flat_map(|&id| self.initial.status.resource(id).active_on.iter().copied())
+            .collect();
         let distinct: BTreeSet<NodeId> = nodes.iter().copied().collect();
         let is_clean = |node: &&NodeId| {
-            let state = &self.node(**node).state;
+            let state = self.initial.status.node(**node);
             state.online && !state.unclean
         };
         let first_clean = nodes.iter().find(is_clean).or(nodes.first());
@@ -132,7 +198,7 @@ impl Cluster {
     fn gather_locations(&self, id: ResourceId, nodes: &mut Vec<NodeId>) {
         let resource = self.resource(id);
         if resource.children.is_empty() {
-            for &node in &resource.state.active_on {
+            for &node in &self.initial.status.resource(id).active_on {
                 if !nodes.contains(&node) {
                     nodes.push(node);
                 }
@@ -143,7 +209,7 @@ impl Cluster {
 
     /// The nodes a resource may be on as far as its configuration goes, with what it thinks of them.
     pub fn nodes_considered(&self, id: ResourceId) -> impl Iterator<Item = (NodeId, Score)> {
-        let table = self.work(id).allowed.iter().enumerate();
+        let table = self.initial.placement.resource(id).allowed.iter().enumerate();
         table.filter_map(|(index, allowed)| {
             let score = Score::new(i64::from(allowed.as_ref()?.score));
             Some((NodeId::new(index), score))
@@ -152,16 +218,16 @@ impl Cluster {
 
     /// Colocations of a resource with others, the most important first.
     pub fn companions_followed(&self, id: ResourceId) -> impl Iterator<Item = Companionship<'_>> {
-        self.work(id).this_with.iter().map(|&id| self.companionship(id))
+        self.initial.placement.resource(id).this_with.iter().map(|&id| self.companionship(id))
     }
 
     /// Colocations of others with a resource, the most important first.
     pub fn companions_following(&self, id: ResourceId) -> impl Iterator<Item = Companionship<'_>> {
-        self.work(id).with_this.iter().map(|&id| self.companionship(id))
+        self.initial.placement.resource(id).with_this.iter().map(|&id| self.companionship(id))
     }
 
-    fn companionship(&self, id: crate::constraint::ColocationId) -> Companionship<'_> {
-        let colocation = self.colocation(id);
+    fn companionship(&self, id: ColocationId) -> Companionship<'_> {
+        let colocation = self.initial.placement.colocation(id);
         Companionship {
             id: &colocation.id,
             dependent: colocation.dependent,
@@ -178,11 +244,21 @@ impl Cluster {
         self.read_parameters(id, node, &mut RuleNews::default())
     }
 
-    /// How long an operation of a resource may take, in milliseconds.
-    pub fn timeout_ms_of(&self, id: ResourceId, task: &str) -> u64 {
-        let config = self.operation_config(id, task, 0, true);
-        let meta = self.clone().action_meta(id, None, task, 0, config.as_ref());
-        meta.get("timeout").and_then(|timeout| timeout.parse().ok()).unwrap_or_default()
+    /// What a tag (or a template) stands for: ids of nodes or resources, in order; none if there is no such tag.
+    pub fn ids_tagged(&self, tag: &str) -> Option<&[Arc<str>]> {
+        self.tags.get(tag).map(Vec::as_slice)
+    }
+
+    /// Whether it is (in) a clone whose instances may be promoted.
+    pub fn is_promotable(&self, id: ResourceId) -> bool {
+        self.resource(self.top_of(id)).promotable
+    }
+
+    /// How often a resource has failed on a node, expired or not, and when last in seconds since the epoch (zero if
+    /// unknown).
+    pub fn failures_on(&self, resource: ResourceId, node: NodeId) -> (i32, i64) {
+        let (count, last) = self.initial.status.recorded_failures(self, resource, node);
+        (count, if count > 0 { last } else { 0 })
     }
 }
 

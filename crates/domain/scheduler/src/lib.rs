@@ -10,23 +10,20 @@
 
 mod action;
 mod cluster;
-mod constraint;
 mod devices;
 mod inspect;
 mod issue;
-mod ledger;
 mod notation;
+mod plan;
+mod resolve;
 mod schedule;
 mod score;
 mod stage;
 mod summary;
 mod unpack;
 mod unsafe_actions;
-mod variant;
 
-pub use action::{
-    Action, ActionId, ActionMeta, Digest, Digests, FenceReason, Loss, Reason, Relation, relation,
-};
+pub use action::{Action, ActionId, ActionMeta, FenceReason, Loss, Reason, Relation, relation};
 pub use cluster::{
     Agent, Cluster, ClusterOptions, Discovery, FailedOperation, InstanceTerms, Location, Node, NodeId,
     NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica, Resource, ResourceId,
@@ -35,14 +32,15 @@ pub use cluster::{
 pub use devices::{FenceDevice, FenceDevices, fence_devices, static_targets};
 pub use inspect::{Companionship, Traits, operations_of, order_of_operations};
 pub use issue::{About, ConfigIssue, Severity};
-pub use ledger::{
+pub use plan::placement::ledger::{
     Candidate, Cause, Choice, ChoiceBy, ConfiguredOrdering, ConfiguredSide, FailureKind, Reasons, Term, sum,
 };
-pub use schedule::{Options, Placement, Schedule};
+pub use resolve::digest::{Digest, Digests};
+pub use schedule::{Options, ResourcePlan, Schedule};
 pub use score::{ScoreLine, UTILIZATION_BY};
 pub use stage::Stage;
 pub use summary::{NodeChange, Passage, ResourceChange, Summary};
-pub use unpack::watchdog::WATCHDOG_PROBLEM;
+pub use unpack::status::watchdog::WATCHDOG_PROBLEM;
 pub use unsafe_actions::UnsafeAction;
 
 use model::WallTime;

@@ -4,9 +4,10 @@
 //! Decides: the shape, and how it is drawn. Given: what the stages made. Leaves to others: showing it, carrying it out.
 
 use crate::action::relation;
-use crate::issue::ConfigIssue;
-use crate::{Action, ActionId, ScoreLine};
-use crate::{Cluster, NodeId, NodeState, ResourceId, ResourceState};
+use crate::stage::graph::drawn_key;
+use crate::{
+    Action, ActionId, Cluster, ConfigIssue, NodeId, NodeState, Reasons, ResourceId, ResourceState, ScoreLine,
+};
 use graph::{Dot, TransitionGraph};
 use model::{CompatLevel, FeatureSet};
 
@@ -56,7 +57,7 @@ impl Options {
 
 /// What came of it for one resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Placement {
+pub struct ResourcePlan {
     /// Where it should run.
     pub assigned: Option<NodeId>,
     /// Where it counts as running now; the source, in the middle of a migration.
@@ -77,7 +78,7 @@ pub struct Schedule {
     /// Every action that was considered, in the order of creation; [`ActionId`]s are places in it.
     pub actions: Vec<Action>,
     /// What came of it per resource; places are those of [`Cluster::resources`].
-    pub placements: Vec<Placement>,
+    pub placements: Vec<ResourcePlan>,
     /// The resources that are in no other, in the order in which they were planned.
     pub top: Vec<ResourceId>,
     /// How nodes were seen in the end; places are those of [`Cluster::nodes`].
@@ -87,7 +88,7 @@ pub struct Schedule {
     /// What of the configuration could not be followed while planning, beyond what reading it found.
     pub issues: Vec<ConfigIssue>,
     /// Why all this, if the CIB was read for that ([`crate::unpack_with_reasons`]).
-    pub reasons: Option<crate::Reasons>,
+    pub reasons: Option<Reasons>,
 }
 
 impl Schedule {
@@ -101,8 +102,7 @@ impl Schedule {
         let mut dot = Dot::new();
         let mut drawn = vec![false; self.actions.len()];
         for (index, action) in self.actions.iter().enumerate().rev() {
-            let managed =
-                |id: crate::ResourceId| self.placements.get(id.index()).is_none_or(|p| p.state.managed);
+            let managed = |id: ResourceId| self.placements.get(id.index()).is_none_or(|p| p.state.managed);
             let font = if action.pseudo { "orange" } else { "black" };
             let (style, color, font, draw) = if action.in_graph {
                 ("bold", "green", font, true)
@@ -149,7 +149,7 @@ fn action_name(cluster: &Cluster, action: &Action, verbose: bool) -> String {
         None => ("", &action.task),
     };
     let history_id = action.resource.and_then(|id| cluster.resource(id).history_id.as_deref());
-    let history_key = history_id.map(|id| crate::stage::graph::drawn_key(action, id, task));
+    let history_key = history_id.map(|id| drawn_key(action, id, task));
     let base = match (history_key, host) {
         (Some(key), Some(host)) => format!("{prefix}{key} {host}"),
         (Some(key), None) => format!("{prefix}{key}"),

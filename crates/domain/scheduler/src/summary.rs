@@ -4,7 +4,7 @@
 //! Decides: the word (Start, Move, Recover, …) and the layout. Given: a schedule. Leaves to others: why it is so, and where
 //! it is shown (`crm_simulate`, the log of `pacemaker-schedulerd`).
 
-use crate::{Action, Cluster, NodeId, Placement, ResourceId, Schedule, Variant};
+use crate::{Action, Cluster, NodeId, ResourceId, ResourcePlan, Schedule, Variant};
 use model::Role;
 use std::fmt;
 
@@ -200,7 +200,7 @@ struct Plan<'a> {
     cluster: &'a Cluster,
     schedule: &'a Schedule,
     id: ResourceId,
-    placement: &'a Placement,
+    placement: &'a ResourcePlan,
     current: Option<NodeId>,
     next: Option<NodeId>,
     role: Role,
@@ -211,7 +211,7 @@ impl<'a> Plan<'a> {
         cluster: &'a Cluster,
         schedule: &'a Schedule,
         id: ResourceId,
-        placement: &'a Placement,
+        placement: &'a ResourcePlan,
     ) -> Plan<'a> {
         let state = &placement.state;
         let current = placement.current;

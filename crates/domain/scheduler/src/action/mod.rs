@@ -6,23 +6,16 @@
 //! what they have in common (`terms`), when a definition has changed (`digest`), what fencing takes (`fence`). Given: a cluster. Leaves to others:
 //! which actions to make, and their order.
 
-mod create;
-mod digest;
-mod fence;
+pub(crate) mod factory;
 mod meta;
+pub(crate) mod notify;
 mod reason;
 pub mod relation;
-mod terms;
 
-pub(crate) use digest::{Definition, DigestVerdict};
-pub use digest::{Digest, Digests};
-pub(crate) use meta::OnFail;
+pub use meta::ActionMeta;
 pub use reason::{FenceReason, Loss, Reason};
-pub use terms::ActionMeta;
-pub(crate) use terms::Remembered;
 
-use crate::cluster::Parameters;
-use crate::{NodeId, ResourceId};
+use crate::{NodeId, Parameters, ResourceId};
 use model::Interval;
 use std::sync::Arc;
 
@@ -164,15 +157,5 @@ impl Action {
     /// A meta-attribute.
     pub fn meta(&self, name: &str) -> Option<&str> {
         self.meta.get(name).map(|value| &**value)
-    }
-}
-
-impl crate::Cluster {
-    pub(crate) fn action(&self, id: ActionId) -> &Action {
-        &self.actions[id.index()]
-    }
-
-    pub(crate) fn action_mut(&mut self, id: ActionId) -> &mut Action {
-        &mut self.actions[id.index()]
     }
 }

@@ -4,22 +4,21 @@
 //! Decides: the shape. Given: a CIB (by `unpack`). Leaves to others: any plan. A [`Cluster`] never changes; a schedule
 //! works on copies of the `state` parts.
 
-mod display;
+mod lookup;
 mod node;
 mod options;
 mod resource;
+mod tree;
 
 pub use node::{Node, NodeId, NodeKind, NodeState};
 pub use options::{ClusterOptions, PlacementStrategy, QuorumPolicy};
-pub(crate) use resource::Work;
 pub use resource::{
-    Agent, Allowed, InstanceTerms, MultiplyActive, NodeTable, Parameters, Replica, Resource, ResourceId,
-    ResourceState, Variant,
+    Agent, InstanceTerms, MultiplyActive, Parameters, Replica, Resource, ResourceId, ResourceState, Variant,
 };
 
-use crate::ConfigIssue;
-use crate::action::{Action, ActionId, Definition};
-use crate::constraint::{Colocation, Ordering, TicketTerms};
+use crate::notation::interval_ms;
+use crate::plan::Plan;
+use crate::unpack::constraints::ticket::TicketTerms;
 use model::{Role, Score, WallTime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -56,14 +55,6 @@ pub struct Cluster {
     pub disabled_count: usize,
     /// If something begins, ends or expires: when it does, in seconds since the epoch.
     pub recheck_by: Option<i64>,
-    /// Actions that follow from the history alone, and later all others, oldest first.
-    pub(crate) actions: Vec<Action>,
-    /// The actions that are of no resource, by their key.
-    pub(crate) singletons: BTreeMap<Arc<str>, ActionId>,
-    /// Orderings to be resolved into relations of actions, oldest first.
-    pub(crate) orderings: Vec<Ordering>,
-    /// All colocations.
-    pub(crate) colocations: Vec<Colocation>,
     /// What resources need which tickets for.
     pub(crate) ticket_terms: Vec<(ResourceId, TicketTerms)>,
     /// Tags and templates with the resources they stand for.
@@ -74,38 +65,14 @@ pub struct Cluster {
     pub(crate) by_id: HashMap<Arc<str>, ResourceId>,
     /// Resources by the id under which their history is kept, where that is another one.
     pub(crate) by_history: HashMap<Arc<str>, ResourceId>,
-    /// Containers to be stopped because the connection into them failed.
-    pub(crate) stop_needed: Vec<ResourceId>,
     /// Recurring operations whose failures have expired, by node and their id in the history.
     pub(crate) forgotten: BTreeSet<(NodeId, Arc<str>)>,
-    /// What operations are on nodes, by their keys, as far as it was asked.
-    pub(crate) definitions: BTreeMap<(NodeId, Arc<str>), Definition>,
     /// There is a fence device, or a watchdog that fences.
     pub(crate) have_fencing: bool,
     /// Some device or resource needs unfencing.
     pub(crate) unfencing: bool,
-    /// What was found to be wrong.
-    pub(crate) issues: Vec<ConfigIssue>,
-    /// What of it is deprecated, and told already.
-    pub(crate) deprecated: BTreeSet<String>,
-    /// Scores that were recorded.
-    pub(crate) scores: Vec<crate::ScoreLine>,
-    /// Why they are what they are, if somebody wants to know.
-    pub(crate) ledger: crate::ledger::Ledger,
-    /// Secret parameters may have been blanked in the CIB.
-    pub(crate) sanitized: bool,
-    /// Whether utilization is recorded among the scores.
-    pub(crate) record_utilization: bool,
-    /// Comparisons of definitions that have to wait until all is placed.
-    pub(crate) deferred: Vec<crate::stage::changes::DeferredCheck>,
-    /// How many replicas of bundles may still be made.
-    pub(crate) replicas_left: usize,
-    /// How much colocations may still be followed, see `stage::colocation`.
-    pub(crate) following_left: usize,
-    /// How deep updates of actions have gone, and which were put off because of it.
-    pub(crate) update_depth: usize,
-    /// See `update_depth`.
-    pub(crate) put_off: Vec<crate::stage::order::PutOff>,
+    /// The starting point of every schedule: the scores, constraints and recovery actions that unpacking implies.
+    pub(crate) initial: Plan,
 }
 
 /// `rsc_defaults` and `op_defaults`.
@@ -171,6 +138,17 @@ pub struct FailedOperation {
 }
 
 impl Cluster {
+    /// Completes the snapshot with the state that unpacking determined.
+    pub(crate) fn seal(mut self, initial: Plan) -> Cluster {
+        for (node, state) in self.nodes.iter_mut().zip(&initial.status.nodes) {
+            node.state.clone_from(state);
+        }
+        for (resource, state) in self.resources.iter_mut().zip(&initial.status.resources) {
+            resource.state.clone_from(state);
+        }
+        Cluster { recheck_by: initial.report.recheck_by, initial, ..self }
+    }
+
     /// Whether there is anything that could fence: a device, or a watchdog. Where fencing is enabled and there is not, nothing
     /// is started, stopped or moved.
     pub fn has_fencing(&self) -> bool {
@@ -189,21 +167,13 @@ impl Cluster {
 
     /// The node of a name.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
-        let fits = |node: &Node| !node.state.unborn && node.name.eq_ignore_ascii_case(name);
+        let fits = |node: &Node| !node.unborn && node.name.eq_ignore_ascii_case(name);
         self.nodes.iter().position(fits).map(NodeId::new)
     }
 
     /// The resource of an id (instance names included).
     pub fn resource_named(&self, id: &str) -> Option<ResourceId> {
         self.by_id.get(id).copied()
-    }
-
-    /// The resource of an id, or one whose history is kept under it: an instance of a clone, without its number.
-    pub fn resource_known_as(&self, name: &str) -> Option<ResourceId> {
-        // What is configured comes before what was found running and is not.
-        let recorded = self.by_history.get(name).copied();
-        let named = self.resource_named(name);
-        named.filter(|&id| recorded.is_none() || !self.state(id).removed).or(recorded)
     }
 
     pub(crate) fn node_mut(&mut self, id: NodeId) -> &mut Node {
@@ -214,69 +184,40 @@ impl Cluster {
         &mut self.resources[id.index()]
     }
 
-    pub(crate) fn state(&self, id: ResourceId) -> &ResourceState {
-        &self.resources[id.index()].state
-    }
-
-    pub(crate) fn state_mut(&mut self, id: ResourceId) -> &mut ResourceState {
-        &mut self.resources[id.index()].state
-    }
-
-    pub(crate) fn work(&self, id: ResourceId) -> &Work {
-        &self.resources[id.index()].work
-    }
-
-    pub(crate) fn work_mut(&mut self, id: ResourceId) -> &mut Work {
-        &mut self.resources[id.index()].work
-    }
-
     pub(crate) fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.nodes.len()).map(NodeId::new)
     }
 
     /// The nodes that have been found so far, while the CIB is being read.
     pub(crate) fn born_nodes(&self) -> Vec<NodeId> {
-        self.node_ids().filter(|&node| !self.node(node).state.unborn).collect()
-    }
-
-    /// Whether a node is a guest, by its launcher: the resource it runs in.
-    pub fn launcher_of(&self, node: NodeId) -> Option<ResourceId> {
-        let node = self.node(node);
-        let connection = node.connection.filter(|_| node.kind == NodeKind::Guest)?;
-        self.work(connection).launcher
-    }
-
-    /// The outermost resource it is in; itself if it is in none. A bundle is not what is in it: what is in one has its
-    /// outermost resource within.
-    pub fn top_of(&self, mut id: ResourceId) -> ResourceId {
-        while let Some(parent) = self.resource(id).parent
-            && self.resource(parent).variant != Variant::Bundle
-        {
-            id = parent;
-        }
-        id
-    }
-
-    /// Whether `ancestor` is the group, clone or bundle that holds `id`, at any depth.
-    pub(crate) fn is_inside(&self, mut id: ResourceId, ancestor: ResourceId) -> bool {
-        while let Some(parent) = self.resource(id).parent {
-            if parent == ancestor {
-                return true;
-            }
-            id = parent;
-        }
-        false
-    }
-
-    /// Brings the next look at the cluster forward to a moment that is still to come.
-    pub(crate) fn recheck_at(&mut self, when: i64) {
-        if when > self.now.secs && self.recheck_by.is_none_or(|other| when < other) {
-            self.recheck_by = Some(when);
-        }
+        self.node_ids().filter(|&node| !self.node(node).unborn).collect()
     }
 
     /// The value of a cluster property, or its default.
     pub(crate) fn option(&self, name: &str) -> &str {
         self.options.value(name).unwrap_or_default()
+    }
+
+    /// A section of the configuration, shared.
+    pub(crate) fn section(&self, name: &str) -> Option<Element> {
+        self.cib.descend(&["configuration", name]).cloned()
+    }
+
+    /// Returns `fencing-watchdog-timeout` if it enables watchdog fencing, as a negative value also does.
+    pub fn watchdog_timeout(&self) -> Option<&str> {
+        let value = self.option("fencing-watchdog-timeout");
+        (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
+    }
+
+    /// The node of an id, else of a name.
+    pub(crate) fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeId> {
+        let fits = |node: &Node| !node.unborn && node.id.eq_ignore_ascii_case(id);
+        let by_id = self.nodes.iter().position(fits);
+        by_id.map(NodeId::new).or_else(|| self.node_named(name?))
+    }
+
+    pub(crate) fn unborn_named(&self, name: &str) -> Option<NodeId> {
+        let wanted = |node: &crate::Node| node.unborn && node.name.eq_ignore_ascii_case(name);
+        self.nodes.iter().position(wanted).map(NodeId::new)
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! Decides: the shape. Given: nothing. Leaves to others: reading it from the CIB.
 
-use crate::cluster::Allowed;
+use crate::plan::placement::Allowed;
 use crate::{Discovery, ResourceId};
 use model::Score;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,6 +55,8 @@ pub struct Node {
     pub utilization: BTreeMap<Arc<str>, Arc<str>>,
     /// How it is before anything is planned.
     pub state: NodeState,
+    /// The slot is reserved for a node that unpacking has not reached yet.
+    pub(crate) unborn: bool,
 }
 
 /// How a node is; a schedule may find it to be worse.
@@ -94,20 +96,14 @@ pub struct NodeState {
     pub score: Score,
     /// The primitives that are active there, in the order found.
     pub running: Vec<ResourceId>,
-    /// How many resources are to run there, for balancing.
-    pub resource_count: usize,
     /// Sum of the priorities of what runs there, for `priority-fencing-delay`.
     pub priority: i32,
-    /// How much it has left of what is in its utilization attributes.
-    pub(crate) capacity: crate::stage::utilization::Capacity,
     /// The connection to it was lost and has to be made anew, with all that ran there down.
     pub(crate) remote_reset: bool,
     /// It has been fenced since its connection was lost.
     pub(crate) remote_fenced: bool,
     /// It is in maintenance as far as its state says.
     pub(crate) remote_maintenance: bool,
-    /// It is still to be found, while the CIB is being read.
-    pub(crate) unborn: bool,
     /// No resource may be probed there but those that are told to be (nodes of bundles).
     pub(crate) never_probed: bool,
     /// Its history has been read.

@@ -3,10 +3,7 @@
 //!
 //! Decides: the shape. Given: nothing. Leaves to others: reading it from the CIB; what each variant does with it.
 
-use crate::action::{ActionId, Remembered};
-use crate::constraint::ColocationId;
-use crate::variant::{Notices, Promotion};
-use crate::{Discovery, NodeId};
+use crate::NodeId;
 use model::{Role, Score};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -99,8 +96,31 @@ pub struct Resource {
     pub possible_on: Vec<NodeId>,
     /// How and where it is, before anything is planned.
     pub state: ResourceState,
-    /// What the stages note down.
-    pub(crate) work: Work,
+    /// Connects a remote or guest node.
+    pub(crate) remote_connection: bool,
+    /// Index of the bundle replica that the resource belongs to.
+    pub(crate) replica: Option<usize>,
+    /// A bundle's connection, whose container may run on a remote node.
+    pub(crate) nested: bool,
+    /// `reconnect_interval` of a remote connection; zero reconnects immediately after a failure.
+    pub(crate) reconnect_ms: u64,
+    /// A promotable clone, or part of one.
+    pub(crate) promotable: bool,
+    /// Instances receive clone notifications.
+    pub(crate) notify: bool,
+    /// Instances depend only on another clone's instances on the same node.
+    pub(crate) interleave: bool,
+    pub(crate) multiply_active: MultiplyActive,
+    /// The group's members run on one node.
+    pub(crate) colocated: bool,
+    /// The group's members start in order.
+    pub(crate) ordered: bool,
+    /// The resource that this one runs in (the `container` meta-attribute).
+    pub(crate) launcher: Option<ResourceId>,
+    /// The resources that run in this one.
+    pub(crate) launched: Vec<ResourceId>,
+    /// Source nodes of dangling migrations, which still need a stop.
+    pub(crate) dangling: Vec<NodeId>,
 }
 
 /// How many instances a clone (or replicas a bundle) has, and how they are spread.
@@ -135,20 +155,6 @@ pub struct Replica {
     pub address: Option<Arc<str>>,
 }
 
-/// What a resource thinks of a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Allowed {
-    /// How much it wants it. Beyond the infinities only in the middle of a sum, see `stage::colocation`.
-    pub score: i32,
-    /// Whether it is probed there.
-    pub probe: Discovery,
-    /// How many of its instances have been placed (or promoted) there so far.
-    pub count: usize,
-}
-
-/// What a resource thinks of every node, by the node's place; none where it may not run unless told otherwise.
-pub type NodeTable = Vec<Option<Allowed>>;
-
 /// `multiple-active`: what to do with what runs more often than it should.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MultiplyActive {
@@ -161,81 +167,6 @@ pub enum MultiplyActive {
     Block,
     /// Stop it where it should not be.
     StopUnexpected,
-}
-
-/// What the stages note down of a resource.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Work {
-    /// What it thinks of the nodes.
-    pub allowed: NodeTable,
-    /// Where it is to run.
-    pub assigned: Option<NodeId>,
-    /// How much it wanted that node when it was placed.
-    pub assigned_score: i32,
-    /// It is still to be placed.
-    pub unassigned: bool,
-    /// It is being placed.
-    pub assigning: bool,
-    /// How often it was to be placed while it was being placed.
-    pub reentered: usize,
-    /// Its preferences are being added to others'.
-    pub updating: bool,
-    /// Its stop and start are being planned.
-    pub restarting: bool,
-    /// It is only probed where a constraint says so.
-    pub exclusive_probes: bool,
-    /// It is a connection to a remote or guest node.
-    pub remote_connection: bool,
-    /// Of which replica of its bundle it is.
-    pub replica: Option<usize>,
-    /// It is a bundle's connection, whose container may be on a remote node.
-    pub nested: bool,
-    /// How long a remote node's connection is not tried again after a failure, in milliseconds; zero: at once.
-    pub reconnect_ms: u64,
-    /// It is (in) a clone whose instances may be promoted.
-    pub promotable: bool,
-    /// Its instances are told of what is done with the others.
-    pub notify: bool,
-    /// Its instances depend on the instances of others on the same node only.
-    pub interleave: bool,
-    /// No instance may be promoted, for want of a ticket.
-    pub promotion_barred: bool,
-    /// How much an instance should be promoted, rather than others.
-    pub promotion_priority: i32,
-    /// Its agent has not said that it can be promoted; only a colocation by an attribute that several nodes share wants it.
-    pub promoted_unasked: bool,
-    /// What promotion scores have been used for already.
-    pub promotion: Promotion,
-    /// What a clone's instances are made of.
-    pub pattern: Option<Element>,
-    /// How many instances have been made.
-    pub made: usize,
-    /// The notifications of a clone, by what they are about.
-    pub notices: Notices,
-    /// What to do if it is active more than once.
-    pub multiply_active: MultiplyActive,
-    /// A group's members run together.
-    pub colocated: bool,
-    /// A group's members start in order.
-    pub ordered: bool,
-    /// Its actions, oldest first.
-    pub actions: Vec<ActionId>,
-    /// Colocations of it with others.
-    pub this_with: Vec<ColocationId>,
-    /// Colocations of others with it.
-    pub with_this: Vec<ColocationId>,
-    /// Where a migration of it came from, if it is half done.
-    pub migration_source: Option<NodeId>,
-    /// Where a migration of it goes, if it is half done.
-    pub migration_target: Option<NodeId>,
-    /// The container it runs in (its `container` meta-attribute), if it is not a bundle's.
-    pub launcher: Option<ResourceId>,
-    /// What runs in it.
-    pub launched: Vec<ResourceId>,
-    /// Where it may still be after a migration that was not finished.
-    pub dangling: Vec<NodeId>,
-    /// What is configured, once it was asked for.
-    pub remembered: Remembered,
 }
 
 /// How a resource is; a schedule may change it.
@@ -305,4 +236,8 @@ pub struct ResourceState {
     pub lock_node: Option<NodeId>,
     /// Since when (seconds since the epoch).
     pub lock_time: i64,
+    /// The source of a partial migration.
+    pub(crate) migration_source: Option<NodeId>,
+    /// The target of a partial migration.
+    pub(crate) migration_target: Option<NodeId>,
 }

@@ -4,44 +4,49 @@
 //! Decides: which resources are restarted or reloaded, which recurring operations renewed or ended, which history
 //! deleted. Given: the history of nodes that can be asked. Leaves to others: the comparison (`action::digest`).
 
-use crate::action::{DigestVerdict, FenceReason, Reason, relation};
-use crate::constraint::Side;
+use crate::action::factory::ActionFactory;
+use crate::action::relation;
 use crate::notation::number;
-use crate::unpack::{FailCountScope, active_range, sorted_operations};
-use crate::{Cluster, NodeId, ResourceId, Variant};
-use std::collections::HashMap;
-use std::sync::Arc;
+use crate::plan::actions::orderings::Side;
+use crate::plan::actions::{CheckKind, DeferredCheck};
+use crate::plan::failcount::FailCountScope;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::resolve::Resolver;
+use crate::resolve::digest::DigestVerdict;
+use crate::unpack::status::history::{active_range, sorted_operations};
+use crate::{Cluster, FenceReason, NodeId, Reason, ResourceId, ScoreLine, Variant};
 use xml::Element;
 
-/// Why an operation's definition is to be compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CheckKind {
-    /// It failed: with another definition it may not.
-    Failed,
-    /// It made the resource what it is.
-    Active,
+pub(crate) struct ChangeDetector<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
 }
 
-/// A comparison that has to wait until it is known where a container will be.
-#[derive(Clone, Debug)]
-pub(crate) struct DeferredCheck {
-    resource: ResourceId,
-    node: NodeId,
-    operation: Element,
-    kind: CheckKind,
-}
+impl<'a> ChangeDetector<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
 
-impl Cluster {
     pub(super) fn handle_definition_changes(&mut self) {
-        let cib = self.cib.clone();
-        let Some(status) = cib.child("status") else { return };
-        let owners = self.history_owners();
-        for node in self.node_ids() {
-            let state = &self.node(node).state;
+        let Some(status) = self.cluster.cib.child("status") else { return };
+        let owners = self.placement.history_owners(self.cluster);
+        for node in self.cluster.node_ids() {
+            let state = self.status.node(node);
             if !state.maintenance && !state.is_available() {
                 continue;
             }
-            let name = self.node(node).name.clone();
+            let name = self.cluster.node(node).name.clone();
             let state = status.elements_named("node_state").find(|s| s.attr("uname") == Some(&name));
             let Some(list) = state.and_then(|state| state.descend(&["lrm", "lrm_resources"])) else {
                 continue;
@@ -59,32 +64,15 @@ impl Cluster {
         }
     }
 
-    /// The primitives a history may be of, by its id.
-    pub(super) fn history_owners(&self) -> HashMap<Arc<str>, Vec<ResourceId>> {
-        let mut owners: HashMap<Arc<str>, Vec<ResourceId>> = HashMap::new();
-        let mut open: Vec<ResourceId> = self.top.iter().rev().copied().collect();
-        while let Some(id) = open.pop() {
-            let resource = self.resource(id);
-            open.extend(resource.children.iter().rev());
-            if resource.variant == Variant::Primitive {
-                owners.entry(resource.id.clone()).or_default().push(id);
-                if let Some(history_id) = &resource.history_id {
-                    owners.entry(history_id.clone()).or_default().push(id);
-                }
-            }
-        }
-        owners
-    }
-
     fn check_history(&mut self, id: ResourceId, node: NodeId, entry: &Element) {
-        if self.state(id).removed {
-            let top = self.resource(self.top_of(id));
-            if top.variant != Variant::Clone || top.state.unique {
+        if self.status.resource(id).removed {
+            let top = self.cluster.resource(self.cluster.top_of(id));
+            if top.variant != Variant::Clone || self.status.resource(self.cluster.top_of(id)).unique {
                 self.create_cleanup(id, node);
             }
             return;
         }
-        let active = self.state(id).active_on.contains(&node);
+        let active = self.status.resource(id).active_on.contains(&node);
         if self.agent_changed(id, node, entry, active) {
             self.create_cleanup(id, node);
         }
@@ -104,14 +92,14 @@ impl Cluster {
     fn agent_changed(&mut self, id: ResourceId, node: NodeId, entry: &Element, active: bool) -> bool {
         let mut changed = false;
         for attribute in ["type", "class", "provider"] {
-            if self.resource(id).xml.attr(attribute) != entry.attr(attribute) {
+            if self.cluster.resource(id).xml.attr(attribute) != entry.attr(attribute) {
                 changed = true;
-                self.trigger_unfencing(Some(id), Some(node), FenceReason::DeviceDefinitionChanged);
+                self.factory().trigger_unfencing(Some(id), Some(node), FenceReason::DeviceDefinitionChanged);
             }
         }
         if changed && active {
-            self.stop_action(id, Some(node), false);
-            self.state_mut(id).start_pending = true;
+            self.factory().stop_action(id, Some(node), false);
+            self.status.resource_mut(id).start_pending = true;
         }
         changed
     }
@@ -119,52 +107,53 @@ impl Cluster {
     fn check_operation(&mut self, id: ResourceId, node: NodeId, operation: &Element) {
         let Some(task) = operation.attr("operation") else { return };
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
-        let maintenance = self.state(id).maintenance || self.node(node).state.maintenance;
+        let maintenance = self.status.resource(id).maintenance || self.status.node(node).maintenance;
         if interval > 0 && maintenance {
             self.schedule_cancel(id, operation, task, interval, node);
             return;
         }
         let matters = matches!(task, "monitor" | "start" | "promote" | "migrate_from");
-        if (interval > 0 || matters) && self.has_open_address(id) {
-            self.defer_check(id, node, operation, CheckKind::Active);
+        if (interval > 0 || matters) && self.resolver().has_open_address(id) {
+            self.actions.defer_check(id, node, operation, CheckKind::Active);
         } else if (interval > 0 || matters)
             && self.check_definition(id, node, operation, task, interval)
-            && self.fail_count(id, node, FailCountScope::Unexpired, None).0 != 0
+            && self.status.fail_count(self.cluster, self.report, id, node, FailCountScope::Unexpired, None).0
+                != 0
         {
-            self.clear_fail_count(id, node);
+            self.factory().clear_fail_count(id, node);
         }
-    }
-
-    /// A definition with an address that follows from a placement can only be compared once that is known.
-    pub(crate) fn defer_check(
-        &mut self,
-        resource: ResourceId,
-        node: NodeId,
-        operation: &Element,
-        kind: CheckKind,
-    ) {
-        self.deferred.push(DeferredCheck { resource, node, operation: operation.clone(), kind });
     }
 
     /// Makes up for what was deferred.
     pub(super) fn make_deferred_checks(&mut self) {
-        for check in std::mem::take(&mut self.deferred).into_iter().rev() {
+        for check in std::mem::take(&mut self.actions.deferred).into_iter().rev() {
             let DeferredCheck { resource, node, operation, kind } = &check;
             let (resource, node) = (*resource, *node);
             let changed = match kind {
                 CheckKind::Failed => {
-                    let verdict = self.compare_digests(resource, node, operation);
+                    let verdict = self.resolver().compare_digests(resource, node, operation);
                     matches!(verdict, DigestVerdict::Mismatch | DigestVerdict::Restart)
                 }
                 CheckKind::Active => {
                     let task = operation.attr("operation").unwrap_or_default();
                     let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok());
                     self.check_definition(resource, node, operation, task, interval.unwrap_or(0))
-                        && self.fail_count(resource, node, FailCountScope::Unexpired, None).0 != 0
+                        && self
+                            .status
+                            .fail_count(
+                                self.cluster,
+                                self.report,
+                                resource,
+                                node,
+                                FailCountScope::Unexpired,
+                                None,
+                            )
+                            .0
+                            != 0
                 }
             };
             if changed {
-                self.clear_fail_count(resource, node);
+                self.factory().clear_fail_count(resource, node);
             }
         }
     }
@@ -178,24 +167,24 @@ impl Cluster {
         task: &str,
         interval: u64,
     ) -> bool {
-        if interval > 0 && self.operation_config(id, task, interval, false).is_none() {
-            if self.options.cancel_removed {
+        if interval > 0 && self.cluster.operation_config(id, task, interval, false).is_none() {
+            if self.cluster.options.cancel_removed {
                 self.schedule_cancel(id, operation, task, interval, node);
             }
             return true;
         }
         let start_like = interval == 0 && matches!(task, "monitor" | "migrate_from" | "promote");
         let restarted = if start_like { "start" } else { task };
-        let verdict = self.compare_digests(id, node, operation);
-        if self.sanitized
+        let verdict = self.resolver().compare_digests(id, node, operation);
+        if self.cache.sanitized
             && verdict != DigestVerdict::Match
-            && self.differs_in_secrets_only(id, node, operation)
+            && self.resolver().differs_in_secrets_only(id, node, operation)
         {
-            self.scores.push(crate::ScoreLine::SecretsDiffer {
+            self.report.scores.push(ScoreLine::SecretsDiffer {
                 task: restarted.into(),
                 interval: model::Interval::from_ms(interval),
-                resource: self.resource(id).id.clone(),
-                node: self.node(node).name.clone(),
+                resource: self.cluster.resource(id).id.clone(),
+                node: self.cluster.node(node).name.clone(),
                 magic: operation.attr("transition-magic").unwrap_or("(null)").into(),
             });
             return false;
@@ -210,7 +199,7 @@ impl Cluster {
                 if interval > 0 {
                     self.reschedule(id, restarted, interval, node);
                 } else if operation.attr("op-restart-digest").is_some() {
-                    self.trigger_unfencing(
+                    self.factory().trigger_unfencing(
                         Some(id),
                         Some(node),
                         FenceReason::DeviceParametersChanged(Some("reload")),
@@ -225,45 +214,80 @@ impl Cluster {
     }
 
     fn force_restart(&mut self, id: ResourceId, node: NodeId, task: &str, interval: u64) {
-        let required = self.resource_action(id, task, interval, None, false);
-        self.action_mut(required).set_reason(Some(Reason::DefinitionChange), true);
-        self.trigger_unfencing(Some(id), Some(node), FenceReason::DeviceParametersChanged(None));
+        let required = self.factory().resource_action(id, task, interval, None, false);
+        self.actions[required].set_reason(Some(Reason::DefinitionChange), true);
+        self.factory().trigger_unfencing(Some(id), Some(node), FenceReason::DeviceParametersChanged(None));
     }
 
     fn create_reload(&mut self, id: ResourceId, node: NodeId) {
-        let state = self.state(id);
+        let state = self.status.resource(id);
         if !state.managed || state.failed {
             return;
         }
         if state.start_pending {
-            self.stop_action(id, Some(node), false);
+            self.factory().stop_action(id, Some(node), false);
             return;
         }
-        self.state_mut(id).reload = true;
-        let reload = self.resource_action(id, "reload-agent", 0, Some(node), false);
-        self.action_mut(reload).set_reason(Some(Reason::DefinitionChange), false);
+        self.status.resource_mut(id).reload = true;
+        let reload = self.factory().resource_action(id, "reload-agent", 0, Some(node), false);
+        self.actions[reload].set_reason(Some(Reason::DefinitionChange), false);
         for task in ["stop", "demote"] {
-            let (first, then) = (Side::action(self, reload), Side::operation(self, id, task));
-            self.add_ordering(first, then, relation::ORDERED | relation::THEN_CANCELS_FIRST);
+            let (first, then) = (Side::action(self.actions, reload), Side::operation(self.cluster, id, task));
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                first,
+                then,
+                relation::ORDERED | relation::THEN_CANCELS_FIRST,
+            );
         }
     }
 
-    /// What is removed has its fail counts forgotten.
-    pub(super) fn clear_removed_fail_counts(&mut self) {
-        if !self.options.stop_removed {
+    /// Has the history of a resource on a node deleted, between its stop and its start.
+    fn create_cleanup(&mut self, id: ResourceId, node: NodeId) {
+        let node_state = self.status.node(node);
+        if self.status.resource(id).failed || node_state.unclean || !node_state.online {
             return;
         }
-        for resource in self.top.clone() {
-            if !self.state(resource).removed {
-                continue;
-            }
-            for node in self.node_ids() {
-                let online = self.node(node).state.online;
-                if online && self.fail_count(resource, node, FailCountScope::Unexpired, None).0 != 0 {
-                    let clear = self.clear_fail_count(resource, node);
-                    self.order_clear_before_stop(resource, clear);
-                }
-            }
+        self.factory().resource_action(id, "delete", 0, Some(node), false);
+        self.actions.order(self.cluster, self.status, id, "stop", id, "delete", relation::ORDERED);
+        self.actions.order(self.cluster, self.status, id, "delete", id, "start", relation::ORDERED);
+    }
+
+    /// Ends a recurring operation that should not run any more.
+    fn schedule_cancel(
+        &mut self,
+        id: ResourceId,
+        operation: &Element,
+        task: &str,
+        interval: u64,
+        node: NodeId,
+    ) {
+        let cancel = self.factory().cancel_action(id, task, interval, node);
+        if let Some(call) = operation.attr("call-id") {
+            self.actions[cancel].set_meta("call-id", call);
         }
+        let first = Side::operation(self.cluster, id, "stop");
+        let then = Side::action(self.actions, cancel);
+        self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
+    }
+
+    /// Starts a recurring operation anew, because its definition changed.
+    fn reschedule(&mut self, id: ResourceId, task: &str, interval: u64, node: NodeId) {
+        self.factory().trigger_unfencing(
+            Some(id),
+            Some(node),
+            FenceReason::DeviceParametersChanged(Some("reschedule")),
+        );
+        let action = self.factory().resource_action(id, task, interval, Some(node), true);
+        self.actions[action].reschedule = true;
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn resolver(&mut self) -> Resolver<'_> {
+        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 }

@@ -8,8 +8,9 @@
 //! None of them would ever be done, nor anything after them. So the weakest of the orderings is given up, and said to be.
 //! Those that keep a resource from running twice are never: rather than start too early, an action is left out.
 
-use crate::action::{ActionId, relation};
-use crate::{Cluster, ConfigIssue, ResourceId};
+use crate::action::relation;
+use crate::plan::{ActionGraph, Report};
+use crate::{ActionId, Cluster, ConfigIssue, ResourceId};
 use graph::TransitionGraph;
 
 /// How strongly an ordering is held to: the lower the stronger.
@@ -26,7 +27,17 @@ struct Edge {
     rank: Rank,
 }
 
-impl Cluster {
+pub(crate) struct LoopBreaker<'a> {
+    cluster: &'a Cluster,
+    actions: &'a mut ActionGraph,
+    report: &'a mut Report,
+}
+
+impl<'a> LoopBreaker<'a> {
+    pub(crate) fn new(cluster: &'a Cluster, actions: &'a mut ActionGraph, report: &'a mut Report) -> Self {
+        Self { cluster, actions, report }
+    }
+
     /// Makes a graph one that can be walked to its end.
     pub(super) fn make_walkable(&mut self, graph: &mut TransitionGraph) {
         let stuck = stuck(graph, &self.places(graph));
@@ -97,9 +108,10 @@ impl Cluster {
                 for action in &synapse.actions {
                     let id = ActionId::new(index_of(action.identity.id));
                     let name = self.plain_name(id);
-                    self.note_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
-                    self.action_mut(id).in_graph = false;
-                    for relation in &mut self.action_mut(id).before {
+                    self.report
+                        .note_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
+                    self.actions[id].in_graph = false;
+                    for relation in &mut self.actions[id].before {
                         relation.graphed = false;
                     }
                 }
@@ -154,19 +166,25 @@ impl Cluster {
 
     fn ordering_rank(&self, first: i32, then: i32) -> Rank {
         let (first_id, then_id) = (ActionId::new(index_of(first)), ActionId::new(index_of(then)));
-        let (first, then) = (self.action(first_id), self.action(then_id));
+        let (first, then) = (&self.actions[first_id], &self.actions[then_id]);
         if *first.task == *"stonith" || *then.task == *"stonith" {
             return SAFETY;
         }
         let (Some(one), Some(other)) = (first.resource, then.resource) else { return 3 };
-        let connects = |id: ResourceId| self.work(id).remote_connection || self.work(id).launcher.is_some();
+        let connects = |id: ResourceId| {
+            self.cluster.resource(id).remote_connection || self.cluster.resource(id).launcher.is_some()
+        };
         if one == other {
-            return if self.resource(one).children.is_empty() { SAFETY } else { 1 };
+            return if self.cluster.resource(one).children.is_empty() { SAFETY } else { 1 };
         }
-        if self.is_within(one, other) || self.is_within(other, one) || connects(one) || connects(other) {
+        if self.cluster.is_inside(one, other)
+            || self.cluster.is_inside(other, one)
+            || connects(one)
+            || connects(other)
+        {
             return 1;
         }
-        if self.top_of(one) == self.top_of(other) {
+        if self.cluster.top_of(one) == self.cluster.top_of(other) {
             return 2;
         }
         let relation = then.before.iter().find(|relation| relation.action == first_id);
@@ -175,24 +193,13 @@ impl Cluster {
         if flags & !weak == 0 { 4 } else { 3 }
     }
 
-    fn is_within(&self, inner: ResourceId, outer: ResourceId) -> bool {
-        let mut holder = self.resource(inner).parent;
-        while let Some(id) = holder {
-            if id == outer {
-                return true;
-            }
-            holder = self.resource(id).parent;
-        }
-        false
-    }
-
     fn give_up(&mut self, graph: &mut TransitionGraph, edge: Edge) {
         let id = |at: usize, graph: &TransitionGraph| {
             graph.synapses[at].actions.first().map(|action| ActionId::new(index_of(action.identity.id)))
         };
         let (Some(first), Some(then)) = (id(edge.first, graph), id(edge.then, graph)) else { return };
         graph.synapses[edge.then].inputs.retain(|input| index_of(input.id) != first.index());
-        for relation in &mut self.action_mut(then).before {
+        for relation in &mut self.actions[then].before {
             if relation.action == first {
                 relation.graphed = false;
                 relation.flags = relation::NONE;
@@ -203,14 +210,14 @@ impl Cluster {
             self.plain_name(first),
             self.plain_name(then)
         );
-        self.note_issue(ConfigIssue::state_error(issue));
+        self.report.note_issue(ConfigIssue::state_error(issue));
     }
 
     /// What an action is called in messages.
     fn plain_name(&self, id: ActionId) -> String {
-        let action = self.action(id);
+        let action = &self.actions[id];
         match action.node {
-            Some(node) => format!("{} on {}", action.key, self.node(node).name),
+            Some(node) => format!("{} on {}", action.key, self.cluster.node(node).name),
             None => action.key.to_string(),
         }
     }

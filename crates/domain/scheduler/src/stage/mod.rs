@@ -3,25 +3,32 @@
 //!
 //! Decides: the order of the stages. Given: a cluster that was read. Leaves to others: each stage.
 
+mod actions;
 mod assign;
-pub(crate) mod changes;
-pub(crate) mod colocation;
-mod criteria;
-mod current_digests;
-mod fence;
+mod changes;
+mod fencing;
 pub(crate) mod graph;
-mod graph_attributes;
+mod implicit;
 mod loops;
-pub(crate) mod order;
+mod order;
 mod probes;
-mod relate;
 mod remote;
-mod unprobed;
-pub(crate) mod utilization;
+pub(crate) mod scores;
 
-use crate::schedule::{Options, Placement, Schedule};
-use crate::{Cluster, ResourceId, ScoreLine};
-use std::sync::Arc;
+use crate::plan::Plan;
+use crate::unpack::validate::Validator;
+use crate::{Cluster, Options, Schedule};
+use actions::ActionPlanner;
+use assign::Assigner;
+use changes::ChangeDetector;
+use fencing::FencingPlanner;
+use graph::GraphBuilder;
+use implicit::ImplicitConstraints;
+use loops::LoopBreaker;
+use order::Orderer;
+use probes::Prober;
+use remote::RemoteOrderer;
+use scores::NodeScorer;
 
 /// A part of planning, as those who measure tell them apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,94 +47,48 @@ pub enum Stage {
     Graph,
 }
 
-/// Plans; see [`crate::schedule_watched()`].
+/// Runs all stages in order, calling `begins` at the start of each [`Stage`].
 pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
     begins(Stage::Constraints);
-    let mut work = cluster.clone();
-    work.sanitized = options.sanitized;
-    work.record_utilization = options.record_utilization;
-    work.apply_tickets();
-    work.apply_criteria();
-    for resource in work.top.clone() {
-        work.add_internal_constraints(resource);
-    }
-    work.handle_definition_changes();
+    let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(cluster);
+    cache.sanitized = options.sanitized;
+    report.record_utilization = options.record_utilization;
+    let mut scorer =
+        NodeScorer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
+    scorer.apply_tickets();
+    scorer.apply_criteria();
+    ImplicitConstraints::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
+        .add_all();
+    ChangeDetector::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .handle_definition_changes();
+
     begins(Stage::Assignment);
-    work.assign_resources();
-    work.make_deferred_checks();
+    Assigner::new(cluster, &mut status, &mut placement, &mut actions, &mut report).assign_resources();
+    ChangeDetector::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .make_deferred_checks();
+
     begins(Stage::Probes);
-    work.schedule_probes();
+    Prober::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
+        .schedule_probes();
+
     begins(Stage::Actions);
-    work.note_old_words_of_operations();
-    work.clear_removed_fail_counts();
-    for resource in work.top.clone() {
-        work.create_actions(resource);
-    }
-    work.order_remote_actions();
-    work.schedule_fencing_and_shutdowns();
+    Validator::new(cluster, &mut report).note_old_words_of_operations();
+    ActionPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report).create_all();
+    RemoteOrderer::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .order_remote_actions();
+    FencingPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+        .schedule_fencing_and_shutdowns();
+
     begins(Stage::Orderings);
-    work.apply_orderings();
-    work.place_actions();
+    let mut orderer =
+        Orderer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
+    orderer.apply_orderings();
+    orderer.place_actions();
+
     begins(Stage::Graph);
-    let mut graph = work.create_graph(options);
-    work.make_walkable(&mut graph);
-    work.into_schedule(graph)
-}
-
-impl Cluster {
-    fn into_schedule(mut self, graph: ::graph::TransitionGraph) -> Schedule {
-        let reasons = self.take_reasons();
-        let ids = (0..self.resources.len()).map(ResourceId::new);
-        let currents: Vec<_> = ids.map(|id| self.current_node(id)).collect();
-        let mut actions = self.actions;
-        for action in &mut actions {
-            // Relations are kept newest first while they are worked on.
-            action.before.sort_by_key(|relation| relation.action);
-        }
-        let currents = currents.into_iter();
-        let placements = self.resources.into_iter().zip(currents).map(|(resource, current)| Placement {
-            current,
-            children: resource.children,
-            assigned: resource.work.assigned,
-            state: resource.state,
-            actions: resource.work.actions.into_iter().rev().collect(),
-        });
-        Schedule {
-            graph,
-            actions,
-            placements: placements.collect(),
-            top: self.top,
-            nodes: self.nodes.into_iter().map(|node| node.state).collect(),
-            scores: self.scores,
-            issues: self.issues,
-            reasons,
-        }
-    }
-
-    /// Records what a resource and all in it think of the nodes.
-    pub(crate) fn record_scores(&mut self, id: crate::ResourceId, by: &'static str) {
-        let resource = self.resource(id);
-        if resource.state.removed {
-            return;
-        }
-        let name = resource.id.clone();
-        let known = resource.work.allowed.iter().enumerate();
-        let lines: Vec<ScoreLine> = known
-            .filter_map(|(index, allowed)| {
-                let allowed = allowed.as_ref()?;
-                let node = self.nodes.get(index)?;
-                Some(ScoreLine::Allocation {
-                    by,
-                    resource: Arc::clone(&name),
-                    node: Arc::clone(&node.name),
-                    score: model::Score::new(i64::from(allowed.score)),
-                })
-            })
-            .collect();
-        self.scores.extend(lines);
-        self.account_lines(id);
-        for child in self.resource(id).children.clone() {
-            self.record_scores(child, by);
-        }
-    }
+    let mut graph =
+        GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
+            .create_graph(options);
+    LoopBreaker::new(cluster, &mut actions, &mut report).make_walkable(&mut graph);
+    Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }

@@ -6,34 +6,27 @@
 //! Some actions follow from the history alone (a failed resource is to be stopped, a lost node to be fenced, an expired
 //! fail count to be cleared), so reading makes them.
 
-mod bundles;
-mod clones;
-mod config;
-mod doubts;
-mod failcount;
-mod health;
-mod history;
-mod migration;
+pub(crate) mod constraints;
 mod nodes;
-mod old_words;
-mod outcome;
-mod remote;
+mod options;
 mod resources;
-mod status;
-pub(crate) mod watchdog;
+pub(crate) mod status;
+pub(crate) mod validate;
 
-pub(crate) use failcount::FailCountScope;
-pub(crate) use history::{active_range, compare_operations, sorted_operations};
-pub(crate) use resources::add_scores;
-
-use crate::ledger::Ledger;
-use crate::{Cluster, ClusterOptions, ConfigIssue};
+use crate::cluster::Defaults;
+use crate::notation::is_true;
+use crate::plan::Plan;
+use crate::plan::placement::ledger::Ledger;
+use crate::{Cluster, ClusterOptions, ConfigIssue, QuorumPolicy};
+use constraints::ConstraintReader;
 use model::{Flaw, WallTime, flaw};
+use nodes::NodeReader;
+use options::OptionReader;
+use resources::ResourceReader;
+use status::StatusReader;
 use std::collections::BTreeSet;
+use validate::Validator;
 use xml::Element;
-
-/// How many of the latest issues are looked at to see whether a new one is new.
-const ISSUES_COMPARED: usize = 64;
 
 /// Reads a CIB; see [`crate::unpack()`].
 pub fn unpack(cib: &Element, now: WallTime, with_reasons: bool) -> (Cluster, Vec<ConfigIssue>) {
@@ -42,7 +35,7 @@ pub fn unpack(cib: &Element, now: WallTime, with_reasons: bool) -> (Cluster, Vec
     loop {
         let (cluster, issues) = unpack_without(cib, now, &not, with_reasons);
         let known = not.len();
-        let unborn = cluster.nodes.iter().filter(|node| node.state.unborn);
+        let unborn = cluster.nodes.iter().filter(|node| node.unborn);
         not.extend(unborn.map(|node| node.name.to_string()));
         if not.len() == known {
             return (cluster, issues);
@@ -56,155 +49,75 @@ fn unpack_without(
     not: &BTreeSet<String>,
     with_reasons: bool,
 ) -> (Cluster, Vec<ConfigIssue>) {
-    let mut cluster = Cluster::empty(cib.clone(), now);
+    let mut cluster = empty(cib.clone(), now);
+    let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::default();
     if with_reasons {
-        cluster.ledger = Ledger::kept();
+        placement.ledger = Ledger::kept();
     }
-    cluster.unpack_options();
-    if !cluster.quorate && cluster.options.quorum_policy != crate::QuorumPolicy::Ignore {
+
+    OptionReader::new(&mut cluster, &mut report).unpack_options();
+    if !cluster.quorate && cluster.options.quorum_policy != QuorumPolicy::Ignore {
         let issue = "Fencing and resource management disabled due to lack of quorum";
-        cluster.note_issue(ConfigIssue::state_warning(issue).logged_by("cluster_status"));
+        report.note_issue(ConfigIssue::state_warning(issue).logged_by("cluster_status"));
     }
-    let implicit = cluster.unpack_nodes(not);
-    cluster.unpack_resources(implicit);
-    cluster.unpack_tags();
-    cluster.unpack_status();
-    cluster.note_possible_nodes();
-    cluster.count_resources();
-    cluster.apply_node_health();
-    cluster.note_old_words();
-    cluster.doubt_fencing_levels();
-    cluster.doubt_tags();
-    cluster.doubt_nodes();
-    let of_state = cluster.issues.len();
-    cluster.note_old_words_of_constraints();
-    cluster.unpack_constraints();
-    cluster.issues.iter_mut().skip(of_state).for_each(|issue| issue.planning = true);
-    let issues = std::mem::take(&mut cluster.issues);
-    (cluster, issues)
+    let implicit = NodeReader::new(&mut cluster, &mut status, &mut report).unpack_nodes(not);
+
+    let mut reader =
+        ResourceReader::new(&mut cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
+    reader.unpack_resources(implicit);
+    reader.unpack_tags();
+
+    let mut reader =
+        StatusReader::new(&mut cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
+    reader.unpack_status();
+    reader.note_possible_nodes();
+    reader.count_resources();
+    reader.apply_node_health();
+
+    let mut validator = Validator::new(&cluster, &mut report);
+    validator.note_old_words();
+    validator.doubt_fencing_levels();
+    validator.doubt_tags();
+    validator.doubt_nodes();
+
+    let before_constraints = report.issues.len();
+    Validator::new(&cluster, &mut report).note_old_words_of_constraints();
+    ConstraintReader::new(&mut cluster, &status, &mut placement, &mut actions, &mut cache, &mut report)
+        .unpack_constraints();
+    let mut issues = std::mem::take(&mut report.issues);
+    issues.iter_mut().skip(before_constraints).for_each(|issue| issue.planning = true);
+
+    (cluster.seal(Plan { status, placement, actions, cache, report }), issues)
 }
 
-impl Cluster {
-    fn empty(cib: Element, now: WallTime) -> Cluster {
-        let configuration = cib.child("configuration");
-        let defaults = |name: &str| configuration.and_then(|c| c.child(name)).cloned();
-        let defaults = crate::cluster::Defaults {
-            resources: defaults("rsc_defaults"),
-            operations: defaults("op_defaults"),
-        };
-        let quorate = crate::notation::is_true(cib.attr("have-quorum")) || flaw::has(Flaw::AlwaysQuorate);
-        let replicas_left = bundles::replicas_max(&cib);
-        Cluster {
-            cib,
-            now,
-            options: ClusterOptions::default(),
-            quorate,
-            dc: None,
-            nodes: Vec::new(),
-            resources: Vec::new(),
-            top: Vec::new(),
-            locations: Vec::new(),
-            tickets: Default::default(),
-            failed: Vec::new(),
-            blocked_count: 0,
-            disabled_count: 0,
-            recheck_by: None,
-            actions: Vec::new(),
-            singletons: Default::default(),
-            orderings: Vec::new(),
-            colocations: Vec::new(),
-            ticket_terms: Vec::new(),
-            tags: Default::default(),
-            defaults,
-            stop_needed: Vec::new(),
-            by_id: Default::default(),
-            by_history: Default::default(),
-            forgotten: Default::default(),
-            definitions: Default::default(),
-            have_fencing: false,
-            unfencing: false,
-            issues: Vec::new(),
-            deprecated: Default::default(),
-            scores: Vec::new(),
-            ledger: Ledger::default(),
-            sanitized: false,
-            record_utilization: false,
-            deferred: Vec::new(),
-            replicas_left,
-            following_left: crate::stage::colocation::FOLLOWING_MAX,
-            update_depth: 0,
-            put_off: Vec::new(),
-        }
+fn empty(cib: Element, now: WallTime) -> Cluster {
+    let configuration = cib.child("configuration");
+    let defaults = |name: &str| configuration.and_then(|c| c.child(name)).cloned();
+    let defaults = Defaults { resources: defaults("rsc_defaults"), operations: defaults("op_defaults") };
+    let quorate = is_true(cib.attr("have-quorum")) || flaw::has(Flaw::AlwaysQuorate);
+    Cluster {
+        cib,
+        now,
+        options: ClusterOptions::default(),
+        quorate,
+        dc: None,
+        nodes: Vec::new(),
+        resources: Vec::new(),
+        top: Vec::new(),
+        locations: Vec::new(),
+        tickets: Default::default(),
+        failed: Vec::new(),
+        blocked_count: 0,
+        disabled_count: 0,
+        recheck_by: None,
+        ticket_terms: Vec::new(),
+        tags: Default::default(),
+        defaults,
+        by_id: Default::default(),
+        by_history: Default::default(),
+        forgotten: Default::default(),
+        have_fencing: false,
+        unfencing: false,
+        initial: Plan::default(),
     }
-
-    /// Remembers what is wrong, unless it was said already.
-    pub(crate) fn note_issue(&mut self, issue: ConfigIssue) {
-        if !self.issues.iter().rev().take(ISSUES_COMPARED).any(|known| *known == issue) {
-            self.issues.push(issue);
-        }
-    }
-
-    /// Takes to heart what rules told.
-    pub(crate) fn heed(&mut self, news: crate::notation::RuleNews) {
-        self.recheck_by = news.recheck;
-        self.note_rule_issues(news.issues);
-    }
-
-    /// Remembers what is wrong in rules and in what they govern.
-    pub(crate) fn note_rule_issues(&mut self, issues: Vec<rules::RuleError>) {
-        for issue in issues {
-            let text = issue.to_string();
-            self.note_issue(match issue {
-                // What is set to its default is told of once, wherever it is.
-                rules::RuleError::ExplicitDefault { .. } => continue,
-                rules::RuleError::Empty { .. } | rules::RuleError::Score { .. } => ConfigIssue::warning(text),
-                _ => ConfigIssue::error(text),
-            });
-        }
-    }
-
-    /// Remembers something deprecated, which is worth telling once.
-    pub(crate) fn note_once(&mut self, issue: impl Into<String>) {
-        self.note_once_as(ConfigIssue::deprecated(issue));
-    }
-
-    /// The same, of what is logged by a known function.
-    pub(crate) fn note_once_as(&mut self, issue: ConfigIssue) {
-        if self.deprecated.insert(without_example(&issue.message)) {
-            self.issues.push(ConfigIssue { once: true, ..issue });
-        }
-    }
-
-    /// A section of the configuration, shared.
-    pub(crate) fn section(&self, name: &str) -> Option<Element> {
-        self.cib.descend(&["configuration", name]).cloned()
-    }
-
-    fn note_possible_nodes(&mut self) {
-        for resource in self.resources.iter_mut().filter(|r| r.variant == crate::Variant::Clone) {
-            let known = resource.work.allowed.iter().enumerate().filter(|(_, allowed)| allowed.is_some());
-            resource.possible_on = known.map(|(index, _)| crate::NodeId::new(index)).collect();
-        }
-    }
-
-    fn count_resources(&mut self) {
-        for resource in &self.resources {
-            if !resource.children.is_empty() {
-                continue;
-            }
-            if resource.state.removed && resource.state.role <= model::Role::Stopped {
-                continue;
-            }
-            let target = resource.meta.get("target-role").and_then(|role| role.parse().ok());
-            self.disabled_count += usize::from(target == Some(model::Role::Stopped));
-            self.blocked_count += usize::from(resource.state.blocked);
-        }
-    }
-}
-
-/// A text without the one that it names of many: `(such as in x)`.
-fn without_example(text: &str) -> String {
-    let parts =
-        text.split_once("(such as").and_then(|(before, rest)| Some((before, rest.split_once(')')?.1)));
-    parts.map_or_else(|| text.to_owned(), |(before, after)| format!("{before}{after}"))
 }

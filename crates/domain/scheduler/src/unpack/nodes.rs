@@ -3,19 +3,43 @@
 //!
 //! Decides: who is a node, in which order. Given: `nodes`. Leaves to others: how they are (`status`).
 
+use super::resources::bundles::{node_names, replicas_max};
+use super::resources::connections::{guest_connection, is_connection};
 use crate::notation::{RuleNews, compare_names, rule_input, score_attr, unpack_blocks};
-use crate::{Cluster, ConfigIssue, Node, NodeId, NodeKind, NodeState};
+use crate::plan::{Report, Status};
+use crate::{Cluster, ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
 
-impl Cluster {
+/// The nodes that there are because of resources.
+#[derive(Debug, Default)]
+pub(super) struct Reached {
+    /// Those that are known before any resource is read.
+    pub early: Vec<String>,
+    /// Bundles', and those of connections that were removed; with whether it is a bundle's.
+    pub late: Vec<(String, bool)>,
+    /// The connections that have to be added to the resources.
+    pub implicit: Vec<Element>,
+}
+
+pub(crate) struct NodeReader<'a> {
+    cluster: &'a mut Cluster,
+    status: &'a mut Status,
+    report: &'a mut Report,
+}
+
+impl<'a> NodeReader<'a> {
+    pub(crate) fn new(cluster: &'a mut Cluster, status: &'a mut Status, report: &'a mut Report) -> Self {
+        Self { cluster, status, report }
+    }
+
     /// Reads the nodes, those that there are because of resources too; what these are connected by is given back.
     pub(super) fn unpack_nodes(&mut self, not: &BTreeSet<String>) -> Vec<Element> {
         let mut found: Vec<(Node, Option<Element>)> = Vec::new();
-        for element in self.section("nodes").iter().flat_map(|nodes| nodes.elements_named("node")) {
+        for element in self.cluster.section("nodes").iter().flat_map(|nodes| nodes.elements_named("node")) {
             let (Some(id), Some(name)) = (element.id(), element.attr("uname")) else {
-                self.note_issue(ConfigIssue::error(
+                self.report.note_issue(ConfigIssue::error(
                     "Ignoring <node> entry in configuration without id and uname",
                 ));
                 continue;
@@ -25,37 +49,41 @@ impl Cluster {
                 Some("remote") => NodeKind::Remote,
                 Some(other) => {
                     let issue = format!("Ignoring node {name} with unrecognized type '{other}'");
-                    self.note_issue(ConfigIssue::error(issue));
+                    self.report.note_issue(ConfigIssue::error(issue));
                     continue;
                 }
             };
             let state = NodeState {
                 score: score_attr(element, "score"),
-                unclean: self.options.startup_fencing && kind == NodeKind::Cluster,
+                unclean: self.cluster.options.startup_fencing && kind == NodeKind::Cluster,
+                unseen: true,
                 ..NodeState::default()
             };
             let taken = found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name));
             if taken {
                 let issue = format!("More than one node entry has name '{name}'");
-                self.note_issue(ConfigIssue::warning(issue).logged_by("pe__create_node"));
+                self.report.note_issue(ConfigIssue::warning(issue).logged_by("pe__create_node"));
             }
-            insert_node(&mut found, name, id, kind, state, Some(element.clone()));
+            insert_node(&mut found, name, id, kind, Some(element.clone())).state = state;
         }
         let reached = self.find_reached_nodes(not);
         let early = reached.early.iter().map(|name| (name, false));
         let late = reached.late.iter().map(|(name, _)| (name, true));
         for (name, unborn) in early.chain(late) {
             if !found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name)) {
-                let state = NodeState { unborn, ..NodeState::default() };
-                insert_node(&mut found, name, name, NodeKind::Remote, state, None);
+                let node = insert_node(&mut found, name, name, NodeKind::Remote, None);
+                node.unborn = unborn;
+                node.state.unseen = true;
             }
         }
         let elements: Vec<Option<Element>> = found.iter().map(|(_, element)| element.clone()).collect();
-        self.nodes = found.into_iter().map(|(node, _)| node).collect();
+        self.cluster.nodes = found.into_iter().map(|(node, _)| node).collect();
+        self.status.nodes =
+            self.cluster.nodes.iter_mut().map(|node| std::mem::take(&mut node.state)).collect();
         for (index, element) in elements.iter().enumerate() {
             let node = NodeId::new(index);
-            let kind = if self.node(node).kind == NodeKind::Cluster { "cluster" } else { "remote" };
-            self.node_mut(node).attributes.insert(Arc::from("#kind"), Arc::from(kind));
+            let kind = if self.cluster.node(node).kind == NodeKind::Cluster { "cluster" } else { "remote" };
+            self.cluster.node_mut(node).attributes.insert(Arc::from("#kind"), Arc::from(kind));
             if element.is_some() {
                 self.add_node_attributes(node, element.as_ref(), false);
             }
@@ -65,24 +93,27 @@ impl Cluster {
 
     /// Adds attributes from the configuration (which stay as they are) or the status (which win).
     pub(super) fn add_node_attributes(&mut self, id: NodeId, holder: Option<&Element>, overwrite: bool) {
-        let mut read = crate::cluster::Parameters::new();
-        let mut utilization = crate::cluster::Parameters::new();
-        let mut news = RuleNews::since(self.recheck_by);
+        let mut read = Parameters::new();
+        let mut utilization = Parameters::new();
+        let mut news = RuleNews::since(self.report.recheck_by);
         if let Some(holder) = holder.map(without_deleted_values).as_ref() {
-            let input = rule_input(self.now, &self.cib);
+            let input = rule_input(self.cluster.now, &self.cluster.cib);
             unpack_blocks(holder, "instance_attributes", &input, &mut news, &mut read);
             unpack_blocks(holder, "utilization", &input, &mut news, &mut utilization);
         }
-        self.heed(news);
-        let is_dc_by_id =
-            self.cib.attr("dc-uuid").is_some_and(|dc| dc.eq_ignore_ascii_case(&self.node(id).id));
-        if self.dc.is_none() && is_dc_by_id {
-            self.dc = Some(id);
-            self.node_mut(id).state.is_dc = true;
+        self.report.heed(news);
+        let is_dc_by_id = self
+            .cluster
+            .cib
+            .attr("dc-uuid")
+            .is_some_and(|dc| dc.eq_ignore_ascii_case(&self.cluster.node(id).id));
+        if self.cluster.dc.is_none() && is_dc_by_id {
+            self.cluster.dc = Some(id);
+            self.status.node_mut(id).is_dc = true;
         }
-        let is_dc = if self.dc == Some(id) { "true" } else { "false" };
-        let cluster_name = self.options.cluster_name.clone();
-        let node = self.node_mut(id);
+        let is_dc = if self.cluster.dc == Some(id) { "true" } else { "false" };
+        let cluster_name = self.cluster.options.cluster_name.clone();
+        let node = self.cluster.node_mut(id);
         let own = [("#uname", node.name.clone()), ("#id", node.id.clone()), ("#is_dc", Arc::from(is_dc))];
         let own = own.into_iter().chain(cluster_name.clone().map(|name| ("#cluster-name", name)));
         node.attributes.extend(own.map(|(name, value)| (Arc::from(name), value)));
@@ -100,11 +131,49 @@ impl Cluster {
         }
     }
 
-    /// The node of an id, else of a name.
-    pub(super) fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeId> {
-        let fits = |node: &Node| !node.state.unborn && node.id.eq_ignore_ascii_case(id);
-        let by_id = self.nodes.iter().position(fits);
-        by_id.map(NodeId::new).or_else(|| self.node_named(name?))
+    /// Finds the nodes that there are because of resources. `not` are names that turned out to be none.
+    fn find_reached_nodes(&self, not: &BTreeSet<String>) -> Reached {
+        let mut reached = Reached::default();
+        let mut ids: BTreeSet<String> = BTreeSet::new();
+        let mut replicas_left = replicas_max(&self.cluster.cib);
+        let section = self.cluster.section("resources");
+        for element in section.iter().flat_map(Element::elements) {
+            if is_connection(element) {
+                reached.early.extend(element.id().map(str::to_owned));
+            } else {
+                let guests: Vec<Element> = match element.name() {
+                    "primitive" => guest_connection(element).into_iter().collect(),
+                    "group" => element.elements().filter_map(guest_connection).collect(),
+                    _ => Vec::new(),
+                };
+                reached.early.extend(guests.iter().filter_map(|guest| guest.id().map(str::to_owned)));
+                reached.implicit.extend(guests);
+            }
+            if element.name() == "bundle" {
+                let names = node_names(element, &ids, &mut replicas_left);
+                ids.extend(names.iter().cloned());
+                reached.late.extend(names.into_iter().map(|name| (name, true)));
+            }
+            let resources = element.descendants().filter(|e| matches!(e.name(), "primitive" | "group"));
+            let own = element.id().into_iter().chain(resources.filter_map(Element::id));
+            ids.extend(own.map(str::to_owned));
+        }
+        ids.extend(reached.early.iter().cloned());
+        ids.extend(reached.late.iter().map(|(name, _)| name.clone()));
+        let states =
+            self.cluster.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
+        let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
+        for entry in lists.flat_map(|list| list.elements_named("lrm_resource")) {
+            if let Some(id) = entry.id()
+                && is_connection(entry)
+                && ids.insert(id.to_owned())
+            {
+                reached.late.push((id.to_owned(), false));
+            }
+        }
+        reached.early.retain(|name| !not.contains(name));
+        reached.late.retain(|(name, _)| !not.contains(name));
+        reached
     }
 }
 
@@ -123,16 +192,15 @@ fn without_deleted_values(holder: &Element) -> Element {
 }
 
 /// Puts a node among the others, in the order of names.
-fn insert_node(
-    found: &mut Vec<(Node, Option<Element>)>,
+fn insert_node<'a>(
+    found: &'a mut Vec<(Node, Option<Element>)>,
     name: &str,
     id: &str,
     kind: NodeKind,
-    state: NodeState,
     element: Option<Element>,
-) {
-    let state = NodeState { unseen: true, ..state };
-    let node = Node { name: Arc::from(name), id: Arc::from(id), kind, state, ..Node::default() };
+) -> &'a mut Node {
+    let node = Node { name: Arc::from(name), id: Arc::from(id), kind, ..Node::default() };
     let place = found.partition_point(|(other, _)| compare_names(name, &other.name).is_gt());
     found.insert(place, (node, element));
+    &mut found[place].0
 }

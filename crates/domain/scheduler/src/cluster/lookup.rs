@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::notation::{RuleNews, flag, interval_ms, op_key, rule_input, unpack_blocks};
+use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId};
+use rules::{Input, Values};
+use xml::Element;
+
+impl Cluster {
+    /// The key of one of a resource's operations.
+    pub(crate) fn key(&self, resource: ResourceId, task: &str) -> String {
+        op_key(&self.resource(resource).id, task, 0)
+    }
+
+    /// Where a resource's node attributes are looked up: `host` means that of a container's host.
+    pub(crate) fn attribute_source(&self, id: ResourceId) -> Option<&str> {
+        self.resource(id).meta.get("container-attribute-target").map(|value| &**value)
+    }
+
+    /// The configured operation of a name and interval.
+    pub(crate) fn operation_config(
+        &self,
+        resource: ResourceId,
+        task: &str,
+        interval: u64,
+        include_disabled: bool,
+    ) -> Option<Element> {
+        let find = |task: &str, interval: u64| {
+            let matches = |op: &&Element| {
+                (include_disabled || flag(op, "enabled") != Some(false))
+                    && interval_ms(op.attr("interval")) == interval
+                    && op.attr("name") == Some(task)
+            };
+            self.resource(resource).operations.iter().find(matches).cloned()
+        };
+        find(task, interval)
+            .or_else(|| matches!(task, "migrate_to" | "migrate_from").then(|| find("migrate", 0)).flatten())
+    }
+
+    /// The parameters of a resource on a node, read anew. `news` gets when they may be others.
+    pub(crate) fn read_parameters(
+        &self,
+        resource: ResourceId,
+        node: Option<NodeId>,
+        news: &mut RuleNews,
+    ) -> Parameters {
+        let mut parameters = Parameters::new();
+        let input = Input {
+            node_attributes: node.map(|node| &self.node(node).attributes as &dyn Values),
+            ..rule_input(self.now, &self.cib)
+        };
+        let mut holder = Some(resource);
+        while let Some(id) = holder {
+            let holding = self.resource(id);
+            unpack_blocks(&holding.xml, "instance_attributes", &input, news, &mut parameters);
+            holder = holding.parent;
+        }
+        parameters
+    }
+
+    /// Whether a node has a fail count of anything, or the time of a failure; most have none.
+    pub(crate) fn has_failures(&self, node: NodeId) -> bool {
+        let attributes = &self.node(node).attributes;
+        ["fail-count-", "last-failure-"].iter().any(|&prefix| {
+            let from = (std::ops::Bound::Included(prefix), std::ops::Bound::Unbounded);
+            attributes.range::<str, _>(from).next().is_some_and(|(name, _)| name.starts_with(prefix))
+        })
+    }
+
+    /// Whether a failure is said to be of a time that is further ahead than failures count. Then a clock has been wrong, and
+    /// nobody knows when it was; it must not count until that time has come.
+    pub(crate) fn is_far_ahead(&self, when: i64, timeout_s: i64) -> bool {
+        when > self.now.secs.saturating_add(timeout_s)
+    }
+
+    /// The `lrm_resource`s of a node.
+    pub(crate) fn node_history(&self, node_name: &str) -> impl Iterator<Item = &Element> {
+        let states = self.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
+        let states = states.filter(move |state| state.attr("uname") == Some(node_name));
+        let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
+        lists.flat_map(|list| list.elements_named("lrm_resource"))
+    }
+
+    pub(crate) fn uses_utilization(&self) -> bool {
+        self.options.placement != PlacementStrategy::Default
+    }
+
+    /// Whether the node has been unfenced since it came up.
+    pub(crate) fn is_unfenced(&self, node: NodeId) -> bool {
+        self.node(node).attributes.get("#node-unfenced").is_some_and(|value| **value != *"0")
+    }
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::action::{Flags, relation};
+use crate::notation::parse_op_key;
+use crate::plan::{ActionGraph, Placement, Status};
+use crate::{Action, ActionId, Cluster, NodeId, ResourceId, Variant};
+
+/// What a primitive does when a group has this done: `running` is over when the last `start` is.
+fn member_task(task: &str) -> &str {
+    match task {
+        "stopped" => "stop",
+        "running" => "start",
+        "demoted" => "demote",
+        "promoted" => "promote",
+        other => other,
+    }
+}
+
+impl ActionGraph {
+    /// An action's properties as orderings see them; those of a stand-in follow from what it stands for.
+    pub(crate) fn action_flags(
+        &mut self,
+        cluster: &Cluster,
+        placement: &Placement,
+        id: ActionId,
+        node: Option<NodeId>,
+    ) -> Flags {
+        let Some(resource) = self[id].resource else { return self[id].flags() };
+        match cluster.resource(resource).variant {
+            Variant::Primitive => self[id].flags(),
+            Variant::Group => self.group_action_flags(cluster, placement, id, resource, node),
+            Variant::Clone | Variant::Bundle => {
+                // What is done with roles in a bundle is done with what is in it, not with its containers.
+                let inner = matches!(
+                    &*self[id].task,
+                    "promote" | "promoted" | "demote" | "demoted" | "notify" | "notified"
+                );
+                let clone = cluster.bundled_clone(resource).filter(|_| inner);
+                let instances = placement.instances(cluster, clone.unwrap_or(resource));
+                self.collective_flags(cluster, placement, id, &instances, node)
+            }
+        }
+    }
+
+    fn group_action_flags(
+        &mut self,
+        cluster: &Cluster,
+        placement: &Placement,
+        id: ActionId,
+        group: ResourceId,
+        node: Option<NodeId>,
+    ) -> Flags {
+        let mut flags = Flags { optional: true, runnable: true, migratable: false, pseudo: true };
+        let task = self[id].task.clone();
+        let wanted = member_task(&task);
+        for index in 0..cluster.resource(group).children.len() {
+            let member = cluster.resource(group).children[index];
+            let Some(action) = self.find_first_action(member, wanted, node) else {
+                if !matches!(wanted, "stop" | "demote") {
+                    flags.runnable = false;
+                }
+                continue;
+            };
+            let member_flags = self.action_flags(cluster, placement, action, node);
+            if flags.optional && !member_flags.optional {
+                flags.optional = false;
+                self[id].optional = false;
+            }
+            if *wanted != *task && flags.runnable && !member_flags.runnable {
+                flags.runnable = false;
+                self[id].runnable = false;
+            }
+        }
+        flags
+    }
+
+    /// The properties of an action that stands for all instances: required if any instance's is, runnable if any's is.
+    fn collective_flags(
+        &mut self,
+        cluster: &Cluster,
+        placement: &Placement,
+        id: ActionId,
+        instances: &[ResourceId],
+        node: Option<NodeId>,
+    ) -> Flags {
+        let mut flags = Flags { optional: true, runnable: true, migratable: false, pseudo: true };
+        let task = self.instance_task(cluster, id);
+        let mut any_runnable = false;
+        for &instance in instances {
+            // The node only tells single actions apart.
+            let on = node.filter(|_| cluster.resource(instance).variant == Variant::Primitive);
+            let Some(action) = self.find_first_action(instance, &task, on) else { continue };
+            let of_instance = self.action_flags(cluster, placement, action, node);
+            if flags.optional && !of_instance.optional {
+                flags.optional = false;
+                self[id].optional = false;
+            }
+            any_runnable |= of_instance.runnable;
+        }
+        if !any_runnable {
+            flags.runnable = false;
+            if node.is_none() {
+                self[id].runnable = false;
+            }
+        }
+        flags
+    }
+
+    /// What an action of the whole is called with its instances: a notification goes by what it is about, and of
+    /// primitives there is no `running` or `stopped`.
+    pub(crate) fn instance_task(&self, cluster: &Cluster, id: ActionId) -> String {
+        let action = &self[id];
+        let task = match &*action.task {
+            "notify" | "notified" => {
+                let about = parse_op_key(&action.key).and_then(|(_, task, _)| task.split_once("_notify_"));
+                about.map_or("", |(_, about)| about)
+            }
+            task => task,
+        };
+        let resource = action.resource.map(|id| cluster.resource(id));
+        let child =
+            resource.and_then(|resource| resource.children.first()).map(|&child| cluster.resource(child));
+        if child.is_some_and(|child| child.variant == Variant::Primitive) {
+            return member_task(task).to_owned();
+        }
+        task.to_owned()
+    }
+
+    pub(crate) fn belongs_in_graph(&self, status: &Status, id: ActionId) -> bool {
+        let action = &self[id];
+        if !action.runnable || action.optional && !action.always_in_graph {
+            return false;
+        }
+        if let Some(resource) = action.resource
+            && !status.resource(resource).managed
+            && *action.task != *"monitor"
+            && action.meta("interval").is_none_or(|interval| interval == "0")
+        {
+            return false;
+        }
+        true
+    }
+
+    /// Whether what comes before an action is a trigger of it in the graph.
+    pub(crate) fn is_input_graphed(
+        &mut self,
+        cluster: &Cluster,
+        status: &Status,
+        placement: &Placement,
+        id: ActionId,
+        at: usize,
+    ) -> bool {
+        let input = self[id].before[at];
+        if input.graphed {
+            return true;
+        }
+        let (action, first, flags) = (&self[id], &self[input.action], input.flags);
+        let only_order =
+            relation::THEN_IMPLIES_FIRST_GRAPHED | relation::FIRST_IMPLIES_THEN_GRAPHED | relation::ORDERED;
+        let blocking = relation::MIN_RUNNABLE | relation::UNMIGRATABLE_THEN_BLOCKS;
+        if flags == relation::NONE
+            || !first.runnable && (flags & !only_order == 0 || flags & blocking != 0)
+            || flags & relation::IF_FIRST_UNMIGRATABLE != 0 && first.migratable
+            || flags == relation::ORDERED && first.migratable && first.key.ends_with("_stop_0")
+        {
+            return false;
+        }
+        if matches!(flags, relation::IF_ON_SAME_NODE_OR_TARGET | relation::IF_REQUIRED_ON_SAME_NODE) {
+            if !self.is_same_node_input(placement, action, first, flags) {
+                self[id].before[at].flags = relation::NONE;
+                return false;
+            }
+            return true;
+        }
+        let unmanaged_failure = first.resource.is_some_and(|resource| {
+            let state = status.resource(resource);
+            first.resource != action.resource && state.failed && !state.managed
+        });
+        let clone = action.resource.is_some_and(|id| cluster.resource(id).variant == Variant::Clone);
+        if unmanaged_failure && first.key.ends_with("_stop_0") && clone {
+            return false;
+        }
+        !first.optional
+            || first.always_in_graph
+            || first.in_graph
+            || self.belongs_in_graph(status, input.action)
+    }
+
+    fn is_same_node_input(&self, placement: &Placement, action: &Action, first: &Action, flags: u32) -> bool {
+        if flags == relation::IF_REQUIRED_ON_SAME_NODE {
+            let apart = matches!((first.node, action.node), (Some(a), Some(b)) if a != b);
+            return !apart && !first.optional;
+        }
+        match action.resource {
+            Some(resource) if *action.task == *"migrate_to" => {
+                first.node.is_some() && first.node == placement.resource(resource).assigned
+            }
+            _ => first.node.is_some() && first.node == action.node && !first.optional,
+        }
+    }
+}

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::action::relation;
+use crate::notation::{op_key, parse_op_key};
+use crate::plan::{ActionGraph, Status};
+use crate::{ActionId, Cluster, ResourceId};
+use std::sync::Arc;
+
+/// An ordering to be resolved.
+#[derive(Clone, Debug)]
+pub(crate) struct Ordering {
+    /// What comes first.
+    pub first: Side,
+    /// What comes then.
+    pub then: Side,
+    /// See `action::relation`.
+    pub flags: u32,
+}
+
+/// One side of an ordering: an operation by its key, or a certain action.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Side {
+    /// Whose.
+    pub resource: Option<ResourceId>,
+    /// The operation's key.
+    pub key: Option<Arc<str>>,
+    /// The action, if it is known already.
+    pub action: Option<ActionId>,
+}
+
+impl Side {
+    /// An operation of a resource.
+    pub(crate) fn operation(cluster: &Cluster, resource: ResourceId, task: &str) -> Side {
+        let key = op_key(&cluster.resource(resource).id, task, 0);
+        Side { resource: Some(resource), key: Some(Arc::from(key)), action: None }
+    }
+
+    /// A certain action.
+    pub(crate) fn action(actions: &ActionGraph, action: ActionId) -> Side {
+        let known = &actions[action];
+        Side { resource: known.resource, key: Some(known.key.clone()), action: Some(action) }
+    }
+
+    /// What is done on this side.
+    pub(crate) fn task(&self, actions: &ActionGraph) -> Option<Arc<str>> {
+        match (self.action, &self.key) {
+            (Some(action), _) => Some(actions[action].task.clone()),
+            (None, Some(key)) => parse_op_key(key).map(|(_, task, _)| Arc::from(task)),
+            (None, None) => None,
+        }
+    }
+}
+
+impl ActionGraph {
+    /// Orders operations of resources.
+    pub(crate) fn order(
+        &mut self,
+        cluster: &Cluster,
+        status: &Status,
+        first: ResourceId,
+        first_task: &str,
+        then: ResourceId,
+        then_task: &str,
+        flags: u32,
+    ) {
+        let first = Side::operation(cluster, first, first_task);
+        let then = Side::operation(cluster, then, then_task);
+        self.add_ordering(cluster, status, first, then, flags);
+    }
+
+    /// Adds an ordering, and what it means for migrations.
+    pub(crate) fn add_ordering(
+        &mut self,
+        cluster: &Cluster,
+        status: &Status,
+        first: Side,
+        then: Side,
+        flags: u32,
+    ) {
+        let ordering = Ordering { first, then, flags };
+        self.orderings.push(ordering.clone());
+        self.order_migration_equivalents(cluster, status, &ordering);
+    }
+
+    /// What an ordering of starts and stops means where they are part of migrations.
+    fn order_migration_equivalents(&mut self, cluster: &Cluster, status: &Status, ordering: &Ordering) {
+        let (Some(first), Some(then)) = (ordering.first.resource, ordering.then.resource) else { return };
+        let first_migratable = status.resource(first).migratable;
+        let then_migratable = status.resource(then).migratable;
+        if first == then || !(first_migratable || then_migratable) {
+            return;
+        }
+        if cluster.is_inside(first, then) || cluster.is_inside(then, first) {
+            return;
+        }
+        let tasks = (ordering.first.task(self), ordering.then.task(self));
+        let (Some(first_task), Some(then_task)) = tasks else { return };
+        let if_unmigratable = if first_migratable { relation::IF_FIRST_UNMIGRATABLE } else { relation::NONE };
+        let to_target = status.resource(then).migration_target.is_some();
+        match (&*first_task, &*then_task) {
+            ("start", "start") => {
+                if first_migratable && then_migratable {
+                    self.order(cluster, status, first, "migrate_from", then, "migrate_to", relation::ORDERED);
+                }
+                if then_migratable {
+                    self.order(
+                        cluster,
+                        status,
+                        first,
+                        "start",
+                        then,
+                        "migrate_to",
+                        relation::ORDERED | if_unmigratable,
+                    );
+                }
+            }
+            ("stop", "stop") if then_migratable => {
+                let flags = relation::ORDERED | if_unmigratable;
+                self.order(cluster, status, first, "stop", then, "migrate_to", flags);
+                if to_target {
+                    self.order(cluster, status, first, "stop", then, "migrate_from", flags);
+                }
+            }
+            ("promote", "start") if then_migratable => {
+                self.order(cluster, status, first, "promote", then, "migrate_to", relation::ORDERED);
+            }
+            ("demote", "stop") if then_migratable => {
+                self.order(cluster, status, first, "demote", then, "migrate_to", relation::ORDERED);
+                if to_target {
+                    self.order(cluster, status, first, "demote", then, "migrate_from", relation::ORDERED);
+                }
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::resolve::digest::Definition;
+use crate::{NodeId, Parameters, ResourceId};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use xml::Element;
+
+/// Evaluated configuration, filled on demand by the `Resolver`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ConfigCache {
+    /// Indexed by [`ResourceId`].
+    pub resources: Vec<ResourceCache>,
+    /// Digests by node and operation key.
+    pub definitions: BTreeMap<(NodeId, Arc<str>), Definition>,
+    /// Private parameters may have been blanked in the CIB, so differences in them do not count.
+    pub sanitized: bool,
+}
+
+impl ConfigCache {
+    pub(crate) fn resource(&self, id: ResourceId) -> &ResourceCache {
+        &self.resources[id.index()]
+    }
+
+    pub(crate) fn resource_mut(&mut self, id: ResourceId) -> &mut ResourceCache {
+        &mut self.resources[id.index()]
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ResourceCache {
+    /// Searched linearly: a resource has few operations.
+    pub operations: Vec<OperationTerms>,
+    /// Set only if the parameters depend on neither node nor time.
+    pub parameters: Option<Arc<Parameters>>,
+}
+
+/// What is configured of an operation of a resource.
+#[derive(Clone, Debug)]
+pub(crate) struct OperationTerms {
+    pub task: Arc<str>,
+    pub interval_ms: u64,
+    /// What is configured for notifications counts where nothing is for the task.
+    pub notifies: bool,
+    pub config: Option<Element>,
+    pub meta: Arc<Parameters>,
+}

@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::Resolver;
+use crate::notation::{number, op_key};
+use crate::{NodeId, Parameters, ResourceId};
+use model::{CompatLevel, FeatureSet};
+use std::sync::Arc;
+use xml::{Element, Escaping, Name, digest_v1_sorted};
+
+/// What comparing digests says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DigestVerdict {
+    /// The history has no digest.
+    Unknown,
+    /// Nothing changed.
+    Match,
+    /// Something changed that a reload can take in.
+    Mismatch,
+    /// Something changed that takes a restart.
+    Restart,
+}
+
+/// An operation's definition, as far as it is compared.
+#[derive(Clone, Debug)]
+pub(crate) struct Definition {
+    /// The digest of all parameters.
+    pub all: String,
+    /// That of those that take a restart.
+    pub restart: Option<String>,
+    /// The same two with the escaping before Pacemaker 2.1.8, if a value is escaped differently there.
+    legacy: Option<(String, Option<String>)>,
+    /// What was said of it last. What is given to one operation only takes a restart.
+    verdict: DigestVerdict,
+}
+
+/// A digest with what it is of.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Digest {
+    /// The digest.
+    pub hash: String,
+    /// The parameters, as attributes.
+    pub parameters: Element,
+}
+
+impl Digest {
+    fn of(parameters: Element, escaping: Escaping) -> Digest {
+        Digest { hash: digest_v1_sorted(&parameters, escaping), parameters }
+    }
+}
+
+/// All digests of an operation's definition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Digests {
+    /// Of all parameters.
+    pub all: Digest,
+    /// Of those that are not secret.
+    pub secure: Digest,
+    /// Of those that cannot be reloaded, if the history has such a digest.
+    pub restart: Option<Digest>,
+}
+
+/// Secret parameters that are left out of digests everyone may see, where the agent names none.
+const SECRETS: &str = " passwd password user ";
+
+fn crm_meta_name(name: &str) -> String {
+    format!("CRM_meta_{}", name.replace('-', "_"))
+}
+
+/// True for what tells nothing about an operation's definition.
+fn is_provenance(name: &str) -> bool {
+    model::is_meta(name)
+        || matches!(
+            name,
+            "id" | "crm_feature_set" | "op-digest" | "on_node" | "on_node_uuid" | "pcmk_external_ip"
+        )
+}
+
+/// Parameters of fence devices that are the fencer's, not the agent's.
+fn is_fencer_parameter(name: &str) -> bool {
+    if matches!(name, "provides" | "stonith-timeout") {
+        return true;
+    }
+    let Some(rest) = name.strip_prefix("pcmk_") else { return false };
+    const WHOLE: [&str; 7] =
+        ["action_limit", "delay_base", "delay_max", "host_argument", "host_check", "host_list", "host_map"];
+    let suffix = rest.find('_').map(|at| &rest[at..]);
+    WHOLE.contains(&rest) || matches!(suffix, Some("_action" | "_timeout" | "_retries"))
+}
+
+/// Whether a feature set is one that left more out of digests without secrets than today's do.
+fn is_before_secure_timeouts(version: Option<&str>) -> bool {
+    let version = version.and_then(|text| text.parse::<FeatureSet>().ok());
+    version.is_some_and(|version| version < FeatureSet::new(3, 16, 0))
+}
+
+/// Returns the escaping in the digests of nodes with this feature set.
+fn escaping_of(version: Option<&str>) -> Escaping {
+    let is_legacy = CompatLevel::of_attribute(version).is_some_and(|level| !level.has_modern_escaping());
+    if is_legacy { Escaping::Legacy } else { Escaping::Modern }
+}
+
+/// Whether the two escapings may differ for these parameters.
+fn depends_on_escaping(parameters: &Parameters) -> bool {
+    parameters.values().any(|value| value.bytes().any(|byte| byte == b'\'' || !(b' '..=b'~').contains(&byte)))
+}
+
+/// Adds what is not there yet, in the order in which Pacemaker would.
+fn add_parameters(element: &mut Element, parameters: &Parameters) {
+    let all: Vec<_> = parameters.iter().collect();
+    for place in model::table_order(all.iter().map(|(name, _)| &***name)) {
+        if let Some((name, value)) = all.get(place)
+            && element.attr(name).is_none()
+        {
+            element.set_attr(Name::Shared((*name).clone()), value);
+        }
+    }
+}
+
+fn element_of(parameters: &Parameters) -> Element {
+    let mut element = Element::new("parameters");
+    element.set_attrs(parameters.iter().map(|(name, value)| (Name::Shared(name.clone()), value)));
+    element
+}
+
+fn digest(parameters: &Parameters, escaping: Escaping) -> String {
+    digest_v1_sorted(&element_of(parameters), escaping)
+}
+
+impl Resolver<'_> {
+    /// All parameters that make an operation's definition, and whether the operation has some of its own.
+    fn definition(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        task: &str,
+        interval: u64,
+    ) -> (Parameters, bool) {
+        let all = self.parameters(resource, Some(node));
+        let mut all = Parameters::clone(&self.with_real_address(Some(resource), all));
+        let config = self.cluster.operation_config(resource, task, interval, true);
+        let own = self.operation_parameters(config.as_ref(), node);
+        let has_own = !own.is_empty();
+        for (name, value) in own {
+            all.entry(name).or_insert(value);
+        }
+        all.retain(|name, _| !is_provenance(name));
+        if interval != 0 {
+            let meta = self.operation_terms(resource, Some(node), task, interval, false).meta;
+            if let Some(timeout) = meta.get("timeout") {
+                all.insert(Arc::from(crm_meta_name("timeout")), timeout.clone());
+            }
+        }
+        (all, has_own)
+    }
+
+    /// The digests of an operation's definition on a node: as it is configured, but for what overrides it. `operation` is
+    /// the entry of the history that they are to be compared with, if there is one.
+    pub(crate) fn digests(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        (task, interval_ms): (&str, u64),
+        operation: Option<&Element>,
+        overrides: &Parameters,
+    ) -> Digests {
+        let own = self.parameters(resource, Some(node));
+        let mut all = Element::new("parameters");
+        if let Some(address) = self.with_real_address(Some(resource), own.clone()).get("addr")
+            && own.get("addr") != Some(address)
+        {
+            all.set_attr("addr", address);
+        }
+        add_parameters(&mut all, overrides);
+        add_parameters(&mut all, &own);
+        let config = self.cluster.operation_config(resource, task, interval_ms, true);
+        add_parameters(&mut all, &self.operation_parameters(config.as_ref(), node));
+        let meta = self.action_meta(resource, Some(node), task, interval_ms, config.as_ref());
+        let timeout = all.attr("CRM_meta_timeout").or(meta.get("timeout").map(|timeout| &**timeout));
+        let timeout = timeout.filter(|_| interval_ms != 0).map(str::to_owned);
+        all.retain_attrs(|a| !is_provenance(a.name().as_str()));
+        all.set_attr_opt("CRM_meta_timeout", timeout);
+
+        let version = operation.and_then(|operation| operation.attr("crm_feature_set"));
+        let version = version.or(self.cluster.cib.attr("crm_feature_set"));
+        let secrets = operation.map_or(Some(SECRETS), |operation| operation.attr("op-secure-params"));
+        let secrets: Vec<&str> = secrets.into_iter().flat_map(|names| names.split(' ')).collect();
+        let mut secure = all.clone();
+        if is_before_secure_timeouts(version) {
+            secure = Element::new("parameters");
+            add_parameters(&mut secure, overrides);
+            add_parameters(&mut secure, &own);
+            let fences = self.status.resource(resource).fence_device;
+            secure.retain_attrs(|a| {
+                let name = a.name().as_str();
+                !(is_provenance(name) || fences && is_fencer_parameter(name))
+            });
+        }
+        // A time limit never counts here, not even that of a recurring operation.
+        secure.retain_attrs(|a| {
+            !secrets.contains(&a.name().as_str()) && a.name().as_str() != "CRM_meta_timeout"
+        });
+
+        let restart = operation.filter(|operation| operation.attr("op-restart-digest").is_some());
+        let restart = restart.map(|operation| {
+            let mut restart = all.clone();
+            if let Some(list) = operation.attr("op-force-restart") {
+                let names: Vec<&str> = list.split(' ').collect();
+                restart.retain_attrs(|a| names.contains(&a.name().as_str()));
+            }
+            Digest::of(restart, escaping_of(version))
+        });
+        Digests {
+            all: Digest::of(all, escaping_of(version)),
+            secure: Digest::of(secure, escaping_of(version)),
+            restart,
+        }
+    }
+
+    /// Compares an operation of the history with what is configured.
+    pub(crate) fn compare_digests(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        operation: &Element,
+    ) -> DigestVerdict {
+        let task = operation.attr("operation").unwrap_or_default();
+        let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        // What failed and is forgotten is taken for something that was run with other parameters.
+        let forgotten =
+            self.cluster.forgotten.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
+        let recorded_restart = if forgotten { Some("") } else { operation.attr("op-restart-digest") };
+        let key = (node, Arc::from(op_key(&self.cluster.resource(resource).id, task, interval)));
+        let known = match self.cache.definitions.remove(&key) {
+            Some(known) => known,
+            None => self.define(resource, node, (task, interval), operation, recorded_restart.is_some()),
+        };
+        // An entry has the DC's feature set, and the node that made its digests may be newer.
+        let may_be_legacy = |_: &_| escaping_of(operation.attr("crm_feature_set")) == Escaping::Legacy;
+        let legacy = known.legacy.as_ref().filter(may_be_legacy);
+        let needs_restart = |theirs: &str| {
+            known.restart.as_ref().is_some_and(|ours| ours != theirs)
+                && legacy.is_none_or(|(_, restart)| restart.as_deref() != Some(theirs))
+        };
+        let is_same = |theirs: &str| theirs == known.all || legacy.is_some_and(|(all, _)| theirs == all);
+        let verdict = match (recorded_restart, operation.attr("op-digest")) {
+            (Some(theirs), _) if needs_restart(theirs) => DigestVerdict::Restart,
+            (_, None) => DigestVerdict::Unknown,
+            (_, Some(theirs)) if is_same(theirs) => DigestVerdict::Match,
+            _ if interval == 0 && known.verdict == DigestVerdict::Restart => DigestVerdict::Restart,
+            _ => DigestVerdict::Mismatch,
+        };
+        self.cache.definitions.insert(key, Definition { verdict, ..known });
+        verdict
+    }
+
+    /// Which parameters take a restart is as the first entry of the history says that is looked at.
+    fn define(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        (task, interval): (&str, u64),
+        operation: &Element,
+        has_restart_digest: bool,
+    ) -> Definition {
+        let (all, has_own) = self.definition(resource, node, task, interval);
+        let restart = has_restart_digest.then(|| {
+            let mut restart = all.clone();
+            if let Some(list) = operation.attr("op-force-restart") {
+                let names: Vec<&str> = list.split(' ').collect();
+                restart.retain(|name, _| names.contains(&&**name));
+            }
+            restart
+        });
+        let digests =
+            |escaping| (digest(&all, escaping), restart.as_ref().map(|some| digest(some, escaping)));
+        let legacy = depends_on_escaping(&all).then(|| digests(Escaping::Legacy));
+        let (all, restart) = digests(Escaping::Modern);
+        let verdict = if has_own { DigestVerdict::Restart } else { DigestVerdict::Match };
+        Definition { all, restart, legacy, verdict }
+    }
+
+    /// Returns a device's full and secure digests at the cluster's level, and the full ones that any level may have recorded.
+    pub(crate) fn unfencing_digests(
+        &mut self,
+        device: ResourceId,
+        node: NodeId,
+    ) -> (String, String, [String; 2]) {
+        let (all, _) = self.definition(device, node, "stonith-on", 0);
+        let version = self.cluster.cib.attr("crm_feature_set").map(str::to_owned);
+        let secure = self.secure_digest(device, node, &all, Some(SECRETS), version.as_deref());
+        let of_any_level = [Escaping::Modern, Escaping::Legacy].map(|escaping| digest(&all, escaping));
+        (digest(&all, escaping_of(version.as_deref())), secure, of_any_level)
+    }
+
+    /// The digest without what is secret. Feature sets before 3.16.0 left out some more.
+    fn secure_digest(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        all: &Parameters,
+        secrets: Option<&str>,
+        version: Option<&str>,
+    ) -> String {
+        let old = is_before_secure_timeouts(version);
+        let mut secure =
+            if old { Parameters::clone(&self.parameters(resource, Some(node))) } else { all.clone() };
+        let fences = self.status.resource(resource).fence_device;
+        let secrets: Vec<&str> = secrets.unwrap_or_default().split(' ').collect();
+        secure.retain(|name, _| {
+            let for_fencer = old && fences && is_fencer_parameter(name);
+            !secrets.contains(&&**name) && !is_provenance(name) && !for_fencer
+        });
+        digest(&secure, escaping_of(version))
+    }
+
+    /// Whether an operation was run with the same parameters but for secret ones.
+    pub(crate) fn differs_in_secrets_only(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        operation: &Element,
+    ) -> bool {
+        let Some(theirs) = operation.attr("op-secure-digest") else { return false };
+        let task = operation.attr("operation").unwrap_or_default();
+        let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        let (all, _) = self.definition(resource, node, task, interval);
+        let version =
+            operation.attr("crm_feature_set").or(self.cluster.cib.attr("crm_feature_set")).map(str::to_owned);
+        let secrets = operation.attr("op-secure-params");
+        self.secure_digest(resource, node, &all, secrets, version.as_deref()) == theirs
+    }
+
+    /// Returns `cib`, from which this cluster was unpacked, with digests that show no change of any definition.
+    pub(crate) fn with_current_digests(&mut self, mut cib: Element) -> Element {
+        let owners = self.placement.history_owners(self.cluster);
+        for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {
+            let Some(node) = state.attr("uname").and_then(|name| self.cluster.node_named(name)) else {
+                continue;
+            };
+            for set in state.child_mut("transient_attributes").into_iter().flat_map(Element::elements_mut) {
+                // Without it, no fence device counts as changed since the node was unfenced.
+                set.remove_elements(|pair| pair.attr("name") == Some("#digests-all"));
+            }
+            let list = state.child_mut("lrm").and_then(|lrm| lrm.child_mut("lrm_resources"));
+            for entry in list.into_iter().flat_map(Element::elements_mut) {
+                let Some(owners) = entry.id().and_then(|id| owners.get(id)) else { continue };
+                let active = owners.iter().find(|&&id| self.status.resource(id).active_on.contains(&node));
+                let Some(&resource) = active.or(owners.first()) else { continue };
+                entry
+                    .elements_mut()
+                    .for_each(|operation| self.set_current_digests(resource, node, operation));
+            }
+        }
+        cib
+    }
+
+    fn set_current_digests(&mut self, resource: ResourceId, node: NodeId, operation: &mut Element) {
+        if operation.attr("op-digest").is_none() {
+            return;
+        }
+        let task = operation.attr("operation").unwrap_or_default();
+        let interval = number(operation, "interval").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
+        let has_restart_digest = operation.attr("op-restart-digest").is_some();
+        let definition = self.define(resource, node, (task, interval), operation, has_restart_digest);
+        operation.set_attr("op-digest", definition.all);
+        operation.set_attr_opt("op-restart-digest", definition.restart);
+    }
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::ActionPlanner;
+use crate::notation::is_true;
+use crate::{Action, ActionId, Loss, NodeId, Reason, ResourceId, Variant};
+use model::{Role, Score};
+use std::sync::Arc;
+
+/// What happens to instances.
+#[derive(Clone, Copy, Debug, Default)]
+struct Doings {
+    starting: bool,
+    stopping: bool,
+    /// One of them does both.
+    restarting: bool,
+    active: bool,
+}
+
+impl ActionPlanner<'_> {
+    pub(super) fn create_group_actions(&mut self, group: ResourceId) {
+        for &member in &self.cluster.resource(group).children {
+            self.create_actions(member);
+        }
+        let promotable = self.cluster.resource(group).meta.get("promotable");
+        let roles = if is_true(promotable.map(|value| &**value)) {
+            ["demote", "demoted", "promote", "promoted"].as_slice()
+        } else {
+            &[]
+        };
+        for task in ["start", "running", "stop", "stopped"].iter().chain(roles) {
+            self.factory().stand_in(group, task, true, true);
+        }
+    }
+
+    pub(super) fn create_clone_actions(&mut self, clone: ResourceId) {
+        let instances = self.placement.resource(clone).children.clone();
+        self.create_instance_actions(clone, &instances);
+        if self.cluster.resource(clone).promotable {
+            self.create_promotable_actions(clone);
+        }
+    }
+
+    pub(super) fn create_bundle_actions(&mut self, bundle: ResourceId) {
+        for replica in self.cluster.resource(bundle).replicas.clone() {
+            for id in [replica.ip, Some(replica.container), replica.remote].into_iter().flatten() {
+                self.create_actions(id);
+            }
+        }
+        let containers = self.cluster.containers(bundle);
+        self.create_instance_actions(bundle, &containers);
+        let Some(clone) = self.cluster.bundled_clone(bundle) else { return };
+        self.create_actions(clone);
+        if self.cluster.resource(clone).promotable {
+            for (task, done) in [("promote", "promoted"), ("demote", "demoted")] {
+                self.factory().stand_in(bundle, task, true, true);
+                let done = self.factory().stand_in(bundle, done, true, true);
+                self.actions[done].priority = Score::INFINITY.value();
+            }
+        }
+    }
+
+    /// Makes the actions of all instances, and those that stand for all of them.
+    fn create_instance_actions(&mut self, collective: ResourceId, instances: &[ResourceId]) {
+        let mut doings = Doings::default();
+        for &instance in instances {
+            self.create_actions(instance);
+            self.add_doings(instance, &mut doings);
+        }
+        let start = self.factory().stand_in(collective, "start", !doings.starting, true);
+        let started = self.factory().stand_in(collective, "running", !doings.starting, false);
+        self.actions[started].priority = Score::INFINITY.value();
+        if doings.active || doings.starting {
+            self.actions[started].runnable = true;
+        }
+        let stop = self.factory().stand_in(collective, "stop", !doings.stopping, true);
+        let stopped = self.factory().stand_in(collective, "stopped", !doings.stopping, true);
+        self.actions[stopped].priority = Score::INFINITY.value();
+        if !doings.restarting {
+            self.actions[stop].migratable = true;
+        }
+        if self.cluster.resource(collective).variant == Variant::Clone {
+            self.notifier().create_start_stop_notices(collective, [start, started], [stop, stopped]);
+        }
+    }
+
+    fn add_doings(&self, id: ResourceId, doings: &mut Doings) {
+        let resource = self.cluster.resource(id);
+        if resource.variant != Variant::Primitive {
+            for &child in &resource.children {
+                self.add_doings(child, doings);
+            }
+            return;
+        }
+        let (mut starting, mut stopping) = (false, false);
+        for &action in &self.actions.resource(id).actions {
+            let action = &self.actions[action];
+            match &*action.task {
+                "start" => starting |= !action.optional && action.runnable,
+                // A stop that fencing implies is none that is carried out, but the instance is down then.
+                "stop" => stopping |= !action.optional && (action.pseudo || action.runnable),
+                _ => {}
+            }
+        }
+        doings.active |= !self.status.resource(id).active_on.is_empty();
+        doings.starting |= starting;
+        doings.stopping |= stopping;
+        doings.restarting |= starting && stopping;
+    }
+
+    fn create_promotable_actions(&mut self, clone: ResourceId) {
+        let instances = self.placement.resource(clone).children.clone();
+        let (mut promoting, mut demoting) = (false, false);
+        for &instance in &instances {
+            self.create_actions(instance);
+            self.note_role_changes(instance, &mut promoting, &mut demoting);
+        }
+        self.hold_back_promotions(clone, &instances);
+        self.create_promote_demote_stand_ins(clone, promoting, demoting);
+        // An instance's priority was its promotion score for a while.
+        let priority = self.status.resource(clone).priority;
+        for instance in instances {
+            self.status.resource_mut(instance).priority = priority;
+        }
+    }
+
+    fn note_role_changes(&self, id: ResourceId, promoting: &mut bool, demoting: &mut bool) {
+        let resource = self.cluster.resource(id);
+        for &child in &resource.children {
+            self.note_role_changes(child, promoting, demoting);
+        }
+        if resource.children.is_empty() {
+            let required =
+                self.actions.resource(id).actions.iter().map(|&id| &self.actions[id]).filter(|a| !a.optional);
+            for action in required {
+                *promoting |= *action.task == *"promote";
+                *demoting |= *action.task == *"demote";
+            }
+        }
+    }
+
+    /// Where an instance is promoted and cannot be demoted, as its node is just coming or going, no other one takes its place:
+    /// they would write the same data. Pacemaker promotes it all the same.
+    fn hold_back_promotions(&mut self, clone: ResourceId, instances: &[ResourceId]) {
+        let leaves = |id| self.cluster.primitives_in(id);
+        let required = |id, tasks: &[&str]| self.actions.required_actions(id, tasks);
+        let is_promoted = |id: &ResourceId| self.status.resource(*id).role == Role::Promoted;
+        let is_stuck = |id: &ResourceId| {
+            let ends = required(*id, &["demote", "stop"]);
+            // A lost node is fenced before.
+            let can_be_lost = |node: NodeId| self.status.node(node).unclean;
+            let cannot_be = |action: &Action| !action.runnable && !action.node.is_some_and(can_be_lost);
+            is_promoted(id) && ends.iter().any(|&end| cannot_be(&self.actions[end]))
+        };
+        let stuck = |id: &ResourceId| leaves(*id).into_iter().find(is_stuck);
+        let Some(first) = instances.iter().find_map(stuck) else { return };
+        let remains = |id: &&ResourceId| {
+            stuck(id).is_some()
+                || leaves(**id)
+                    .iter()
+                    .any(|leaf| is_promoted(leaf) && required(*leaf, &["demote", "stop"]).is_empty())
+        };
+        let room = self.cluster.resource(clone).instances.promoted_max.max(1);
+        let room = room.saturating_sub(instances.iter().filter(remains).count());
+        let promotions = |id: &ResourceId| {
+            leaves(*id).into_iter().flat_map(|leaf| required(leaf, &["promote"])).collect::<Vec<ActionId>>()
+        };
+        let promoting = instances.iter().map(promotions).filter(|actions| !actions.is_empty());
+        let held_back: Vec<ActionId> = promoting.skip(room).flatten().collect();
+        let reason = Reason::Ordering {
+            loss: Loss::Runnable,
+            resource: Some(Arc::from(&*self.cluster.resource(first).id)),
+            task: "demote".into(),
+        };
+        for action in held_back {
+            let action = &mut self.actions[action];
+            action.runnable = false;
+            action.set_reason(Some(reason.clone()), true);
+        }
+    }
+
+    /// The actions that stand for all promotions and all demotions.
+    fn create_promote_demote_stand_ins(&mut self, clone: ResourceId, promoting: bool, demoting: bool) {
+        let promote = self.factory().stand_in(clone, "promote", !promoting, true);
+        let promoted = self.factory().stand_in(clone, "promoted", !promoting, true);
+        self.actions[promoted].priority = Score::INFINITY.value();
+        self.notifier().create_promotion_notice(clone, promote, promoted);
+        let demote = self.factory().stand_in(clone, "demote", !demoting, true);
+        let demoted = self.factory().stand_in(clone, "demoted", !demoting, true);
+        self.actions[demoted].priority = Score::INFINITY.value();
+        self.notifier().create_demotion_notice(clone, demote, demoted);
+    }
+}

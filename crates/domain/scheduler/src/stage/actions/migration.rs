@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::ActionPlanner;
+use crate::action::relation;
+use crate::{NodeId, ResourceId};
+
+impl ActionPlanner<'_> {
+    pub(super) fn can_migrate(&self, id: ResourceId, current: Option<NodeId>) -> bool {
+        let state = self.status.resource(id);
+        let clean = |node: Option<NodeId>| node.is_some_and(|node| !self.status.node(node).unclean);
+        state.migratable
+            && state.managed
+            && !state.failed
+            && !state.start_pending
+            && clean(current)
+            && clean(self.placement.resource(id).assigned)
+    }
+
+    pub(super) fn create_migration(&mut self, id: ResourceId, current: NodeId) {
+        let Some(assigned) = self.placement.resource(id).assigned else { return };
+        let continuing = self.status.resource(id).migration_target.is_some();
+        let start = self.factory().start_action(id, Some(assigned), true);
+        let stop = self.factory().stop_action(id, Some(current), true);
+        let to =
+            (!continuing).then(|| self.factory().resource_action(id, "migrate_to", 0, Some(current), true));
+        let from = self.factory().resource_action(id, "migrate_from", 0, Some(assigned), true);
+        self.actions[start].migratable = true;
+        self.actions[stop].migratable = true;
+        self.actions[start].pseudo = true;
+        self.actions[from].migratable = true;
+        let needs = self.actions[start].needs;
+        match to {
+            Some(to) => {
+                self.actions[to].migratable = true;
+                self.actions[to].needs = needs;
+                self.order(id, "monitor", id, "migrate_to", relation::ORDERED);
+                let both = relation::ORDERED | relation::UNMIGRATABLE_THEN_BLOCKS;
+                self.order(id, "migrate_to", id, "migrate_from", both);
+            }
+            None => {
+                self.actions[from].needs = needs;
+                self.order(id, "monitor", id, "migrate_from", relation::ORDERED);
+            }
+        }
+        let both = relation::ORDERED | relation::UNMIGRATABLE_THEN_BLOCKS;
+        self.order(id, "migrate_from", id, "stop", both);
+        self.order(id, "migrate_from", id, "start", both | relation::FIRST_ELSE_THEN);
+        let names = [current, assigned].map(|node| self.cluster.node(node).name.clone());
+        for action in [to, Some(from)].into_iter().flatten() {
+            let action = &mut self.actions[action];
+            action.set_meta("migrate_source", &*names[0]);
+            action.set_meta("migrate_target", &*names[1]);
+        }
+        if let Some(to) = to
+            && !self.cluster.resource(id).remote_connection
+        {
+            self.actions[to].set_meta("record-pending", "true");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod collective;
+mod migration;
+mod primitive;
+mod recurring;
+
+use crate::action::factory::ActionFactory;
+use crate::action::notify::Notifier;
+use crate::action::relation;
+use crate::plan::actions::orderings::Side;
+use crate::plan::failcount::FailCountScope;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::{ActionId, Cluster, ResourceId, Variant};
+
+pub(crate) struct ActionPlanner<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+    /// The actions being created belong to a primitive's restart.
+    restarting: bool,
+}
+
+impl<'a> ActionPlanner<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report, restarting: false }
+    }
+
+    pub(super) fn create_all(&mut self) {
+        self.clear_removed_fail_counts();
+        for &resource in &self.placement.top {
+            self.create_actions(resource);
+        }
+    }
+
+    /// Makes the actions that lead from what is to what should be.
+    fn create_actions(&mut self, id: ResourceId) {
+        match self.cluster.resource(id).variant {
+            Variant::Primitive => self.create_primitive_actions(id),
+            Variant::Group => self.create_group_actions(id),
+            Variant::Clone => self.create_clone_actions(id),
+            Variant::Bundle => self.create_bundle_actions(id),
+        }
+    }
+
+    /// What is removed has its fail counts forgotten.
+    fn clear_removed_fail_counts(&mut self) {
+        if !self.cluster.options.stop_removed {
+            return;
+        }
+        for &resource in &self.placement.top {
+            if !self.status.resource(resource).removed {
+                continue;
+            }
+            for node in self.cluster.node_ids() {
+                let online = self.status.node(node).online;
+                if online
+                    && self
+                        .status
+                        .fail_count(
+                            self.cluster,
+                            self.report,
+                            resource,
+                            node,
+                            FailCountScope::Unexpired,
+                            None,
+                        )
+                        .0
+                        != 0
+                {
+                    let clear = self.factory().clear_fail_count(resource, node);
+                    self.order_clear_before_stop(resource, clear);
+                }
+            }
+        }
+    }
+
+    /// Orders a resource's clearing of fail counts before its stop.
+    fn order_clear_before_stop(&mut self, resource: ResourceId, clear: ActionId) {
+        let first = Side::action(self.actions, clear);
+        let then = Side::operation(self.cluster, resource, "stop");
+        self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn notifier(&mut self) -> Notifier<'_> {
+        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn order(&mut self, first: ResourceId, first_task: &str, then: ResourceId, then_task: &str, flags: u32) {
+        self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
+    }
+}

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::ActionPlanner;
+use crate::action::relation;
+use crate::notation::{interval_ms, op_key};
+use crate::plan::actions::orderings::Side;
+use crate::{ActionId, ConfigIssue, NodeId, ResourceId};
+use model::Role;
+use xml::Element;
+
+/// A configured recurring operation.
+struct Recurring {
+    name: String,
+    interval: u64,
+    key: String,
+    /// Only in this role, if not unknown.
+    role: Role,
+}
+
+const CANNOT_RECUR: [&str; 7] =
+    ["stop", "start", "demote", "promote", "reload-agent", "migrate_to", "migrate_from"];
+
+impl ActionPlanner<'_> {
+    pub(super) fn create_recurring(&mut self, id: ResourceId) {
+        let state = self.status.resource(id);
+        if state.blocked || state.maintenance {
+            return;
+        }
+        let assigned = self.placement.resource(id).assigned;
+        let active = assigned.is_some_and(|node| !self.status.node(node).maintenance)
+            && (state.next_role != Role::Stopped || !state.managed);
+        let start = active.then(|| self.factory().start_action(id, assigned, true));
+        for index in 0..self.cluster.resource(id).operations.len() {
+            let operation = self.cluster.resource(id).operations[index].clone();
+            let Some(recurring) = self.read_recurring(id, &operation) else { continue };
+            if let (Some(start), Some(node)) = (start, assigned) {
+                self.recur_where_active(id, start, node, &recurring);
+            }
+            self.recur_where_inactive(id, assigned, &recurring);
+        }
+    }
+
+    fn read_recurring(&mut self, id: ResourceId, operation: &Element) -> Option<Recurring> {
+        let interval = interval_ms(operation.attr("interval"));
+        if interval == 0 {
+            return None;
+        }
+        let name = operation.attr("name").unwrap_or_default().to_owned();
+        let resource = self.cluster.resource(id).id.clone();
+        if operation.id().is_none_or(str::is_empty) || CANNOT_RECUR.contains(&name.as_str()) {
+            let issue = match operation.id().filter(|id| !id.is_empty()) {
+                Some(id) => format!("Ignoring {id} because {name} action cannot be recurring"),
+                None => "Ignoring resource history entry without ID".to_owned(),
+            };
+            self.report.note_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
+            return None;
+        }
+        let same = |op: &&Element| {
+            op.attr("name") == Some(name.as_str())
+                && interval_ms(op.attr("interval")) == interval
+                && op.id().is_some()
+        };
+        let mut alike = self.cluster.resource(id).operations.iter().filter(same).filter_map(Element::id);
+        if let (Some(first), Some(second)) = (alike.next(), alike.next()) {
+            let issue = format!(
+                "Operation {second} is duplicate of {first} (do not use same name and interval combination more than once \
+                 per resource)"
+            );
+            self.report.note_issue(ConfigIssue::error(issue).logged_by("is_op_dup"));
+            return None;
+        }
+        let role = match operation.attr("role").map(str::parse) {
+            None => Role::Unknown,
+            Some(Ok(role)) if role != Role::Unknown => role,
+            Some(_) => {
+                let (id, role) =
+                    (operation.id().unwrap_or_default(), operation.attr("role").unwrap_or_default());
+                let issue = format!("Ignoring {id} role because {role} is not a valid role");
+                self.report.note_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
+                return None;
+            }
+        };
+        self.cluster.operation_config(id, &name, interval, false)?;
+        let key = op_key(&resource, &name, interval);
+        Some(Recurring { name, interval, key, role })
+    }
+
+    fn recur_where_active(&mut self, id: ResourceId, start: ActionId, node: NodeId, op: &Recurring) {
+        if op.role == Role::Stopped {
+            return;
+        }
+        let running = self.actions.find_actions_on(id, &op.key, node);
+        let optional = self.actions.action_flags(self.cluster, self.placement, start, None).optional
+            && !running.is_empty()
+            && !running.iter().any(|&known| self.actions[known].reschedule);
+        let next_role = self.status.resource(id).next_role;
+        let fits = match op.role {
+            Role::Unknown => next_role != Role::Promoted,
+            role => next_role == role,
+        };
+        if !fits {
+            if optional {
+                self.cancel_for_role(id, node, op);
+            }
+            return;
+        }
+        let monitor = self.factory().keyed_action(id, &op.key, &op.name, op.interval, Some(node), optional);
+        let node_state = self.status.node(node);
+        if !self.actions[start].runnable || !node_state.online || node_state.unclean {
+            self.actions[monitor].runnable = false;
+        }
+        if next_role == Role::Promoted {
+            self.actions[monitor].set_meta("op_target_rc", "8");
+        }
+        if !self.status.resource(id).managed {
+            return;
+        }
+        let then = Side::action(self.actions, monitor);
+        let follow = relation::FIRST_IMPLIES_THEN | relation::UNRUNNABLE_FIRST_BLOCKS;
+        let after = relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS;
+        self.actions.add_ordering(
+            self.cluster,
+            self.status,
+            Side::operation(self.cluster, id, "start"),
+            then.clone(),
+            follow,
+        );
+        self.actions.add_ordering(
+            self.cluster,
+            self.status,
+            Side::operation(self.cluster, id, "reload-agent"),
+            then.clone(),
+            follow,
+        );
+        if next_role == Role::Promoted {
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                Side::operation(self.cluster, id, "promote"),
+                then,
+                after,
+            );
+        } else if self.status.resource(id).role == Role::Promoted {
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                Side::operation(self.cluster, id, "demote"),
+                then,
+                after,
+            );
+        }
+    }
+
+    /// It runs, but not in the role the resource will have.
+    fn cancel_for_role(&mut self, id: ResourceId, node: NodeId, op: &Recurring) {
+        let cancel = self.factory().cancel_action(id, &op.name, op.interval, node);
+        let state = self.status.resource(id);
+        let then = match (state.role, state.next_role) {
+            (Role::Unpromoted | Role::Started, Role::Promoted) => "promote",
+            (Role::Unpromoted | Role::Started, Role::Stopped) => "stop",
+            (Role::Promoted, _) => "demote",
+            _ => return,
+        };
+        let first = Side::action(self.actions, cancel);
+        let then = Side::operation(self.cluster, id, then);
+        self.actions.add_ordering(self.cluster, self.status, first, then, relation::UNRUNNABLE_FIRST_BLOCKS);
+    }
+
+    /// Operations for the role `Stopped` run on all nodes where the resource is not.
+    fn recur_where_inactive(&mut self, id: ResourceId, assigned: Option<NodeId>, op: &Recurring) {
+        if op.role != Role::Stopped || !self.status.resource(id).unique {
+            return;
+        }
+        for node in self.cluster.node_ids() {
+            if assigned == Some(node) {
+                self.cancel_if_running(id, node, op);
+                continue;
+            }
+            let optional = !self.actions.find_actions_on(id, &op.key, node).is_empty();
+            let monitor =
+                self.factory().keyed_action(id, &op.key, &op.name, op.interval, Some(node), optional);
+            self.actions[monitor].set_meta("op_target_rc", "7");
+            let managed = self.status.resource(id).managed;
+            if managed {
+                let probe = self.cluster.key(id, "monitor");
+                for probe in self.actions.find_actions(id, &probe, Some(node)) {
+                    self.actions.order_actions(probe, monitor, relation::UNRUNNABLE_FIRST_BLOCKS);
+                }
+            }
+            self.order_after_stops(id, node, monitor, managed);
+            let node_state = self.status.node(node);
+            if !node_state.online || node_state.unclean {
+                self.actions[monitor].runnable = false;
+            }
+        }
+    }
+
+    fn order_after_stops(&mut self, id: ResourceId, node: NodeId, monitor: ActionId, managed: bool) {
+        let stop = self.cluster.key(id, "stop");
+        for stop in self.actions.find_actions_on(id, &stop, node) {
+            let (optional, runnable) = (self.actions[stop].optional, self.actions[stop].runnable);
+            let action = &mut self.actions[monitor];
+            if !optional && !action.optional && !managed {
+                action.optional = true;
+            }
+            if !runnable {
+                action.runnable = false;
+            }
+            if managed {
+                let (first, then) = (Side::action(self.actions, stop), Side::action(self.actions, monitor));
+                let flags = relation::FIRST_IMPLIES_THEN | relation::UNRUNNABLE_FIRST_BLOCKS;
+                self.actions.add_ordering(self.cluster, self.status, first, then, flags);
+            }
+        }
+    }
+
+    fn cancel_if_running(&mut self, id: ResourceId, node: NodeId, op: &Recurring) {
+        if self.actions.find_actions_on(id, &op.key, node).is_empty() {
+            return;
+        }
+        let cancel = self.factory().cancel_action(id, &op.name, op.interval, node);
+        if matches!(self.status.resource(id).next_role, Role::Started | Role::Unpromoted) {
+            let first = Side::action(self.actions, cancel);
+            let then = Side::operation(self.cluster, id, "start");
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                first,
+                then,
+                relation::UNRUNNABLE_FIRST_BLOCKS,
+            );
+        }
+    }
+}

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod bundle;
+mod clone;
+mod colocation;
+mod group;
+mod influence;
+mod instances;
+mod primitive;
+mod promotion;
+mod utilization;
+
+use crate::plan::colocate::ColocationBuilder;
+use crate::plan::{ActionGraph, Placement, Report, Status};
+use crate::{Cluster, NodeId, ResourceId, ScoreLine, Variant};
+use influence::FOLLOWING_MAX;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// How far the way to the primaries of a colocation may lead before they are placed beforehand.
+const ASSIGN_DEPTH_MAX: usize = 100;
+
+pub(crate) struct Assigner<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a mut Placement,
+    actions: &'a mut ActionGraph,
+    report: &'a mut Report,
+    /// Remaining budget for following colocation chains.
+    following_left: usize,
+}
+
+impl<'a> Assigner<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a mut Placement,
+        actions: &'a mut ActionGraph,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, report, following_left: FOLLOWING_MAX }
+    }
+
+    pub(super) fn assign_resources(&mut self) {
+        self.read_capacities();
+        self.sort_resources();
+        self.record_capacities("Original");
+        // Connections first: where they go decides which nodes there are for the others.
+        for connections in [true, false] {
+            for resource in self.placement.top.clone() {
+                if self.cluster.resource(resource).remote_connection == connections {
+                    let target = self.status.resource(resource).migration_target.filter(|_| connections);
+                    self.assign_far_primaries(resource);
+                    self.assign(resource, target, true);
+                }
+            }
+        }
+        self.record_capacities("Remaining");
+    }
+
+    /// Places a resource; says where, if that is one node.
+    fn assign(&mut self, id: ResourceId, prefer: Option<NodeId>, stop_if_fail: bool) -> Option<NodeId> {
+        match self.cluster.resource(id).variant {
+            Variant::Primitive => self.assign_primitive(id, prefer, stop_if_fail),
+            Variant::Group => self.assign_group(id, prefer, stop_if_fail),
+            Variant::Clone => {
+                self.assign_clone(id, prefer, stop_if_fail);
+                None
+            }
+            Variant::Bundle => {
+                self.assign_bundle(id, prefer, stop_if_fail);
+                None
+            }
+        }
+    }
+
+    /// A resource is placed after those it is colocated with, which are placed on the way. If that way is long, they are
+    /// placed beforehand, the farthest first.
+    fn assign_far_primaries(&mut self, id: ResourceId) {
+        let mut seen = BTreeSet::from([id]);
+        let mut order = Vec::new();
+        let (mut path, mut deepest) = (vec![(id, self.waits_for(id))], 0);
+        while let Some((resource, primaries)) = path.last_mut() {
+            match primaries.pop() {
+                Some(primary) if seen.insert(primary) => {
+                    let further = self.waits_for(primary);
+                    path.push((primary, further));
+                    deepest = deepest.max(path.len());
+                }
+                Some(_) => {}
+                None => {
+                    order.push(*resource);
+                    path.pop();
+                }
+            }
+        }
+        if deepest > ASSIGN_DEPTH_MAX {
+            for resource in order {
+                self.assign(resource, None, true);
+            }
+        }
+    }
+
+    /// The resources that have to be placed before one, the last one first.
+    fn waits_for(&self, id: ResourceId) -> Vec<ResourceId> {
+        let own = self
+            .placement
+            .this_with_colocations(self.cluster, self.status, id)
+            .into_iter()
+            .map(|colocation| self.placement.colocation(colocation).primary);
+        let waiting = self.placement.resource(id).children.iter().rev().copied().chain(own);
+        let mut primaries: Vec<ResourceId> =
+            waiting.filter(|&other| self.placement.resource(other).unassigned).collect();
+        primaries.reverse();
+        primaries
+    }
+
+    /// Records what a resource and all in it think of the nodes.
+    fn record_scores(&mut self, id: ResourceId, by: &'static str) {
+        let resource = self.cluster.resource(id);
+        if self.status.resource(id).removed {
+            return;
+        }
+        let name = resource.id.clone();
+        let known = self.placement.resource(id).allowed.iter().enumerate();
+        let lines: Vec<ScoreLine> = known
+            .filter_map(|(index, allowed)| {
+                let allowed = allowed.as_ref()?;
+                let node = self.cluster.nodes.get(index)?;
+                Some(ScoreLine::Allocation {
+                    by,
+                    resource: Arc::clone(&name),
+                    node: Arc::clone(&node.name),
+                    score: model::Score::new(i64::from(allowed.score)),
+                })
+            })
+            .collect();
+        self.report.scores.extend(lines);
+        self.placement.account_lines(self.cluster, id);
+        for child in self.placement.resource(id).children.clone() {
+            self.record_scores(child, by);
+        }
+    }
+
+    fn colocations(&mut self) -> ColocationBuilder<'_> {
+        ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
+    }
+}

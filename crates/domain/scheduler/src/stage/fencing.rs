@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::action::factory::ActionFactory;
+use crate::action::notify::Notifier;
+use crate::action::{Requires, relation};
+use crate::plan::actions::orderings::Side;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::{ActionId, Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, ResourceId, Variant};
+use model::{Flaw, flaw};
+
+pub(crate) struct FencingPlanner<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> FencingPlanner<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
+
+    pub(super) fn schedule_fencing_and_shutdowns(&mut self) {
+        let have_managed = self.status.has_managed_resources(self.cluster);
+        if !have_managed {
+            let notice = ConfigIssue::notice("No fencing will be done until there are resources to manage");
+            self.report.note_issue(notice.logged_by("schedule_fencing_and_shutdowns"));
+        }
+        let (mut dc_down, mut fencings, mut shutdowns) = (None, Vec::<ActionId>::new(), Vec::new());
+        let mut unfenced = Vec::new();
+        for node in self.cluster.node_ids() {
+            let state = self.status.node(node);
+            let is_dc = self.cluster.dc == Some(node);
+            if self.cluster.node(node).kind == NodeKind::Guest {
+                if state.remote_reset
+                    && have_managed
+                    && self.status.can_fence(self.cluster, self.placement, node)
+                {
+                    self.fence_guest(node);
+                }
+                continue;
+            }
+            let must_be_fenced =
+                have_managed && state.unclean && self.status.can_fence(self.cluster, self.placement, node);
+            if state.unclean && !must_be_fenced {
+                unfenced.push(node);
+            }
+            if must_be_fenced {
+                let fencing =
+                    self.factory().fence_action(node, None, false, Some(FenceReason::Unclean), false);
+                let issue = format!("Scheduling node {} for fencing", self.cluster.node(node).name);
+                self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("schedule_fencing"));
+                self.order_vs_fencing(fencing, node);
+                if is_dc {
+                    dc_down = Some(fencing);
+                    continue;
+                }
+                if let Some(&last) = fencings.last().filter(|_| !self.cluster.options.concurrent_fencing) {
+                    self.actions.order_actions(last, fencing, relation::ORDERED);
+                }
+                fencings.push(fencing);
+            } else if state.online && state.shutdown && self.cluster.node(node).kind == NodeKind::Cluster {
+                let down = self.shutdown_action(node);
+                if is_dc {
+                    dc_down = Some(down);
+                } else {
+                    shutdowns.push(down);
+                }
+            }
+        }
+        self.note_unfenced(&unfenced);
+        let Some(dc_down) = dc_down else { return };
+        // The DC goes last: somebody has to see to the others.
+        if *self.actions[dc_down].task == *"do_shutdown" {
+            for &shutdown in shutdowns.iter().rev() {
+                self.actions.order_actions(shutdown, dc_down, relation::ORDERED);
+            }
+        }
+        let before: Vec<ActionId> = if self.cluster.options.concurrent_fencing {
+            fencings.iter().rev().copied().collect()
+        } else {
+            fencings.last().copied().into_iter().collect()
+        };
+        for fencing in before {
+            self.actions.order_actions(fencing, dc_down, relation::ORDERED);
+        }
+    }
+
+    fn note_unfenced(&mut self, nodes: &[NodeId]) {
+        const FUNCTION: &str = "schedule_fencing_and_shutdowns";
+        for &node in nodes {
+            let issue = format!("Node {} is unclean but cannot be fenced", self.cluster.node(node).name);
+            self.report.note_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+        }
+        if !nodes.is_empty() && !self.cluster.options.fencing_enabled {
+            let issue = "Resource functionality and data integrity cannot be guaranteed (configure, enable, and test \
+                         fencing to correct this)";
+            self.report.note_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+        }
+    }
+
+    fn shutdown_action(&mut self, node: NodeId) -> ActionId {
+        let key = format!("do_shutdown-{}", self.cluster.node(node).name);
+        let down = self.actions.cluster_action(&key, "do_shutdown", Some(node), false);
+        for index in (0..self.actions.len()).rev() {
+            let stop = ActionId::new(index);
+            let action = &self.actions[stop];
+            let Some(resource) =
+                action.resource.filter(|_| action.node == Some(node) && *action.task == *"stop")
+            else {
+                continue;
+            };
+            let state = self.status.resource(resource);
+            if state.maintenance || self.status.node(node).maintenance || !(state.managed || state.blocked) {
+                continue;
+            }
+            self.actions[stop].optional = false;
+            let (first, then) = (Side::action(self.actions, stop), Side::action(self.actions, down));
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                first,
+                then,
+                relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS,
+            );
+        }
+        self.actions[down].set_meta("op_no_wait", "true");
+        down
+    }
+
+    /// Tells of a guest's being down, which its container's recovery brings about.
+    fn fence_guest(&mut self, node: NodeId) {
+        let Some(launcher) = self.cluster.launcher_of(node) else { return };
+        let stop = self.actions.find_first_action(launcher, "stop", None);
+        let restarts = self.actions.find_first_action(launcher, "start", None).is_some();
+        let kind = if restarts { "reboot" } else { "off" };
+        let fencing =
+            self.factory().fence_action(node, Some(kind), false, Some(FenceReason::GuestUnclean), false);
+        let action = &mut self.actions[fencing];
+        action.pseudo = true;
+        action.runnable = true;
+        let implies = relation::UNRUNNABLE_FIRST_BLOCKS | relation::FIRST_IMPLIES_THEN;
+        let stop_node = stop.and_then(|stop| self.actions[stop].node);
+        match (stop, stop_node) {
+            (Some(stop), Some(host)) if self.actions[stop].pseudo => {
+                let host_fencing = self.factory().fence_action(host, None, false, None, false);
+                self.actions.order_actions(host_fencing, fencing, implies);
+            }
+            (Some(stop), _) => {
+                self.actions.order_actions(stop, fencing, implies);
+            }
+            (None, _) => {
+                // It seems to be stopped already, perhaps only because its history was deleted: then a probe will tell,
+                // which the connection's stop waits for.
+                self.order_fencing_after_unprobed(launcher, fencing);
+                let connection = self.cluster.node(node).connection;
+                let close = connection.and_then(|id| self.actions.find_first_action(id, "stop", None));
+                if let Some(close) = close {
+                    self.actions.order_actions(close, fencing, relation::ORDERED);
+                }
+            }
+        }
+        self.order_vs_fencing(fencing, node);
+    }
+
+    /// What may only be done once a node is known to be down waits for its fencing; what runs there is stopped by it.
+    fn order_vs_fencing(&mut self, fencing: ActionId, target: NodeId) {
+        for &resource in &self.placement.top {
+            self.order_resource_vs_fencing(resource, fencing, target);
+        }
+    }
+
+    fn order_resource_vs_fencing(&mut self, id: ResourceId, fencing: ActionId, target: NodeId) {
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            for &child in &self.placement.resource(id).children {
+                self.order_resource_vs_fencing(child, fencing, target);
+            }
+        } else if self.status.resource(id).managed {
+            self.order_starts_vs_fencing(id, fencing, target);
+            self.order_stops_vs_fencing(id, fencing, target);
+        }
+    }
+
+    fn order_starts_vs_fencing(&mut self, id: ResourceId, fencing: ActionId, target: NodeId) {
+        if flaw::has(Flaw::StartsBeforeFencing) {
+            return;
+        }
+        let allowed = self.placement.resource(id).allowed.get(target.index()).is_some_and(Option::is_some);
+        let known = self.is_known_on(id, target);
+        for index in (0..self.actions.resource(id).actions.len()).rev() {
+            let action = self.actions.resource(id).actions[index];
+            let (needs, is_start) = (self.actions[action].needs, *self.actions[action].task == *"start");
+            match needs {
+                Requires::Nothing => {}
+                Requires::Fencing => {
+                    self.actions.order_actions(fencing, action, relation::ORDERED);
+                }
+                Requires::Quorum if is_start && allowed && !known => {
+                    let flags = relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS;
+                    self.actions.order_actions(fencing, action, flags);
+                }
+                Requires::Quorum => {}
+            }
+        }
+    }
+
+    /// Whether a resource's state on a node is known. Instances that are all the same share what is known of any, but not
+    /// those of groups, of which only a part may be known.
+    fn is_known_on(&self, id: ResourceId, node: NodeId) -> bool {
+        let resource = self.cluster.resource(id);
+        let by_siblings = |parent: ResourceId| {
+            let state = self.status.resource(parent);
+            self.cluster.resource(parent).variant == Variant::Clone
+                && !state.unique
+                && state.known_on.contains(&node)
+        };
+        self.status.resource(id).known_on.contains(&node)
+            || resource.variant == Variant::Primitive && resource.parent.is_some_and(by_siblings)
+    }
+
+    fn order_stops_vs_fencing(&mut self, id: ResourceId, fencing: ActionId, target: NodeId) {
+        // A guest is fenced by its being stopped, which has to come first in any case.
+        let implied =
+            self.status.resource(id).needs_fencing || self.cluster.node(target).kind == NodeKind::Guest;
+        let bundled = self.cluster.is_bundled(id);
+        let stop_key = self.cluster.key(id, "stop");
+        let stops = self.actions.find_actions(id, &stop_key, Some(target));
+        let top = self.cluster.top_of(id);
+        let parent_stop = if implied && !stops.is_empty() {
+            self.actions.find_first_action(top, "stop", None)
+        } else {
+            None
+        };
+        for stop in stops {
+            let action = &mut self.actions[stop];
+            action.pseudo = true;
+            action.runnable = true;
+            if implied {
+                if !bundled {
+                    // The stop of the whole is ordered; more would lead in a circle.
+                    self.actions.order_actions(fencing, stop, relation::GUEST_ALLOWED);
+                }
+                if let Some(parent_stop) = parent_stop {
+                    self.actions.order_actions(fencing, parent_stop, relation::GUEST_ALLOWED);
+                }
+            }
+            if self.cluster.resource(id).notify {
+                self.notifier().notify_after_fencing(stop, id, fencing);
+            }
+        }
+        let demote_key = self.cluster.key(id, "demote");
+        for demote in self.actions.find_actions(id, &demote_key, Some(target)) {
+            let state = self.status.node(target);
+            if state.online && !state.unclean && !self.status.resource(id).failed {
+                continue;
+            }
+            let action = &mut self.actions[demote];
+            action.pseudo = true;
+            action.runnable = true;
+            if implied && !bundled {
+                self.actions.order_actions(fencing, demote, relation::GUEST_ALLOWED | relation::ORDERED);
+            }
+        }
+    }
+
+    /// Delays the implied fencing of a guest whose container only seems stopped, until the probes have confirmed that.
+    fn order_fencing_after_unprobed(&mut self, launcher: ResourceId, fencing: ActionId) {
+        if self.cluster.node_ids().any(|node| self.status.is_unprobed_on(self.cluster, launcher, node)) {
+            for probe in self.actions.required_actions(launcher, &["monitor"]) {
+                self.actions.order_actions(probe, fencing, relation::ORDERED | relation::GUEST_ALLOWED);
+            }
+        }
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn notifier(&mut self) -> Notifier<'_> {
+        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+}

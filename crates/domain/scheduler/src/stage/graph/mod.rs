@@ -1,0 +1,399 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod attributes;
+
+use crate::action::notify::Notifier;
+use crate::notation::{integer, op_key};
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::resolve::Resolver;
+use crate::{
+    Action, ActionId, Cluster, ConfigIssue, NodeId, NodeKind, Options, QuorumPolicy, Relation, ResourceId,
+    Variant,
+};
+use attributes::Words;
+use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
+use std::sync::Arc;
+
+/// The graph so far, and what its parts share.
+struct Making {
+    synapses: Vec<Synapse>,
+    /// By the place of the action: what names it wherever it is a trigger.
+    identities: Vec<Option<Arc<Input>>>,
+    /// By the place of the resource.
+    resources: Vec<Option<Arc<GraphResource>>>,
+    words: Words,
+    /// There is nothing to manage, and so nobody is fenced.
+    is_all_kept: bool,
+}
+
+pub(crate) struct GraphBuilder<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> GraphBuilder<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
+
+    pub(super) fn create_graph(&mut self, options: &Options) -> TransitionGraph {
+        let mut making = Making {
+            synapses: Vec::new(),
+            identities: vec![None; self.actions.len()],
+            resources: vec![None; self.cluster.resources.len()],
+            words: Words::new(options.feature_set),
+            is_all_kept: !self.status.has_managed_resources(self.cluster),
+        };
+        for &resource in &self.placement.top {
+            self.add_resource_actions(resource, &mut making);
+        }
+        self.note_maintenance();
+        for index in (0..self.actions.len()).rev() {
+            self.note_stop_that_holds_up(ActionId::new(index));
+            self.add_to_graph(ActionId::new(index), &mut making);
+        }
+        TransitionGraph { options: self.graph_options(options), synapses: making.synapses }
+    }
+
+    fn graph_options(&self, options: &Options) -> GraphOptions {
+        let limit = self.cluster.option("migration-limit");
+        let limited = integer(limit).is_some_and(|limit| limit > 0);
+        GraphOptions {
+            transition_id: options.transition_id,
+            cluster_delay: self.cluster.option("cluster-delay").to_owned(),
+            stonith_name: !options.names_fencing_timeout(),
+            fencing_timeout: self.cluster.option("fencing-timeout").to_owned(),
+            failed_stop_offset: "INFINITY".to_owned(),
+            failed_start_offset: if self.cluster.options.start_failure_fatal { "INFINITY" } else { "1" }
+                .to_owned(),
+            batch_limit: self.cluster.option("batch-limit").to_owned(),
+            migration_limit: limited.then(|| limit.to_owned()),
+            recheck_by: self.report.recheck_by.filter(|&when| when > 0),
+        }
+    }
+
+    /// A node cannot go before all on it is stopped: if something cannot be, somebody has to be told, or waits for ever.
+    fn note_stop_that_holds_up(&mut self, id: ActionId) {
+        let action = &self.actions[id];
+        let (Some(resource), Some(node)) = (action.resource, action.node) else { return };
+        let heeded = self.cluster.quorate || self.cluster.options.quorum_policy == QuorumPolicy::Ignore;
+        let (state, node_state) = (self.status.resource(resource), self.status.node(node));
+        if *action.task != *"stop" || action.optional || action.runnable || !heeded {
+            return;
+        }
+        if !node_state.shutdown || state.maintenance {
+            return;
+        }
+        let issue = format!(
+            "Cannot {} {} because of {}:{}{} ({})",
+            if node_state.unclean { "fence" } else { "shut down" },
+            self.cluster.node(node).name,
+            self.cluster.resource(resource).id,
+            if state.managed { " blocked" } else { " unmanaged" },
+            if state.failed { " failed" } else { "" },
+            action.key
+        );
+        self.report.note_issue(ConfigIssue::standstill(issue).logged_by("pcmk__create_graph"));
+    }
+
+    fn add_resource_actions(&mut self, id: ResourceId, making: &mut Making) {
+        if self.cluster.resource(id).variant == Variant::Bundle {
+            // Its own actions stand for others', and are added with all that are of no resource.
+            let clone = self.cluster.bundled_clone(id);
+            let replicas = self.cluster.resource(id).replicas.clone();
+            let parts = replicas.into_iter().flat_map(|r| [r.ip, Some(r.container), r.remote]);
+            for part in clone.into_iter().chain(parts.flatten()) {
+                self.add_resource_actions(part, making);
+            }
+            return;
+        }
+        if self.cluster.resource(id).variant == Variant::Clone {
+            for index in (0..self.actions.resource(id).actions.len()).rev() {
+                let action = self.actions.resource(id).actions[index];
+                self.actions.action_flags(self.cluster, self.placement, action, None);
+            }
+            self.notifier().create_notifications(id);
+            for &child in &self.placement.resource(id).children {
+                self.add_resource_actions(child, making);
+            }
+        }
+        for index in (0..self.actions.resource(id).actions.len()).rev() {
+            let action = self.actions.resource(id).actions[index];
+            self.add_to_graph(action, making);
+        }
+        for &child in &self.placement.resource(id).children {
+            self.add_resource_actions(child, making);
+        }
+    }
+
+    fn add_to_graph(&mut self, id: ActionId, making: &mut Making) {
+        if self.actions[id].in_graph {
+            return;
+        }
+        self.deduplicate_inputs(id);
+        if !self.actions.belongs_in_graph(self.status, id) {
+            return;
+        }
+        if let Some(place) = self.misplaced(id, making) {
+            let action = &self.actions[id];
+            let issue =
+                format!("Skipping action {} ({}) because it was {place} (bug?)", action.key, action.id);
+            self.report.note_issue(ConfigIssue::state_error(issue).logged_by("should_add_action_to_graph"));
+            return;
+        }
+        self.actions[id].in_graph = true;
+        let mut inputs = Vec::new();
+        for at in (0..self.actions[id].before.len()).rev() {
+            if self.actions.is_input_graphed(self.cluster, self.status, self.placement, id, at) {
+                self.actions[id].before[at].graphed = true;
+                inputs.push(self.shared_identity(self.actions[id].before[at].action, making));
+            }
+        }
+        let priority =
+            self.actions[id].resource.map_or(0, |resource| self.status.resource(resource).priority);
+        let priority = priority.max(self.actions[id].priority);
+        let action = self.graph_action(id, making);
+        let number = i32::try_from(making.synapses.len()).unwrap_or(i32::MAX);
+        making.synapses.push(Synapse {
+            id: number,
+            priority: priority.max(0),
+            actions: vec![action],
+            inputs,
+        });
+    }
+
+    /// Why nobody could carry an action out, if so.
+    fn misplaced(&self, id: ActionId, making: &Making) -> Option<&'static str> {
+        let action = &self.actions[id];
+        if action.pseudo || matches!(&*action.task, "stonith" | "do_shutdown") {
+            return None;
+        }
+        let Some(node) = action.node else { return Some("not assigned to a node") };
+        let state = self.status.node(node);
+        let is_kept = making.is_all_kept && state.lacks_only_quorum && *action.task == *"monitor";
+        let guest = self.cluster.node(node).kind == NodeKind::Guest && !state.remote_reset;
+        match (action.on_dc || guest, state.online, state.unclean) {
+            (true, ..) | (false, true, false) => None,
+            (false, true, true) if is_kept => None,
+            (false, false, _) => Some("scheduled for offline node"),
+            (false, true, true) => Some("scheduled for unclean node"),
+        }
+    }
+
+    /// Remote and guest nodes whose maintenance mode changed: their states are to say so.
+    fn maintenance_changes(&self) -> Vec<(String, bool)> {
+        let changed = self.cluster.nodes.iter().zip(&self.status.nodes).filter(|(node, state)| {
+            node.kind != NodeKind::Cluster && state.maintenance != state.remote_maintenance
+        });
+        changed.map(|(node, state)| (node.id.to_string(), state.maintenance)).collect()
+    }
+
+    fn note_maintenance(&mut self) {
+        if !self.maintenance_changes().is_empty() {
+            let update = self.actions.pseudo_action("maintenance_nodes");
+            self.actions[update].always_in_graph = true;
+        }
+    }
+
+    fn shared_identity(&self, id: ActionId, making: &mut Making) -> Arc<Input> {
+        // Notifications are made while the graph is.
+        if making.identities.len() <= id.index() {
+            making.identities.resize(self.actions.len(), None);
+        }
+        let known = &mut making.identities[id.index()];
+        Arc::clone(known.get_or_insert_with(|| Arc::new(self.identity(id))))
+    }
+
+    fn identity(&self, id: ActionId) -> Input {
+        let action = &self.actions[id];
+        let (kind, mode) = match &*action.task {
+            "stonith" if action.pseudo => (ActionKind::Pseudo, None),
+            "stonith" | "do_shutdown" | "clear_failcount" => (ActionKind::Cluster, None),
+            "lrm_delete" => (ActionKind::Cluster, Some("cib".to_owned())),
+            _ if action.pseudo => (ActionKind::Pseudo, None),
+            _ => (ActionKind::Resource, None),
+        };
+        let without_node = kind == ActionKind::Pseudo && *action.task != *"stonith";
+        let node = action.node.filter(|_| !without_node);
+        let router_node = node.and_then(|_| self.router_of(action));
+        let router_node = router_node.map(|node| self.cluster.node(node).name.to_string());
+        let node = node.map(|node| NodeRef {
+            name: self.cluster.node(node).name.to_string(),
+            id: self.cluster.node(node).id.to_string(),
+        });
+        let history_id =
+            action.resource.and_then(|resource| self.cluster.resource(resource).history_id.clone());
+        let task = action.cancel_task.as_ref().unwrap_or(&action.task);
+        let history_key = history_id.map(|id| history_key(action, &id, task));
+        let internal = history_key.is_some().then(|| action.key.to_string());
+        Input {
+            kind,
+            id: action.id,
+            operation: action.task.to_string(),
+            operation_key: history_key.unwrap_or_else(|| action.key.to_string()),
+            internal_operation_key: internal,
+            mode,
+            node,
+            router_node,
+        }
+    }
+
+    fn graph_action(&mut self, id: ActionId, making: &mut Making) -> graph::Action {
+        let identity = self.shared_identity(id, making);
+        if let (Some(node), Some(_)) = (self.actions[id].node, &identity.node) {
+            let (name, node_id) =
+                (Arc::clone(&self.cluster.node(node).name), Arc::clone(&self.cluster.node(node).id));
+            let meta = &mut self.actions[id].meta;
+            meta.insert("on_node", name);
+            meta.insert("on_node_uuid", node_id);
+        }
+        let attributes = self.graph_attributes(id, &mut making.words);
+        let action = &self.actions[id];
+        let resource = action.resource.filter(|_| !action.pseudo);
+        let downed = action.node.filter(|_| identity.node.is_some());
+        let downed = downed.and_then(|node| self.downed_by(action, node));
+        let maintenance = (*action.task == *"maintenance_nodes").then(|| self.maintenance_changes());
+        let shared_resource = |id: ResourceId| {
+            let known = &mut making.resources[id.index()];
+            Arc::clone(known.get_or_insert_with(|| Arc::new(self.graph_resource(id))))
+        };
+        graph::Action {
+            shutdown_lock: resource.and_then(|resource| self.lock_for(resource, action)),
+            resource: resource.map(shared_resource),
+            identity,
+            attributes,
+            downed,
+            maintenance,
+        }
+    }
+
+    /// The nodes that an action brings down.
+    fn downed_by(&self, action: &Action, node: NodeId) -> Option<Vec<String>> {
+        let id = |node: NodeId| self.cluster.node(node).id.to_string();
+        match &*action.task {
+            "do_shutdown" => Some(vec![id(node)]),
+            "stonith" => {
+                let fences = matches!(action.meta("stonith_action"), Some("off" | "reboot" | "poweroff"));
+                let guests = self.status.guests_on(self.cluster, node);
+                fences.then(|| std::iter::once(node).chain(guests).map(id).collect())
+            }
+            "stop" => {
+                let connection = action.resource.filter(|&id| self.cluster.resource(id).remote_connection)?;
+                let moves = action.before.iter().any(|input| {
+                    let input = &self.actions[input.action];
+                    input.resource == Some(connection) && *input.task == *"migrate_from"
+                });
+                (!moves).then(|| vec![self.cluster.resource(connection).id.to_string()])
+            }
+            _ => None,
+        }
+    }
+
+    /// Since when a resource is locked to the node of an action, if it is to stay so.
+    fn lock_for(&self, resource: ResourceId, action: &Action) -> Option<i64> {
+        let state = self.status.resource(resource);
+        let node = action.node.filter(|&node| state.lock_node == Some(node))?;
+        let leaving = self.status.node(node).shutdown && *action.task != *"stop";
+        (!leaving).then_some(state.lock_time)
+    }
+
+    fn graph_resource(&self, id: ResourceId) -> GraphResource {
+        let resource = self.cluster.resource(id);
+        let own = resource.id.to_string();
+        let history = resource.history_id.as_ref().map(|id| id.to_string());
+        let xml_id = resource.xml.id().unwrap_or_default().to_owned();
+        let (id, long_id) = match history {
+            Some(history) if self.status.resource(id).removed => (history, Some(own)),
+            history if !self.status.resource(id).unique => {
+                let long = history.filter(|history| *history != xml_id).unwrap_or(own);
+                (xml_id, Some(long))
+            }
+            _ => (own, None),
+        };
+        let meta = |name: &str| resource.meta.get(name).map(|value| value.to_string());
+        GraphResource {
+            element: resource.xml.name().to_owned(),
+            id,
+            long_id,
+            class: meta("class"),
+            provider: meta("provider"),
+            agent: meta("type"),
+        }
+    }
+
+    /// Puts what comes before an action into the order of numbers, each once.
+    fn deduplicate_inputs(&mut self, id: ActionId) {
+        let mut inputs = std::mem::take(&mut self.actions[id].before);
+        // Relations are looked at from the end, so the lowest number goes there.
+        inputs.sort_by_key(|relation| std::cmp::Reverse(relation.action));
+        let mut merged: Vec<Relation> = Vec::with_capacity(inputs.len());
+        for input in inputs {
+            match merged.last_mut().filter(|last| last.action == input.action) {
+                Some(last) => last.flags |= input.flags,
+                None => merged.push(input),
+            }
+        }
+        self.actions[id].before = merged;
+    }
+
+    /// The cluster node through which an action on a remote or guest node is done.
+    fn router_of(&self, action: &Action) -> Option<NodeId> {
+        let node = action.node.filter(|_| *action.task != *"stonith")?;
+        let connection = self.cluster.node(node).connection?;
+        let (began, ended) = (
+            self.status.current_node(self.cluster, connection),
+            self.placement.resource(connection).assigned,
+        );
+        let (Some(began_on), Some(ended_on)) = (began, ended) else { return began.or(ended) };
+        if began_on == ended_on {
+            return began;
+        }
+        let half_migrated = self.cluster.resource(connection).launcher.is_none()
+            && self.status.resource(connection).migration_target.is_some();
+        let task = match &*action.task {
+            "notify" => action.meta("notify_operation").unwrap_or_default(),
+            task => task,
+        };
+        // What has to be done before the connection moves is done where it still is.
+        let before = matches!(task, "cancel" | "stop" | "demote" | "migrate_from" | "migrate_to");
+        if before && !half_migrated { began } else { ended }
+    }
+
+    fn notifier(&mut self) -> Notifier<'_> {
+        Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn resolver(&mut self) -> Resolver<'_> {
+        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
+    }
+}
+
+/// An action's key in drawings. Notifications are told apart by the action they follow there (`promoted`), not by what
+/// they are about.
+pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String {
+    let told = matches!(&*action.task, "notify" | "notified");
+    match (told, action.meta("notify_key_type"), action.meta("notify_key_operation")) {
+        (true, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
+        _ => op_key(history_id, task, action.interval.as_ms()),
+    }
+}
+
+/// An action's key with the name its resource goes by in the history.
+fn history_key(action: &Action, history_id: &str, task: &str) -> String {
+    match (&*action.task, action.meta("notify_type"), action.meta("notify_operation")) {
+        ("notify", Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
+        _ => op_key(history_id, task, action.interval.as_ms()),
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::Orderer;
+use super::propagate::PutOff;
+use crate::{ActionId, Reason, ResourceId};
+use model::{Role, Score};
+
+impl Orderer<'_> {
+    /// Something cannot be started: those that have to be with it cannot either.
+    pub(super) fn block_colocation_dependents(&mut self, id: ActionId) {
+        if self.is_too_deep() {
+            self.put_off.push(PutOff::Block(id));
+            return;
+        }
+        self.update_depth += 1;
+        self.block_dependents_once(id);
+        self.update_depth -= 1;
+        self.catch_up();
+    }
+
+    pub(super) fn block_dependents_once(&mut self, id: ActionId) {
+        let action = &self.actions[id];
+        let Some(resource) = action.resource.filter(|_| !action.runnable) else { return };
+        let task = action.task.clone();
+        let is_start = *task == *"start";
+        if !is_start && *task != *"promote" {
+            return;
+        }
+        let inner = self.cluster.top_of(resource);
+        let top = self.cluster.resource(inner).parent.unwrap_or(inner);
+        for index in 0..self.placement.resource(top).children.len() {
+            let child = self.placement.resource(top).children[index];
+            match self.actions.find_first_action(child, &task, None) {
+                Some(action) if !self.actions[action].runnable => {}
+                _ => return,
+            }
+        }
+        let reason = Reason::Colocation { with: self.cluster.resource(resource).id.clone() };
+        for colocation in self.placement.with_this_colocations(self.cluster, self.status, top) {
+            let terms = self.placement.colocation(colocation);
+            if terms.score < Score::INFINITY || !is_start && terms.primary_role != Role::Promoted {
+                continue;
+            }
+            let blocked = if terms.dependent_role == Role::Promoted { "promote" } else { "start" };
+            self.block_action(terms.dependent, blocked, &reason);
+        }
+    }
+
+    fn block_action(&mut self, id: ResourceId, task: &str, reason: &Reason) {
+        for index in (0..self.actions.resource(id).actions.len()).rev() {
+            let action_id = self.actions.resource(id).actions[index];
+            let action = &mut self.actions[action_id];
+            if action.runnable && *action.task == *task {
+                action.runnable = false;
+                action.set_reason(Some(reason.clone()), false);
+                self.block_colocation_dependents(action_id);
+                self.update_for_orderings(action_id);
+            }
+        }
+        for child in self.placement.resource(id).children.clone() {
+            self.block_action(child, task, reason);
+        }
+    }
+}

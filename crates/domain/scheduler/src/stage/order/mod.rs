@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod collective;
+mod colocation;
+mod probes;
+mod propagate;
+
+use super::assign::Assigner;
+use crate::action::factory::ActionFactory;
+use crate::action::relation;
+use crate::notation::{op_key, parse_op_key};
+use crate::plan::actions::orderings::Ordering;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Variant};
+use model::Role;
+use propagate::PutOff;
+use std::collections::BTreeSet;
+
+pub(crate) struct Orderer<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a mut Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+    /// Current recursion depth of action updates.
+    update_depth: usize,
+    /// Updates deferred because the depth limit was reached.
+    put_off: Vec<PutOff>,
+}
+
+impl<'a> Orderer<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a mut Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report, update_depth: 0, put_off: Vec::new() }
+    }
+
+    pub(super) fn apply_orderings(&mut self) {
+        for index in 0..self.actions.orderings.len() {
+            let ordering = self.actions.orderings[index].clone();
+            match (ordering.first.resource, ordering.then.resource) {
+                (Some(first), _) => self.relate_from(first, &ordering),
+                (None, Some(then)) => self.relate_to(ordering.first.action, then, &ordering),
+                (None, None) => {
+                    if let (Some(first), Some(then)) = (ordering.first.action, ordering.then.action) {
+                        self.actions.order_actions(first, then, ordering.flags);
+                    }
+                }
+            }
+        }
+        for index in (0..self.actions.len()).rev() {
+            self.block_colocation_dependents(ActionId::new(index));
+        }
+        self.order_probes();
+        for index in (0..self.actions.len()).rev() {
+            self.update_for_orderings(ActionId::new(index));
+        }
+        self.disable_invalid_orderings();
+    }
+
+    /// Actions that there are only because something comes after them have no node yet. They are where their resource goes,
+    /// or comes from, if they stop it.
+    pub(super) fn place_actions(&mut self) {
+        for index in 0..self.actions.len() {
+            let action = &self.actions[ActionId::new(index)];
+            let (None, Some(id)) = (action.node, action.resource) else { continue };
+            let resource = self.cluster.resource(id);
+            if resource.variant != Variant::Primitive || !self.status.resource(id).managed {
+                continue;
+            }
+            let goes_to = self.placement.resource(id).assigned;
+            let node = match &*action.task {
+                "start" | "promote" | "demote" => goes_to,
+                "migrate_from" if self.status.resource(id).role == self.status.resource(id).next_role => {
+                    goes_to
+                }
+                "stop" => {
+                    let start = self.actions.find_first_action(id, "start", goes_to);
+                    let starts = start.is_some_and(|start| self.actions[start].runnable);
+                    self.status.current_node(self.cluster, id).filter(|_| starts)
+                }
+                _ => None,
+            };
+            self.actions[ActionId::new(index)].node = node;
+        }
+    }
+
+    /// The resource's actions of a key; if the key is another's, its own of the same operation.
+    fn find_by_task(&mut self, id: ResourceId, key: &str) -> Vec<ActionId> {
+        let found = self.actions.find_actions(id, key, None);
+        if !found.is_empty() {
+            return found;
+        }
+        let Some((_, task, interval)) = parse_op_key(key) else { return found };
+        let own = op_key(&self.cluster.resource(id).id, task, interval);
+        self.actions.find_actions(id, &own, None)
+    }
+
+    fn relate_from(&mut self, first: ResourceId, ordering: &Ordering) {
+        let then = ordering.then.resource;
+        let key = ordering.first.key.as_deref().unwrap_or_default();
+        let mut firsts = match ordering.first.action {
+            Some(action) => vec![action],
+            None => self.find_by_task(first, key),
+        };
+        if firsts.is_empty() && then != Some(first) {
+            let Some((_, task, interval)) = parse_op_key(key) else { return };
+            let role = self.status.current_role(self.cluster, first);
+            let implied =
+                role == Role::Stopped && task == "stop" || role == Role::Unpromoted && task == "demote";
+            if !implied {
+                firsts.push(self.factory().resource_action(first, task, interval, None, true));
+            }
+        }
+        let then = match (then, ordering.then.action) {
+            (Some(then), _) => Some(then),
+            (None, Some(action)) => self.actions[action].resource,
+            (None, None) => return,
+        };
+        for first in firsts {
+            match (then, ordering.then.action) {
+                (Some(then), _) => self.relate_to(Some(first), then, ordering),
+                (None, Some(action)) => {
+                    self.actions.order_actions(first, action, ordering.flags);
+                }
+                (None, None) => {}
+            }
+        }
+    }
+
+    fn relate_to(&mut self, first: Option<ActionId>, then: ResourceId, ordering: &Ordering) {
+        let mut flags = ordering.flags;
+        let thens = match (ordering.then.action, &ordering.then.key) {
+            (Some(action), _) => vec![action],
+            (None, Some(key)) => self.find_by_task(then, &key.clone()),
+            (None, None) => return,
+        };
+        if let Some(first) = first
+            && self.actions[first].resource == Some(then)
+            && self.actions[first].ends_migration
+        {
+            flags &= !relation::FIRST_IMPLIES_THEN;
+        }
+        if first.is_none() && flags & relation::FIRST_IMPLIES_THEN == 0 {
+            return;
+        }
+        for action in thens {
+            match first {
+                Some(first) => {
+                    self.actions.order_actions(first, action, flags);
+                }
+                None => self.actions[action].runnable = false,
+            }
+        }
+    }
+
+    /// What runs in a guest is not ordered with what makes the guest, but as follows from that. And a migration to a node
+    /// that would have to wait for itself does not wait.
+    fn disable_invalid_orderings(&mut self) {
+        for index in (0..self.actions.len()).rev() {
+            let id = ActionId::new(index);
+            self.disable_orderings_with_own_guest(id);
+            if *self.actions[id].task != *"migrate_to" {
+                continue;
+            }
+            for at in (0..self.actions[id].before.len()).rev() {
+                let only = self.actions[id].before[at].flags == relation::IF_ON_SAME_NODE_OR_TARGET;
+                if only && self.leads_back(id, at) {
+                    self.actions[id].before[at].flags = relation::NONE;
+                }
+            }
+        }
+    }
+
+    fn disable_orderings_with_own_guest(&mut self, id: ActionId) {
+        let Some(launcher) =
+            self.actions[id].resource.filter(|&id| !self.cluster.resource(id).launched.is_empty())
+        else {
+            return;
+        };
+        for at in 0..self.actions[id].before.len() {
+            let input = self.actions[id].before[at];
+            let first = &self.actions[input.action];
+            let inside = first
+                .node
+                .and_then(|node| self.cluster.node(node).connection)
+                .map(|id| self.cluster.resource(id).launcher);
+            let configured = input.flags & relation::GUEST_ALLOWED == 0 && first.resource.is_some();
+            if configured && inside == Some(Some(launcher)) {
+                let first = first.resource.map(|id| self.cluster.resource(id).id.clone()).unwrap_or_default();
+                let then = &self.cluster.resource(launcher).id;
+                let issue = format!("Invalid ordering constraint between {first} and {then}");
+                self.report.note_issue(ConfigIssue::warning(issue).logged_by("ordering_is_invalid"));
+                self.actions[id].before[at].flags = relation::NONE;
+            }
+        }
+    }
+
+    /// Whether what comes before an action, by one of its relations, comes after it as well.
+    fn leads_back(&mut self, start: ActionId, at: usize) -> bool {
+        let mut seen = BTreeSet::new();
+        let mut open = vec![(start, at)];
+        while let Some((action, at)) = open.pop() {
+            let input = self.actions[action].before[at].action;
+            if seen.contains(&input)
+                || !self.actions.is_input_graphed(self.cluster, self.status, self.placement, action, at)
+            {
+                continue;
+            }
+            if input == start {
+                return true;
+            }
+            seen.insert(input);
+            open.extend((0..self.actions[input].before.len()).map(|at| (input, at)));
+        }
+        false
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+
+    fn assigner(&mut self) -> Assigner<'_> {
+        Assigner::new(self.cluster, self.status, self.placement, self.actions, self.report)
+    }
+}

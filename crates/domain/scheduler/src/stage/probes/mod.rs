@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod unprobed;
+
+use crate::action::factory::ActionFactory;
+use crate::action::relation;
+use crate::plan::actions::orderings::Side;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::{ActionId, Cluster, Discovery, FenceReason, NodeId, NodeKind, ResourceId, Variant};
+use model::Role;
+
+pub(crate) struct Prober<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a mut Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> Prober<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a mut Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
+
+    pub(super) fn schedule_probes(&mut self) {
+        if !self.cluster.options.startup_probes {
+            return;
+        }
+        // In maintenance nobody is fenced. A node that would be, for want of quorum, may be shut down instead, and nobody
+        // would know what it has left running.
+        let is_all_kept = !self.status.has_managed_resources(self.cluster);
+        for node in self.cluster.node_ids() {
+            if !self.status.node(node).online && self.status.is_cut_off(self.cluster, self.placement, node) {
+                self.factory().fence_node(node, FenceReason::ConnectionLost, false);
+            }
+            let state = self.status.node(node);
+            let is_lost = state.unclean && !(is_all_kept && state.lacks_only_quorum);
+            if !state.online || is_lost || state.discovery_disabled {
+                continue;
+            }
+            for resource in self.placement.top.clone() {
+                self.probe(resource, node);
+            }
+        }
+        self.guard_unprobed_resources();
+    }
+
+    /// Probes a resource on a node, if need be; says whether.
+    fn probe(&mut self, id: ResourceId, node: NodeId) -> bool {
+        match self.cluster.resource(id).variant {
+            Variant::Clone => return self.probe_clone(id, node),
+            Variant::Bundle => return self.probe_bundle(id, node),
+            Variant::Primitive | Variant::Group => {}
+        }
+        // A resource that was active there is probed even where Pacemaker would not look for it.
+        let is_unprobed = self.status.is_unprobed_on(self.cluster, id, node);
+        if self.cluster.node(node).kind != NodeKind::Cluster
+            && !is_unprobed
+            && !self.can_be_behind_connection(id, node)
+        {
+            return false;
+        }
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            return self.probe_all(&self.placement.resource(id).children.clone(), node);
+        }
+        let contained = resource.launcher.is_some() && !resource.remote_connection;
+        if contained || self.status.resource(id).removed || self.status.resource(id).known_on.contains(&node)
+        {
+            return false;
+        }
+        let allowed = self.placement.resource(id).allowed.get(node.index()).and_then(Option::as_ref);
+        let never = self.status.node(node).never_probed;
+        let default = if never { Discovery::Never } else { Discovery::Always };
+        let probe_mode = allowed.map_or(Some(default), |allowed| Some(allowed.probe));
+        let probe_mode = probe_mode.filter(|_| allowed.is_some() || never);
+        let exclusive = self.placement.resource(id).exclusive_probes
+            || self.placement.resource(self.cluster.top_of(id)).exclusive_probes;
+        let is_excluded =
+            exclusive && probe_mode != Some(Discovery::Exclusive) || probe_mode == Some(Discovery::Never);
+        if !is_unprobed && (is_excluded || !self.status.node(node).online) {
+            return false;
+        }
+        if let Some(launcher) = self.cluster.launcher_of(node)
+            && !self.is_guest_to_be_probed(node, launcher, id)
+        {
+            return false;
+        }
+        let probe = self.probe_action(id, node);
+        // What a probe of an instance finds may make the start of any instance of the clone one too many.
+        let top = self.cluster.top_of(id);
+        let gated = if self.cluster.resource(top).variant == Variant::Clone { top } else { id };
+        let mut flags = relation::ORDERED;
+        if !self.actions[probe].runnable && self.status.resource(gated).active_on.is_empty() {
+            flags |= relation::UNRUNNABLE_FIRST_BLOCKS;
+        }
+        let first = Side::action(self.actions, probe);
+        self.actions.add_ordering(
+            self.cluster,
+            self.status,
+            first.clone(),
+            Side::operation(self.cluster, gated, "start"),
+            flags,
+        );
+        let reload = Side { resource: Some(gated), ..Side::operation(self.cluster, id, "reload-agent") };
+        self.actions.add_ordering(self.cluster, self.status, first, reload, relation::ORDERED);
+        true
+    }
+
+    fn probe_all(&mut self, ids: &[ResourceId], node: NodeId) -> bool {
+        ids.iter().fold(false, |any, &id| self.probe(id, node) | any)
+    }
+
+    /// Connections, fence devices and what makes guests cannot be behind a connection.
+    fn can_be_behind_connection(&self, id: ResourceId, node: NodeId) -> bool {
+        let guest_in_guest =
+            self.cluster.node(node).kind == NodeKind::Guest && self.cluster.guest_connection_of(id).is_some();
+        !self.status.resource(id).fence_device
+            && !self.cluster.resource(id).remote_connection
+            && !guest_in_guest
+    }
+
+    /// Whether something is probed on a guest: nothing runs there if that does not, and nothing will after its stop.
+    fn is_guest_to_be_probed(&mut self, node: NodeId, launcher: ResourceId, id: ResourceId) -> bool {
+        let top = self.cluster.top_of(id);
+        let state = self.status.resource(launcher);
+        let assigned = self.placement.resource(launcher).assigned;
+        if state.role == Role::Stopped {
+            // Whether it really is stopped, its own probe tells.
+            if assigned.is_some_and(|node| !state.known_on.contains(&node)) {
+                self.actions.order(
+                    self.cluster,
+                    self.status,
+                    launcher,
+                    "monitor",
+                    top,
+                    "start",
+                    relation::ORDERED,
+                );
+            }
+            return false;
+        }
+        let node_state = self.status.node(node);
+        let moves = state.role > Role::Stopped
+            && assigned.is_some_and(|assigned| !state.active_on.contains(&assigned));
+        if node_state.remote_reset
+            || node_state.unclean
+            || state.failed
+            || state.next_role == Role::Stopped
+            || moves
+        {
+            self.actions.order(self.cluster, self.status, launcher, "stop", top, "start", relation::ORDERED);
+            return false;
+        }
+        true
+    }
+
+    /// Of instances that are all the same one probe tells about all.
+    fn probe_clone(&mut self, clone: ResourceId, node: NodeId) -> bool {
+        if self.placement.resource(clone).exclusive_probes {
+            let entry = self.placement.resource_mut(clone).allowed.get_mut(node.index());
+            if let Some(entry) = entry
+                && entry.as_ref().is_none_or(|allowed| allowed.probe != Discovery::Exclusive)
+            {
+                // Instances are not told of nodes they can never be on.
+                *entry = None;
+                return false;
+            }
+        }
+        self.placement.sort_by_number(self.cluster, clone);
+        let instances = self.placement.resource(clone).children.clone();
+        if self.status.resource(clone).unique {
+            return self.probe_all(&instances, node);
+        }
+        let probed = instances.iter().find(|&&instance| self.is_probed_on(instance, node));
+        let planned = || {
+            instances
+                .iter()
+                .find(|&&id| self.placement.location(self.cluster, self.status, id, false) == Some(node))
+        };
+        let chosen = probed.or_else(planned).or(instances.first()).copied();
+        chosen.is_some_and(|instance| self.probe(instance, node))
+    }
+
+    fn probe_bundle(&mut self, bundle: ResourceId, node: NodeId) -> bool {
+        let mut any = false;
+        let alone = self.cluster.resource(bundle).instances.per_node == 1;
+        let replicas = self.cluster.resource(bundle).replicas.clone();
+        for replica in &replicas {
+            any |= replica.ip.is_some_and(|ip| self.probe(ip, node));
+            let child = replica.child.filter(|_| replica.node == Some(node));
+            any |= child.is_some_and(|child| self.probe(child, node));
+            if self.probe(replica.container, node) {
+                any = true;
+                // Where only one may be, no other starts before it is known whether one is there already.
+                for other in replicas.iter().filter(|other| alone && other.container != replica.container) {
+                    let first = Side::operation(self.cluster, replica.container, "monitor");
+                    let then = Side::operation(self.cluster, other.container, "start");
+                    self.actions.add_ordering(
+                        self.cluster,
+                        self.status,
+                        first,
+                        then,
+                        relation::ORDERED | relation::IF_ON_SAME_NODE,
+                    );
+                }
+            }
+            if let Some(remote) = replica.remote
+                && self.probe(remote, node)
+                && let Some(probe) = self.actions.find_first_action(remote, "monitor", Some(node))
+            {
+                // Where the connection would be is only known once the container is somewhere.
+                any = true;
+                let first = Side::operation(self.cluster, replica.container, "start");
+                let then = Side::action(self.actions, probe);
+                self.actions.add_ordering(
+                    self.cluster,
+                    self.status,
+                    first,
+                    then,
+                    relation::NESTED_REMOTE_PROBE,
+                );
+            }
+        }
+        any
+    }
+
+    fn is_probed_on(&self, id: ResourceId, node: NodeId) -> bool {
+        let resource = self.cluster.resource(id);
+        if resource.children.is_empty() {
+            return self.status.resource(id).known_on.contains(&node);
+        }
+        resource.children.iter().any(|&child| self.is_probed_on(child, node))
+    }
+
+    fn probe_action(&mut self, id: ResourceId, node: NodeId) -> ActionId {
+        let probe = self.factory().resource_action(id, "monitor", 0, Some(node), false);
+        self.actions[probe].optional = false;
+        self.factory().order_vs_unfencing(id, node, probe, relation::ORDERED);
+        let state = self.status.resource(id);
+        let expected = if !state.active_on.contains(&node) {
+            Some("7")
+        } else if state.role == Role::Promoted {
+            Some("8")
+        } else {
+            None
+        };
+        if let Some(rc) = expected {
+            self.actions[probe].set_meta("op_target_rc", rc);
+        }
+        probe
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+}

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use crate::action::factory::ActionFactory;
+use crate::notation::{integer, whole_seconds};
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::unpack::constraints::ticket::{LossPolicy, TicketTerms};
+use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Variant};
+use model::{Role, Score};
+
+pub(crate) struct NodeScorer<'a> {
+    cluster: &'a Cluster,
+    status: &'a mut Status,
+    placement: &'a mut Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> NodeScorer<'a> {
+    pub(crate) fn new(
+        cluster: &'a Cluster,
+        status: &'a mut Status,
+        placement: &'a mut Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
+
+    /// Draws the conclusions. They are part of the plan: how the cluster is now is shown without them.
+    pub(crate) fn apply_tickets(&mut self) {
+        for &(resource, ref terms) in &self.cluster.ticket_terms {
+            // Only the very resource that needs the ticket: a bundle's instances are promoted without the bundle's.
+            if terms.role == Role::Promoted && (!terms.granted || terms.standby) {
+                self.placement.resource_mut(resource).promotion_barred = true;
+            }
+            self.apply_ticket(resource, terms);
+        }
+    }
+
+    fn apply_ticket(&mut self, id: ResourceId, terms: &TicketTerms) {
+        let cause = || Cause::Ticket { id: terms.constraint.clone(), ticket: terms.ticket.clone() };
+        if terms.granted && !terms.standby {
+            return;
+        }
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            for &child in &resource.children {
+                self.apply_ticket(child, terms);
+            }
+            return;
+        }
+        let state = self.status.resource(id);
+        if terms.granted || state.active_on.is_empty() {
+            // Only what runs already may go on without its ticket.
+            if terms.role != Role::Promoted || terms.policy == LossPolicy::Stop {
+                self.placement.add_location(
+                    self.cluster,
+                    self.status,
+                    id,
+                    None,
+                    Score::MINUS_INFINITY,
+                    cause,
+                );
+            }
+            return;
+        }
+        let role_matches = terms.role == Role::Unknown || terms.role == state.role;
+        match terms.policy {
+            LossPolicy::Stop => {
+                self.placement.add_location(self.cluster, self.status, id, None, Score::MINUS_INFINITY, cause)
+            }
+            LossPolicy::Demote if terms.role != Role::Promoted => {
+                self.placement.add_location(
+                    self.cluster,
+                    self.status,
+                    id,
+                    None,
+                    Score::MINUS_INFINITY,
+                    cause,
+                );
+            }
+            LossPolicy::Fence if role_matches => {
+                let nodes = state.active_on.clone();
+                self.placement.add_location(
+                    self.cluster,
+                    self.status,
+                    id,
+                    None,
+                    Score::MINUS_INFINITY,
+                    cause,
+                );
+                for node in nodes {
+                    self.factory().fence_node(node, FenceReason::TicketLost, false);
+                }
+            }
+            LossPolicy::Freeze if role_matches => {
+                let state = self.status.resource_mut(id);
+                state.managed = false;
+                state.blocked = true;
+            }
+            LossPolicy::Demote | LossPolicy::Fence | LossPolicy::Freeze => {}
+        }
+    }
+
+    pub(crate) fn apply_criteria(&mut self) {
+        if self.cluster.options.shutdown_lock {
+            for &resource in &self.cluster.top {
+                self.apply_shutdown_lock(resource);
+            }
+        }
+        for location in self.cluster.locations.iter().rev() {
+            self.apply_location(location.resource, location, false);
+        }
+
+        for &resource in &self.cluster.top {
+            self.apply_stickiness(resource);
+        }
+        for node in self.cluster.node_ids() {
+            let has_failures = self.cluster.has_failures(node);
+            for &resource in &self.cluster.top {
+                if has_failures {
+                    self.apply_fail_count(resource, node);
+                }
+                self.apply_exclusive_discovery(resource, node);
+            }
+        }
+    }
+
+    /// Applies a location to a resource and all in it. `no_scores`: only whether it is probed; a group's wish counts
+    /// once, for its first member.
+    fn apply_location(&mut self, id: ResourceId, location: &Location, no_scores: bool) {
+        if self.placement.apply_location_to(self.status, id, location, no_scores) {
+            let cause = self.placement.ledger.cause(|| location.cause());
+            for &(node, score) in &location.nodes {
+                self.placement.account_term(id, node, if no_scores { 0 } else { score.value() }, cause);
+            }
+        }
+        let resource = self.cluster.resource(id);
+        match resource.variant {
+            Variant::Primitive => return,
+            Variant::Bundle => {
+                for replica in resource.replicas.clone() {
+                    for part in std::iter::once(replica.container).chain(replica.ip) {
+                        self.apply_location(part, location, no_scores);
+                    }
+                }
+                if let Some(clone) = self.cluster.bundled_clone(id)
+                    && matches!(location.role, Role::Promoted | Role::Unpromoted)
+                {
+                    self.apply_location(clone, location, no_scores);
+                }
+                return;
+            }
+            Variant::Clone => {
+                for &instance in &resource.children {
+                    self.apply_location(instance, location, no_scores);
+                }
+                return;
+            }
+            Variant::Group => {}
+        }
+        let colocated = resource.colocated;
+        for (index, member) in resource.children.clone().into_iter().enumerate() {
+            self.apply_location(member, location, no_scores || colocated && index > 0);
+        }
+    }
+
+    fn apply_stickiness(&mut self, id: ResourceId) {
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            for &child in &resource.children {
+                self.apply_stickiness(child);
+            }
+            return;
+        }
+        let state = self.status.resource(id);
+        let (&[node], true) = (state.active_on.as_slice(), state.managed && state.stickiness > Score::ZERO)
+        else {
+            return;
+        };
+        let known = self.placement.resource(id).allowed.get(node.index()).is_some_and(Option::is_some);
+        if self.cluster.options.symmetric || known {
+            let stickiness = state.stickiness;
+            self.placement
+                .add_location(self.cluster, self.status, id, Some(node), stickiness, || Cause::Stickiness);
+        }
+    }
+
+    fn apply_fail_count(&mut self, id: ResourceId, node: NodeId) {
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            for &child in &resource.children {
+                self.apply_fail_count(child, node);
+            }
+            return;
+        }
+        // Failures that are going to be forgotten do not count.
+        if !self.actions.resource(id).actions.is_empty() {
+            let clear = self.cluster.key(id, "clear_failcount");
+            if !self.actions.find_actions_on(id, &clear, node).is_empty() {
+                return;
+            }
+        }
+        if let Some((banned, count)) = self.status.threshold_reached(self.cluster, self.report, id, node) {
+            let threshold = self.status.resource(id).migration_threshold;
+            let cause = || Cause::FailCount { of: id, count, threshold };
+            self.placement.add_location(
+                self.cluster,
+                self.status,
+                banned,
+                Some(node),
+                Score::MINUS_INFINITY,
+                cause,
+            );
+        }
+    }
+
+    fn apply_exclusive_discovery(&mut self, id: ResourceId, node: NodeId) {
+        let exclusive = self.placement.resource(id).exclusive_probes
+            || self.placement.resource(self.cluster.top_of(id)).exclusive_probes;
+        if !exclusive {
+            return;
+        }
+        for &child in &self.cluster.resource(id).children {
+            self.apply_exclusive_discovery(child, node);
+        }
+        if let Some(Some(allowed)) = self.placement.resource_mut(id).allowed.get_mut(node.index())
+            && allowed.probe != Discovery::Exclusive
+        {
+            allowed.score = Score::MINUS_INFINITY.value();
+            let cause = self.placement.ledger.cause(|| Cause::Discovery);
+            self.placement.account_term(id, node, Score::MINUS_INFINITY.value(), cause);
+        }
+    }
+
+    /// Locks a resource to the node it runs on while that node is shut down cleanly, or keeps such a lock.
+    fn apply_shutdown_lock(&mut self, id: ResourceId) {
+        if self.cluster.resource(id).variant == Variant::Group {
+            for &child in &self.cluster.resource(id).children {
+                self.apply_shutdown_lock(child);
+            }
+        }
+        let state = self.status.resource(id);
+        if !self.cluster.resource(id).children.is_empty()
+            || state.fence_device
+            || self.cluster.resource(id).remote_connection
+        {
+            return;
+        }
+        if let Some(node) = state.lock_node {
+            if !state.active_on.is_empty() {
+                self.factory().resource_action(id, "lrm_delete", 0, Some(node), false);
+                let state = self.status.resource_mut(id);
+                state.lock_node = None;
+                state.lock_time = 0;
+            }
+        } else if let &[node] = state.active_on.as_slice() {
+            let node_state = self.status.node(node);
+            if node_state.shutdown && !node_state.unclean {
+                let since =
+                    self.cluster.node(node).attributes.get("shutdown").and_then(|value| integer(value));
+                let since = since.filter(|&since| since != 0).unwrap_or(self.cluster.now.secs);
+                let state = self.status.resource_mut(id);
+                state.lock_node = Some(node);
+                state.lock_time = since;
+            }
+        }
+        let Some(locked) = self.status.resource(id).lock_node else { return };
+        if self.cluster.options.shutdown_lock_limit_ms > 0 {
+            let limit_s = whole_seconds(self.cluster.options.shutdown_lock_limit_ms);
+            self.report.recheck_at(
+                self.cluster,
+                self.status.resource(id).lock_time.saturating_add(limit_s).saturating_add(1),
+            );
+        }
+        for node in self.cluster.node_ids().filter(|&node| node != locked) {
+            self.placement.add_location(
+                self.cluster,
+                self.status,
+                id,
+                Some(node),
+                Score::MINUS_INFINITY,
+                || Cause::ShutdownLock { to: locked },
+            );
+        }
+    }
+
+    fn factory(&mut self) -> ActionFactory<'_> {
+        ActionFactory::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
+    }
+}

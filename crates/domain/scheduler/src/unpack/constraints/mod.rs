@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+mod colocation;
+mod location;
+mod order;
+mod sets;
+pub(crate) mod ticket;
+
+use crate::plan::colocate::ColocationBuilder;
+use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
+use crate::resolve::Resolver;
+use crate::{Cluster, ConfigIssue, ResourceId};
+
+pub(crate) struct ConstraintReader<'a> {
+    cluster: &'a mut Cluster,
+    status: &'a Status,
+    placement: &'a mut Placement,
+    actions: &'a mut ActionGraph,
+    cache: &'a mut ConfigCache,
+    report: &'a mut Report,
+}
+
+impl<'a> ConstraintReader<'a> {
+    pub(crate) fn new(
+        cluster: &'a mut Cluster,
+        status: &'a Status,
+        placement: &'a mut Placement,
+        actions: &'a mut ActionGraph,
+        cache: &'a mut ConfigCache,
+        report: &'a mut Report,
+    ) -> Self {
+        Self { cluster, status, placement, actions, cache, report }
+    }
+
+    pub(super) fn unpack_constraints(&mut self) {
+        let Some(section) = self.cluster.section("constraints") else { return };
+        for element in section.elements() {
+            let Some(id) = element.id() else {
+                let issue = format!("Ignoring <{}> constraint without id", element.name());
+                self.report.note_issue(ConfigIssue::error(issue));
+                continue;
+            };
+            self.placement.ledger.orderings_of(self.actions.orderings.len(), id);
+            match element.name() {
+                "rsc_order" => self.unpack_order(element, id),
+                "rsc_colocation" => self.unpack_colocation(element, id),
+                "rsc_location" => self.unpack_location(element, id),
+                "rsc_ticket" => self.unpack_ticket_constraint(element, id),
+                other => {
+                    let issue = format!("Unsupported constraint type: {other}");
+                    self.report.note_issue(ConfigIssue::error(issue));
+                }
+            }
+        }
+        self.placement.ledger.orderings_of(self.actions.orderings.len(), "");
+    }
+
+    /// The resource a constraint names; says so if there is none.
+    fn constrained(&mut self, constraint: &str, name: &str) -> Option<ResourceId> {
+        let found = self.constrained_quietly(name);
+        if found.is_none() {
+            self.note_unknown(name);
+            let issue =
+                format!("Ignoring constraint '{constraint}' because '{name}' is not a valid resource or tag");
+            self.report.note_issue(ConfigIssue::error(issue));
+        }
+        found
+    }
+
+    /// The same, without a word if there is none.
+    fn constrained_quietly(&self, name: &str) -> Option<ResourceId> {
+        // A name that instances go by in histories stands for all of them.
+        let known = self.status.resource_known_as(self.cluster, name)?;
+        Some(if self.cluster.resource_named(name) == Some(known) {
+            known
+        } else {
+            self.cluster.top_of(known)
+        })
+    }
+
+    fn note_unknown(&mut self, name: &str) {
+        let issue = format!("No resource, template, or tag named '{name}'");
+        self.report.note_issue(ConfigIssue::warning(issue).logged_by("find_constraint_tag"));
+    }
+
+    fn colocations(&mut self) -> ColocationBuilder<'_> {
+        ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
+    }
+
+    fn resolver(&mut self) -> Resolver<'_> {
+        Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
+    }
+
+    fn order(&mut self, first: ResourceId, first_task: &str, then: ResourceId, then_task: &str, flags: u32) {
+        self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
+    }
+}

@@ -1,0 +1,314 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::ConstraintReader;
+use super::sets::Set;
+use crate::action::relation;
+use crate::notation::{flag, integer, is_true, parse_score};
+use crate::plan::actions::orderings::Side;
+use crate::{ConfigIssue, ResourceId, Variant};
+use model::Score;
+use xml::Element;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Optional,
+    Mandatory,
+    Serialize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Symmetry {
+    Asymmetric,
+    Symmetric,
+    Inverse,
+}
+
+fn invert(action: &str) -> Option<&'static str> {
+    Some(match action {
+        "start" => "stop",
+        "stop" => "start",
+        "promote" => "demote",
+        "demote" => "promote",
+        "promoted" => "demoted",
+        "demoted" => "promoted",
+        "running" => "stopped",
+        "stopped" => "running",
+        _ => return None,
+    })
+}
+
+fn kind(xml: &Element) -> Kind {
+    match xml.attr("kind") {
+        Some("Optional") => Kind::Optional,
+        Some("Serialize") => Kind::Serialize,
+        Some(_) => Kind::Mandatory,
+        None => match xml.attr("score").map(|score| parse_score(score).unwrap_or_default()) {
+            Some(Score::ZERO) => Kind::Optional,
+            _ => Kind::Mandatory,
+        },
+    }
+}
+
+fn symmetry(xml: &Element, parent: Kind, parent_symmetrical: Option<&str>) -> Symmetry {
+    let own_kind = xml.attr("kind").is_some() || xml.attr("score").is_some();
+    let kind = if own_kind { kind(xml) } else { parent };
+    let symmetrical =
+        flag(xml, "symmetrical").or_else(|| parent_symmetrical.map(|value| is_true(Some(value))));
+    match symmetrical {
+        Some(true) if kind != Kind::Serialize => Symmetry::Symmetric,
+        Some(_) => Symmetry::Asymmetric,
+        None if kind == Kind::Serialize => Symmetry::Asymmetric,
+        None => Symmetry::Symmetric,
+    }
+}
+
+fn flags_for(kind: Kind, first: &str, symmetry: Symmetry) -> u32 {
+    match (kind, symmetry) {
+        (Kind::Optional, _) => relation::ORDERED,
+        (Kind::Serialize, _) => relation::SERIALIZE,
+        (Kind::Mandatory, Symmetry::Asymmetric) => relation::ORDERED | relation::ASYMMETRIC,
+        (Kind::Mandatory, Symmetry::Inverse) => relation::ORDERED | relation::THEN_IMPLIES_FIRST,
+        (Kind::Mandatory, Symmetry::Symmetric) => {
+            let up = matches!(first, "start" | "promote" | "migrate_from");
+            let blocks = if up { relation::UNRUNNABLE_FIRST_BLOCKS } else { relation::NONE };
+            relation::ORDERED | relation::FIRST_IMPLIES_THEN | blocks
+        }
+    }
+}
+
+impl ConstraintReader<'_> {
+    pub(super) fn unpack_order(&mut self, xml: &Element, id: &str) {
+        let expanded =
+            self.expand_tags(xml, &[("first", "first-action", "action"), ("then", "then-action", "action")]);
+        if expanded.child("resource_set").is_none() {
+            self.unpack_simple_order(xml, id);
+            return;
+        }
+        let sets = self.sets(&expanded);
+        self.check_kind(xml, id);
+        let kind = kind(xml);
+        let symmetry = symmetry(xml, kind, None);
+        let mut last: Option<Set> = None;
+        for set in sets {
+            self.check_kind(&set.xml, &set.id);
+            if !self.members_until_unknown(&set).1 {
+                return;
+            }
+            self.order_within(&set, kind, xml.attr("symmetrical"));
+            if let Some(last) = &last {
+                self.order_sets(last, &set, kind, symmetry);
+                if symmetry == Symmetry::Symmetric {
+                    self.order_sets(&set, last, kind, Symmetry::Inverse);
+                }
+            }
+            last = Some(set);
+        }
+    }
+
+    fn unpack_simple_order(&mut self, xml: &Element, id: &str) {
+        let (Some(first), Some(then)) = (xml.attr("first"), xml.attr("then")) else {
+            let missing = if xml.attr("first").is_none() { "first" } else { "then" };
+            let issue = format!("Ignoring constraint '{id}' without {missing}");
+            self.report.note_issue(ConfigIssue::error(issue));
+            return;
+        };
+        let Some(first) = self.constrained(id, first) else { return };
+        let Some(then) = self.constrained(id, then) else { return };
+        let first_action = xml.attr("first-action").unwrap_or("start");
+        let then_action = xml.attr("then-action").unwrap_or(first_action);
+        self.check_kind(xml, id);
+        let kind = kind(xml);
+        let symmetry = symmetry(xml, kind, None);
+        if flag(xml, "require-all").is_some()
+            && self.cluster.resource(first).variant == Variant::Clone
+            && !self.cluster.resource(first).meta.contains_key("clone-min")
+        {
+            self.report.note_once(
+                "Support for require-all in ordering constraints is deprecated and will be removed in a future release (use \
+                 clone-min clone meta-attribute instead)",
+            );
+        }
+        let flags = flags_for(kind, first_action, symmetry);
+        match self.minimum_before(first, xml) {
+            0 => self.order(first, first_action, then, then_action, flags),
+            minimum => self.order_some_before(id, first, first_action, then, then_action, (flags, minimum)),
+        }
+        if symmetry != Symmetry::Symmetric {
+            return;
+        }
+        match (self.inverse(first_action), self.inverse(then_action)) {
+            (Some(first_inverse), Some(then_inverse)) => {
+                let flags = flags_for(kind, first_inverse, Symmetry::Inverse);
+                self.order(then, then_inverse, first, first_inverse, flags);
+            }
+            _ => {
+                let issue = format!("Cannot invert constraint '{id}' (please specify inverse manually)");
+                self.report.note_issue(ConfigIssue::warning(issue));
+            }
+        }
+    }
+
+    /// What is wrong or deprecated in how strict an ordering is.
+    fn check_kind(&mut self, xml: &Element, id: &str) {
+        match xml.attr("kind") {
+            None if xml.attr("score").is_some() => self.report.note_once(
+                "Support for 'score' in rsc_order is deprecated and will be removed in a future release (use 'kind' instead)",
+            ),
+            None | Some("Mandatory" | "Optional") => {}
+            Some("Serialize") => {
+                if flag(xml, "symmetrical") == Some(true) {
+                    let issue =
+                        format!("Ignoring symmetrical for '{id}' because not valid with kind of 'Serialize'");
+                    self.report.note_issue(ConfigIssue::warning(issue).logged_by("get_ordering_symmetry"));
+                }
+            }
+            Some(other) => {
+                let issue =
+                    format!("Resetting 'kind' for constraint {id} to 'Mandatory' because '{other}' is not valid");
+                self.report.note_issue(ConfigIssue::error(issue).logged_by("get_ordering_type"));
+            }
+        }
+    }
+
+    /// What undoes an action. Of one that nothing undoes it is said, for every place that needs it.
+    fn inverse(&mut self, action: &str) -> Option<&'static str> {
+        let inverse = invert(action);
+        if inverse.is_none() {
+            let issue = format!("Unknown action '{action}' specified in order constraint");
+            self.report.issues.push(ConfigIssue::warning(issue).logged_by("invert_action"));
+        }
+        inverse
+    }
+
+    /// How many instances are enough; zero: all that there shall be.
+    fn minimum_before(&self, first: ResourceId, xml: &Element) -> usize {
+        let resource = self.cluster.resource(first);
+        if resource.variant != Variant::Clone {
+            return 0;
+        }
+        match resource.meta.get("clone-min") {
+            Some(minimum) => integer(minimum).and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
+            None => usize::from(flag(xml, "require-all") == Some(false)),
+        }
+    }
+
+    /// Some instances of a clone are enough for what comes then.
+    fn order_some_before(
+        &mut self,
+        id: &str,
+        first: ResourceId,
+        first_action: &str,
+        then: ResourceId,
+        then_action: &str,
+        (flags, minimum): (u32, usize),
+    ) {
+        let gate = self.actions.pseudo_action(&format!("clone-one-or-more:{id}"));
+        self.actions[gate].required_before = minimum;
+        for instance in self.cluster.resource(first).children.clone() {
+            let first = Side::operation(self.cluster, instance, first_action);
+            let then = Side::action(self.actions, gate);
+            let kinds = relation::MIN_RUNNABLE | relation::FIRST_IMPLIES_THEN_GRAPHED;
+            self.actions.add_ordering(self.cluster, self.status, first, then, kinds);
+        }
+        let then = Side::operation(self.cluster, then, then_action);
+        let first = Side::action(self.actions, gate);
+        self.actions.add_ordering(
+            self.cluster,
+            self.status,
+            first,
+            then,
+            flags | relation::UNRUNNABLE_FIRST_BLOCKS,
+        );
+    }
+
+    /// The members of one set among each other.
+    fn order_within(&mut self, set: &Set, parent: Kind, parent_symmetrical: Option<&str>) {
+        let members = set.members();
+        if members.len() < 2 {
+            return;
+        }
+        let action = set.xml.attr("action").unwrap_or("start");
+        let local = if set.xml.attr("kind").is_some() { kind(&set.xml) } else { parent };
+        let sequential = set.xml.attr("sequential").is_none_or(|value| is_true(Some(value)));
+        let symmetry = symmetry(&set.xml, parent, parent_symmetrical);
+        let flags = flags_for(local, action, symmetry);
+        if local == Kind::Serialize {
+            for (index, &first) in members.iter().enumerate() {
+                for &then in members.iter().skip(index + 1) {
+                    self.order(first, action, then, action, flags);
+                }
+            }
+        } else if sequential {
+            for pair in members.windows(2) {
+                let &[first, then] = pair else { continue };
+                self.order(first, action, then, action, flags);
+            }
+        }
+        if symmetry == Symmetry::Asymmetric {
+            return;
+        }
+        let Some(inverse) = self.inverse(action).filter(|_| sequential) else { return };
+        let flags = flags_for(local, inverse, Symmetry::Inverse);
+        for pair in members.windows(2) {
+            let &[first, then] = pair else { continue };
+            self.order(then, inverse, first, inverse, flags);
+        }
+    }
+
+    /// One set before the next.
+    fn order_sets(&mut self, set: &Set, next: &Set, kind: Kind, symmetry: Symmetry) {
+        let inverse = symmetry == Symmetry::Inverse;
+        let mut action = |set: &Set| {
+            let action = set.xml.attr("action").unwrap_or("start").to_owned();
+            if inverse { self.inverse(&action).map(str::to_owned) } else { Some(action) }
+        };
+        let (Some(first_action), Some(then_action)) = (action(set), action(next)) else { return };
+        let down = matches!(first_action.as_str(), "stop" | "demote");
+        let require_all = flag(&set.xml, "require-all").unwrap_or(true) || down;
+        let flags = flags_for(kind, &first_action, symmetry);
+        if !require_all {
+            self.order_any_before(set, &first_action, next, &then_action, flags);
+            return;
+        }
+        // Of a sequential set only the end that touches the other set is ordered.
+        let touching = |set: &Set, at_end: bool| {
+            let members = set.members();
+            let one = if at_end { members.last() } else { members.first() };
+            match one {
+                Some(&one) if set.sequential == Some(true) => vec![one],
+                _ => members,
+            }
+        };
+        let firsts = touching(set, !inverse);
+        let thens = touching(next, inverse);
+        for &first in &firsts {
+            for &then in &thens {
+                self.order(first, &first_action, then, &then_action, flags);
+            }
+        }
+    }
+
+    /// Any one of a set is enough for the next.
+    fn order_any_before(&mut self, set: &Set, first_action: &str, next: &Set, then_action: &str, flags: u32) {
+        let gate = self.actions.pseudo_action(&format!("one-or-more:{}", set.id));
+        self.actions[gate].required_before = 1;
+        for first in set.members() {
+            let first = Side::operation(self.cluster, first, first_action);
+            let then = Side::action(self.actions, gate);
+            let kinds = relation::MIN_RUNNABLE | relation::FIRST_IMPLIES_THEN_GRAPHED;
+            self.actions.add_ordering(self.cluster, self.status, first, then, kinds);
+        }
+        for then in next.members() {
+            let first = Side::action(self.actions, gate);
+            let then = Side::operation(self.cluster, then, then_action);
+            self.actions.add_ordering(
+                self.cluster,
+                self.status,
+                first,
+                then,
+                flags | relation::UNRUNNABLE_FIRST_BLOCKS,
+            );
+        }
+    }
+}

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::ResourceReader;
+use crate::{ConfigIssue, NodeId, NodeKind, ResourceId};
+use std::sync::Arc;
+use xml::Element;
+
+/// Whether an element is the connection to a remote node.
+pub(crate) fn is_connection(xml: &Element) -> bool {
+    let is = |name: &str, value: &str| xml.attr(name).is_some_and(|v| v.eq_ignore_ascii_case(value));
+    is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker")
+}
+
+/// What the implicit connection to a guest node or bundle is made of.
+#[derive(Default)]
+pub(super) struct Connection<'a> {
+    pub name: &'a str,
+    pub container: &'a str,
+    pub allow_migrate: Option<&'a str>,
+    pub managed: Option<&'a str>,
+    pub start_timeout: Option<&'a str>,
+    pub address: Option<&'a str>,
+    pub port: Option<&'a str>,
+}
+
+fn pair(holder: &str, name: &str, value: &str) -> Element {
+    let nvpair = Element::new("nvpair").with_attr("id", format!("{holder}-{name}"));
+    nvpair.with_attr("name", name).with_attr("value", value)
+}
+
+/// An element of name/value pairs.
+pub(super) fn block(element: &str, id: &str, pairs: &[(&str, Option<&str>)]) -> Element {
+    let given = pairs.iter().filter_map(|&(name, value)| Some(pair(id, name, value?)));
+    Element::new(element.to_owned()).with_attr("id", id).with_children(given)
+}
+
+/// An operation's element.
+pub(super) fn operation(resource: &str, name: &str, interval: &str, timeout: Option<&str>) -> Element {
+    let mut op = Element::new("op").with_attr("id", format!("{resource}-{name}-{interval}"));
+    op.set_attr("interval", interval);
+    op.set_attr("name", name);
+    op.set_attr_opt("timeout", timeout);
+    op
+}
+
+impl Connection<'_> {
+    /// The primitive, as if it had been configured.
+    pub(crate) fn to_xml(&self) -> Element {
+        let primitive = Element::new("primitive").with_attr("id", self.name).with_attr("class", "ocf");
+        let mut primitive = primitive.with_attr("provider", "pacemaker").with_attr("type", "remote");
+        let meta = [
+            ("internal_rsc", Some("true")),
+            ("container", Some(self.container)),
+            ("allow-migrate", self.allow_migrate),
+            ("is-managed", self.managed),
+        ];
+        primitive.push(block("meta_attributes", &format!("{}-meta_attributes", self.name), &meta));
+        if self.address.is_some() || self.port.is_some() {
+            let parameters = [("addr", self.address), ("port", self.port)];
+            primitive.push(block(
+                "instance_attributes",
+                &format!("{}-instance_attributes", self.name),
+                &parameters,
+            ));
+        }
+        let start = self.start_timeout.map(|timeout| operation(self.name, "start", "0", Some(timeout)));
+        let monitor = operation(self.name, "monitor", "30s", Some("30s"));
+        let operations = std::iter::once(monitor).chain(start);
+        primitive.push(Element::new("operations").with_children(operations));
+        primitive
+    }
+}
+
+/// The connection to the guest node that a primitive makes, if it makes one.
+pub(crate) fn guest_connection(xml: &Element) -> Option<Element> {
+    let mut guest = Connection { container: xml.id()?, start_timeout: Some("60s"), ..Connection::default() };
+    let blocks = xml.elements_named("meta_attributes");
+    for nvpair in blocks.flat_map(Element::elements) {
+        let value = nvpair.attr("value");
+        match nvpair.attr("name") {
+            Some("remote-node") => guest.name = value.unwrap_or_default(),
+            Some("remote-addr") => guest.address = value,
+            Some("remote-port") => guest.port = value,
+            Some("remote-connect-timeout") => guest.start_timeout = value,
+            Some("remote-allow-migrate") => guest.allow_migrate = value,
+            Some("is-managed") => guest.managed = value,
+            _ => {}
+        }
+    }
+    (!guest.name.is_empty()).then(|| guest.to_xml())
+}
+
+impl ResourceReader<'_> {
+    /// Resources that run in containers made by other resources, and connections with the nodes they lead to.
+    pub(super) fn link_containers_and_nodes(&mut self) {
+        for id in self.cluster.top.clone() {
+            self.link_container(id);
+            self.link_node(id);
+        }
+    }
+
+    fn link_container(&mut self, id: ResourceId) {
+        let resource = self.cluster.resource(id);
+        if !resource.children.is_empty() {
+            for child in resource.children.clone() {
+                self.link_container(child);
+            }
+            return;
+        }
+        let Some(container) = resource.meta.get("container").filter(|c| **c != resource.id).cloned() else {
+            return;
+        };
+        let name = resource.id.clone();
+        match self.cluster.resource_named(&container) {
+            Some(launcher) => {
+                self.cluster.resource_mut(id).launcher = Some(launcher);
+                self.cluster.resource_mut(launcher).launched.push(id);
+            }
+            None => {
+                let issue = format!("Resource {name}: Unknown container {container}");
+                self.report.note_issue(ConfigIssue::error(issue));
+            }
+        }
+    }
+
+    /// A connection leads to the node of its name. A node seen for the first time may be in any state.
+    fn link_node(&mut self, id: ResourceId) {
+        if !self.cluster.resource(id).remote_connection {
+            return;
+        }
+        let name = self.cluster.resource(id).id.clone();
+        let Some(node) = self.cluster.node_named(&name) else { return };
+        self.cluster.node_mut(node).connection = Some(id);
+        if self.cluster.resource(id).launcher.is_some() {
+            self.make_guest(node);
+        } else {
+            let unclean = self.cluster.options.startup_fencing;
+            self.status.node_mut(node).unclean = unclean;
+        }
+    }
+
+    pub(super) fn make_guest(&mut self, node: NodeId) {
+        let node = self.cluster.node_mut(node);
+        node.kind = NodeKind::Guest;
+        node.attributes.insert(Arc::from("#kind"), Arc::from("container"));
+    }
+
+    /// A removed connection that is still in the history: its node is there to be shut down.
+    pub(super) fn revive_removed_node(&mut self, connection: ResourceId) {
+        if !self.cluster.resource(connection).remote_connection {
+            return;
+        }
+        let name = self.cluster.resource(connection).id.clone();
+        if self.cluster.node_named(&name).is_none()
+            && let Some(unborn) = self.cluster.unborn_named(&name)
+        {
+            self.cluster.node_mut(unborn).unborn = false;
+        }
+        self.link_node(connection);
+        if let Some(node) = self.cluster.node_named(&name) {
+            self.status.node_mut(node).shutdown = true;
+        }
+    }
+}

@@ -1,0 +1,659 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//! HEAD
+
+use super::StatusReader;
+use crate::action::relation;
+use crate::notation::{history_key, number, whole_seconds};
+use crate::plan::actions::CheckKind;
+use crate::plan::failcount::{FailCountScope, expected_rc};
+use crate::resolve::digest::DigestVerdict;
+use crate::resolve::operation::OnFail;
+use crate::{Cause, ConfigIssue, FailedOperation, FailureKind, NodeId, ResourceId, Variant};
+use model::{ExecStatus, OcfCode, Role, Score};
+use std::sync::Arc;
+use xml::Element;
+
+/// What is known of failures so far, while operations are read one after the other.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Failure {
+    /// The gravest reaction that is due.
+    pub on_fail: OnFail,
+    /// The last operation that failed.
+    pub last: Option<Element>,
+    /// All that speaks for it running there is a probe that failed.
+    pub only_suspected: bool,
+}
+
+/// An operation taken apart.
+pub(super) struct Outcome<'a> {
+    pub resource: ResourceId,
+    pub node: NodeId,
+    pub xml: &'a Element,
+    pub task: &'a str,
+    pub interval_ms: u64,
+    pub status: ExecStatus,
+    pub rc: OcfCode,
+    /// What it should have returned; `None` if nothing says so.
+    pub expected: Option<OcfCode>,
+    /// It is a probe that says that the resource cannot run there, which is as good as not running.
+    masks_probe_failure: bool,
+}
+
+impl<'a> Outcome<'a> {
+    fn is_probe(&self) -> bool {
+        self.interval_ms == 0 && self.task == "monitor"
+    }
+
+    fn cause(&self, kind: FailureKind) -> Cause {
+        Cause::Failure { of: self.resource, task: Arc::from(self.task), rc: self.rc.value(), kind }
+    }
+
+    /// What it returned, with the agent's reason if it gave one.
+    fn result_text(&self) -> String {
+        match self.xml.attr("exit-reason").filter(|reason| !reason.is_empty()) {
+            Some(reason) => format!("{}: {reason}", self.rc),
+            None => self.rc.to_string(),
+        }
+    }
+
+    /// When it returned that, in UTC.
+    fn changed_at(&self) -> String {
+        let changed = number(self.xml, "last-rc-change");
+        changed.map_or_else(|| "unknown_time".to_owned(), |at| rules::DateTime::from_epoch(at, 0).to_string())
+    }
+
+    fn is_expected(&self) -> bool {
+        self.expected == Some(self.rc)
+    }
+}
+
+const STATE_TASKS: [&str; 8] =
+    ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+
+impl StatusReader<'_> {
+    pub(super) fn unpack_operation(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        xml: &Element,
+        failure: &mut Failure,
+    ) {
+        let Some(mut outcome) = self.read_outcome(resource, node, xml) else { return };
+        let expired = self.check_expiry(&outcome);
+        let recorded_rc = outcome.rc;
+        self.remap(&mut outcome, failure, expired);
+        if expired && self.is_done_with_expired(&outcome, recorded_rc) {
+            return;
+        }
+        if outcome.masks_probe_failure {
+            self.mask_probe_failure(&outcome, failure);
+            return;
+        }
+        let banned =
+            if self.status.resource(resource).unique { resource } else { self.cluster.top_of(resource) };
+        match outcome.status {
+            ExecStatus::Pending => self.note_pending(&outcome, failure.last.as_ref()),
+            ExecStatus::Done => self.update_role(&outcome, Some(outcome.rc), failure),
+            ExecStatus::NotInstalled => {
+                let (strategy, role) = self.failure_strategy(&outcome);
+                if strategy == OnFail::Ignore {
+                    failure.on_fail = OnFail::Ban;
+                }
+                let cause = || outcome.cause(FailureKind::NotInstalled);
+                self.placement.add_location(
+                    self.cluster,
+                    self.status,
+                    banned,
+                    Some(node),
+                    Score::MINUS_INFINITY,
+                    cause,
+                );
+                self.take_failure(&outcome, strategy, role, failure);
+            }
+            _ => {
+                if outcome.status == ExecStatus::NotConnected
+                    && let Some(connection) = self.cluster.node(node).connection
+                    && self.status.resource(connection).managed
+                {
+                    let state = self.status.resource_mut(connection);
+                    state.failed = true;
+                    state.stop_if_failed = true;
+                }
+                let (strategy, role) = self.failure_strategy(&outcome);
+                let stops_with_container = strategy == OnFail::RestartContainer && outcome.task == "stop";
+                if strategy == OnFail::Ignore || stops_with_container {
+                    self.update_role(&outcome, outcome.expected, failure);
+                    self.status.resource_mut(resource).failure_ignored = true;
+                    self.record_failure(&outcome);
+                    if stops_with_container && failure.on_fail <= OnFail::Restart {
+                        failure.on_fail = strategy;
+                    }
+                    return;
+                }
+                self.take_failure(&outcome, strategy, role, failure);
+                match outcome.status {
+                    ExecStatus::ErrorHard => {
+                        let cause = || outcome.cause(FailureKind::Hard);
+                        self.placement.add_location(
+                            self.cluster,
+                            self.status,
+                            banned,
+                            Some(node),
+                            Score::MINUS_INFINITY,
+                            cause,
+                        );
+                        if outcome.rc != OcfCode::NOT_INSTALLED {
+                            let place = format!("on {}", self.cluster.node(node).name);
+                            let event = self.prevented(banned, &place, "hard", &outcome);
+                            self.report.note_issue(ConfigIssue::event(event).logged_by("unpack_rsc_op"));
+                        }
+                    }
+                    ExecStatus::ErrorFatal => {
+                        let issue = self.prevented(banned, "anywhere", "fatal", &outcome);
+                        self.report.note_issue(ConfigIssue::state_error(issue).logged_by("unpack_rsc_op"));
+                        let cause = || outcome.cause(FailureKind::Fatal);
+                        self.placement.add_location(
+                            self.cluster,
+                            self.status,
+                            banned,
+                            None,
+                            Score::MINUS_INFINITY,
+                            cause,
+                        );
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// That a failure keeps a resource from being started again, in words.
+    fn prevented(&self, banned: ResourceId, place: &str, kind: &str, outcome: &Outcome<'_>) -> String {
+        format!(
+            "Preventing {} from restarting {place} because of {kind} failure ({}) | {}",
+            self.cluster.resource(banned).id,
+            outcome.result_text(),
+            outcome.xml.id().unwrap_or_default(),
+        )
+    }
+
+    fn read_outcome<'a>(
+        &mut self,
+        resource: ResourceId,
+        node: NodeId,
+        xml: &'a Element,
+    ) -> Option<Outcome<'a>> {
+        let id = xml.id()?;
+        let task = xml.attr("operation").filter(|task| STATE_TASKS.contains(task))?;
+        let status = number(xml, "op-status").and_then(|status| i32::try_from(status).ok());
+        let status = status.filter(|status| (-1..=11).contains(status) && *status != 1);
+        let rc = number(xml, "rc-code").filter(|rc| (0..=255).contains(rc));
+        let (Some(status), Some(rc)) = (status, rc.and_then(|rc| i32::try_from(rc).ok())) else {
+            let (resource, node) = (&self.cluster.resource(resource).id, &self.cluster.node(node).name);
+            let wrong = if status.is_none() { "op-status" } else { "rc-code" };
+            let value = xml.attr(wrong).unwrap_or_default();
+            let issue = format!(
+                "Ignoring resource history entry {id} for {resource} on {node} with invalid {wrong} '{value}'"
+            );
+            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_action_result"));
+            return None;
+        };
+        let (status, rc) = (ExecStatus::from_value(status), OcfCode::new(rc));
+        let interval_ms = number(xml, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
+        let is_probe = interval_ms == 0 && task == "monitor";
+        // The recorded results count here, whatever they are taken to mean later.
+        let impossible = matches!(rc, OcfCode::NOT_INSTALLED | OcfCode::INVALID_PARAM)
+            || status == ExecStatus::NotInstalled;
+        Some(Outcome {
+            resource,
+            node,
+            xml,
+            task,
+            interval_ms,
+            status,
+            rc,
+            expected: expected_rc(xml).map(OcfCode::new),
+            masks_probe_failure: is_probe && impossible && !self.cluster.is_bundled(resource),
+        })
+    }
+
+    /// Whether a result is too old to count; makes the clearing of fail counts that are done with.
+    fn check_expiry(&mut self, outcome: &Outcome<'_>) -> bool {
+        // What is under way is no failure, however long it takes. Pacemaker forgets a start that takes longer than failures
+        // count, and begins another one.
+        if matches!(outcome.status, ExecStatus::NotInstalled | ExecStatus::Pending) {
+            return false;
+        }
+        let (resource, node) = (outcome.resource, outcome.node);
+        let is_last_failure = outcome.xml.id().is_some_and(|id| id.ends_with("_last_failure_0"));
+        let timeout_s = whole_seconds(self.status.resource(resource).failure_timeout_ms);
+        let (mut expired, mut unexpired_count, mut clear) = (false, 0, false);
+        if timeout_s > 0
+            && let Some(when) = number(outcome.xml, "last-rc-change")
+        {
+            // Where nothing is left of its count, nothing would clear it away, and nobody would look again at what has failed.
+            let is_misdated = || {
+                self.cluster.is_far_ahead(when, timeout_s)
+                    && self.status.recorded_failures(self.cluster, resource, node).0 != 0
+            };
+            let is_old = self.cluster.now.secs >= when.saturating_add(timeout_s) || is_misdated();
+            expired = is_old && !self.waits_for_fencing(outcome);
+            let (count, last) = self.status.fail_count(
+                self.cluster,
+                self.report,
+                resource,
+                node,
+                FailCountScope::Unexpired,
+                Some(outcome.xml),
+            );
+            unexpired_count = count;
+            let until = last.saturating_add(timeout_s).saturating_add(1);
+            if count != 0 && self.cluster.now.secs < until {
+                self.report.recheck_at(self.cluster, until);
+            }
+        }
+        if expired
+            && self
+                .status
+                .fail_count(self.cluster, self.report, resource, node, FailCountScope::All, Some(outcome.xml))
+                .0
+                != 0
+        {
+            if unexpired_count == 0 {
+                clear = true;
+            } else {
+                expired = false;
+            }
+        } else if expired && is_last_failure && self.cluster.resource(resource).reconnect_ms > 0 {
+            clear = true;
+        }
+        if !expired && is_last_failure && matches!(outcome.task, "start" | "monitor") {
+            if self.resolver().has_open_address(resource) {
+                self.actions.defer_check(resource, node, outcome.xml, CheckKind::Failed);
+            } else {
+                let verdict = self.resolver().compare_digests(resource, node, outcome.xml);
+                clear |= matches!(verdict, DigestVerdict::Mismatch | DigestVerdict::Restart);
+            }
+        }
+        if clear {
+            let clearing = self.factory().clear_fail_count(resource, node);
+            if self.cluster.options.fencing_enabled
+                && self.cluster.resource(resource).reconnect_ms > 0
+                && let Some(remote) = self.cluster.node_named(&self.cluster.resource(resource).id)
+            {
+                let fencing = self.factory().fence_action(remote, None, true, None, false);
+                self.actions.order_actions(fencing, clearing, relation::FIRST_IMPLIES_THEN);
+            }
+        }
+        // Probes that found something out do not expire.
+        let informative = [
+            OcfCode::OK,
+            OcfCode::NOT_RUNNING,
+            OcfCode::RUNNING_PROMOTED,
+            OcfCode::DEGRADED,
+            OcfCode::DEGRADED_PROMOTED,
+        ];
+        expired && !(outcome.is_probe() && informative.contains(&outcome.rc))
+    }
+
+    /// A failed monitor of a connection with a reconnect interval counts until the node has been fenced: if it still
+    /// fails, nobody would tell once it is forgotten.
+    fn waits_for_fencing(&self, outcome: &Outcome<'_>) -> bool {
+        let remote = self.cluster.node_named(&self.cluster.resource(outcome.resource).id);
+        self.cluster.resource(outcome.resource).reconnect_ms > 0
+            && self.cluster.options.fencing_enabled
+            && outcome.interval_ms != 0
+            && outcome.task == "monitor"
+            && remote.is_some_and(|node| !self.status.node(node).remote_fenced)
+    }
+
+    /// Whether nothing more follows from an expired result.
+    fn is_done_with_expired(&mut self, outcome: &Outcome<'_>, recorded_rc: OcfCode) -> bool {
+        if outcome.masks_probe_failure && outcome.expected != Some(recorded_rc) {
+            let state = self.status.resource_mut(outcome.resource);
+            if state.role <= Role::Stopped {
+                state.role = Role::Unknown;
+            }
+            return true;
+        }
+        if outcome.is_expected() {
+            return false;
+        }
+        if outcome.interval_ms == 0 {
+            return true;
+        }
+        let node = self.status.node(outcome.node);
+        // A recurring operation that failed runs no more: it has to be scheduled anew once its failure is forgotten.
+        let forgotten = node.online && !node.unclean;
+        if forgotten {
+            let id = outcome.xml.id().unwrap_or_default();
+            self.cluster.forgotten.insert((outcome.node, Arc::from(id)));
+        }
+        forgotten
+    }
+
+    /// What a result means, beyond what was recorded.
+    fn remap(&mut self, outcome: &mut Outcome<'_>, failure: &mut Failure, expired: bool) {
+        let effective = match outcome.rc {
+            OcfCode::DEGRADED => OcfCode::OK,
+            OcfCode::DEGRADED_PROMOTED => OcfCode::RUNNING_PROMOTED,
+            other => other,
+        };
+        if effective != outcome.rc {
+            outcome.rc = effective;
+            let node = self.status.node(outcome.node);
+            if !expired && (!node.shutdown || node.online) {
+                self.record_failure(outcome);
+            }
+        }
+        if outcome.masks_probe_failure
+            && (outcome.status != ExecStatus::Done || outcome.rc != OcfCode::NOT_RUNNING)
+        {
+            outcome.status = ExecStatus::Done;
+            outcome.rc = OcfCode::NOT_RUNNING;
+        }
+        match outcome.status {
+            ExecStatus::Done | ExecStatus::Error => {}
+            ExecStatus::NoFenceDevice | ExecStatus::NoSecrets => {
+                outcome.status = ExecStatus::ErrorHard;
+                return;
+            }
+            _ => return,
+        }
+        if outcome.expected.is_none() {
+            let key = outcome.xml.attr("operation_key").or(outcome.xml.id()).unwrap_or_default();
+            let node = &self.cluster.node(outcome.node).name;
+            let issue = format!("Expected result not found for {key} on {node} (corrupt or obsolete CIB?)");
+            self.report.note_issue(ConfigIssue::warning(issue).logged_by("remap_operation"));
+        }
+        outcome.status = if outcome.is_expected() { ExecStatus::Done } else { ExecStatus::Error };
+        self.remap_by_rc(outcome, failure, expired);
+    }
+
+    fn remap_by_rc(&mut self, outcome: &mut Outcome<'_>, failure: &mut Failure, expired: bool) {
+        let (probe, expected) = (outcome.is_probe(), outcome.is_expected());
+        let managed = self.status.resource(outcome.resource).managed;
+        match outcome.rc {
+            OcfCode::OK if probe && outcome.expected == Some(OcfCode::NOT_RUNNING) => {
+                outcome.status = ExecStatus::Done;
+            }
+            OcfCode::NOT_RUNNING if probe || expected || !managed => {
+                outcome.status = ExecStatus::Done;
+                let state = self.status.resource_mut(outcome.resource);
+                state.role = Role::Stopped;
+                state.next_role = Role::Unknown;
+                failure.on_fail = OnFail::Ignore;
+            }
+            OcfCode::OK | OcfCode::NOT_RUNNING => {}
+            OcfCode::RUNNING_PROMOTED => {
+                if probe && !expected {
+                    outcome.status = ExecStatus::Done;
+                }
+                if !expired || expected {
+                    self.status.resource_mut(outcome.resource).role = Role::Promoted;
+                }
+            }
+            OcfCode::FAILED_PROMOTED => {
+                if !expired {
+                    self.status.resource_mut(outcome.resource).role = Role::Promoted;
+                }
+                outcome.status = ExecStatus::Error;
+            }
+            OcfCode::NOT_CONFIGURED => outcome.status = ExecStatus::ErrorFatal,
+            OcfCode::UNIMPLEMENT_FEATURE if outcome.interval_ms > 0 => {
+                outcome.status = ExecStatus::NotSupported;
+            }
+            OcfCode::UNIMPLEMENT_FEATURE
+            | OcfCode::NOT_INSTALLED
+            | OcfCode::INVALID_PARAM
+            | OcfCode::INSUFFICIENT_PRIV => {
+                if !expired {
+                    self.block_if_unrecoverable(outcome);
+                }
+                outcome.status = ExecStatus::ErrorHard;
+            }
+            _ if outcome.status == ExecStatus::Done => outcome.status = ExecStatus::Error,
+            _ => {}
+        }
+    }
+
+    /// A failed stop can only be mended by fencing.
+    fn block_if_unrecoverable(&mut self, outcome: &Outcome<'_>) {
+        if outcome.task == "stop" && !self.status.can_fence(self.cluster, self.placement, outcome.node) {
+            let issue = format!(
+                "No further recovery can be attempted for {} because stop on {} failed ({}) at {} | rc={} id={}",
+                self.cluster.resource(outcome.resource).id,
+                self.cluster.node(outcome.node).name,
+                outcome.result_text(),
+                outcome.changed_at(),
+                outcome.rc.value(),
+                outcome.xml.id().unwrap_or_default(),
+            );
+            self.report.note_issue(ConfigIssue::state_error(issue).logged_by("block_if_unrecoverable"));
+            let state = self.status.resource_mut(outcome.resource);
+            state.managed = false;
+            state.blocked = true;
+        }
+    }
+
+    fn set_active_role(&mut self, resource: ResourceId) {
+        let promotable = self.cluster.resource(self.cluster.top_of(resource)).promotable;
+        self.status.resource_mut(resource).role = if promotable { Role::Unpromoted } else { Role::Started };
+    }
+
+    /// The role that follows from a success (or what is taken for one), and whether it makes up for past failures.
+    fn update_role(&mut self, outcome: &Outcome<'_>, rc: Option<OcfCode>, failure: &mut Failure) {
+        let resource = outcome.resource;
+        let mut makes_up = false;
+        failure.only_suspected = false;
+        if rc == Some(OcfCode::NOT_INSTALLED) || outcome.masks_probe_failure {
+            self.status.resource_mut(resource).role = Role::Stopped;
+        } else if rc == Some(OcfCode::NOT_RUNNING) {
+            makes_up = true;
+        } else {
+            match outcome.task {
+                "monitor" => {
+                    let key = history_key(outcome.xml);
+                    makes_up = failure.last.as_ref().is_some_and(|last| history_key(last) == key);
+                    if self.status.resource(resource).role < Role::Started {
+                        self.set_active_role(resource);
+                    }
+                }
+                "start" | "migrate_from" => {
+                    self.status.resource_mut(resource).role = Role::Started;
+                    makes_up = true;
+                }
+                "stop" => {
+                    self.status.resource_mut(resource).role = Role::Stopped;
+                    makes_up = true;
+                }
+                "promote" => {
+                    self.status.resource_mut(resource).role = Role::Promoted;
+                    makes_up = true;
+                }
+                "demote" => {
+                    makes_up = failure.on_fail == OnFail::Demote;
+                    self.status.resource_mut(resource).role = Role::Unpromoted;
+                }
+                "migrate_to" => self.migrate_to_succeeded(outcome),
+                _ if self.status.resource(resource).role < Role::Started => self.set_active_role(resource),
+                _ => {}
+            }
+        }
+        let clearable = match failure.on_fail {
+            OnFail::Block | OnFail::Ignore | OnFail::Demote | OnFail::Restart | OnFail::RestartContainer => {
+                true
+            }
+            // With a reconnect interval, the failure has to expire first.
+            OnFail::ResetRemote => self.cluster.resource(resource).reconnect_ms == 0,
+            OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence => false,
+        };
+        if makes_up && clearable {
+            failure.on_fail = OnFail::Ignore;
+            self.status.resource_mut(resource).next_role = Role::Unknown;
+        }
+    }
+
+    /// What is done about a failure of this operation, and to which role it limits the resource.
+    fn failure_strategy(&mut self, outcome: &Outcome<'_>) -> (OnFail, Role) {
+        let (resource, task, interval) = (outcome.resource, outcome.task, outcome.interval_ms);
+        let meta = self.resolver().operation_terms(resource, Some(outcome.node), task, interval, false).meta;
+        let on_fail =
+            self.resolver().on_fail(resource, task, interval, meta.get("on-fail").map(|value| &**value));
+        let role = match (on_fail, task) {
+            (OnFail::Stop, _) => Role::Stopped,
+            (OnFail::ResetRemote, _) if self.cluster.resource(resource).reconnect_ms != 0 => Role::Stopped,
+            (_, "promote") => Role::Unpromoted,
+            _ => Role::Started,
+        };
+        (on_fail, role)
+    }
+
+    fn take_failure(&mut self, outcome: &Outcome<'_>, strategy: OnFail, role: Role, failure: &mut Failure) {
+        let resource = outcome.resource;
+        failure.last = Some(outcome.xml.clone());
+        // Where resources only run if told so, missing software on other nodes is nobody's business.
+        if self.cluster.options.symmetric || outcome.rc != OcfCode::NOT_INSTALLED {
+            let issue = format!(
+                "Unexpected result ({}) was recorded for {} of {} on {} at {} | exit-status={} id={}",
+                outcome.result_text(),
+                if outcome.is_probe() { "probe" } else { outcome.task },
+                self.cluster.resource(resource).id,
+                self.cluster.node(outcome.node).name,
+                outcome.changed_at(),
+                outcome.rc.value(),
+                outcome.xml.id().unwrap_or_default(),
+            );
+            self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("unpack_rsc_op_failure"));
+            self.record_failure(outcome);
+        }
+        failure.on_fail = failure.on_fail.max(strategy);
+        match outcome.task {
+            "stop" => {
+                let cause = || outcome.cause(FailureKind::Stop);
+                self.placement.add_location(
+                    self.cluster,
+                    self.status,
+                    resource,
+                    Some(outcome.node),
+                    Score::MINUS_INFINITY,
+                    cause,
+                );
+            }
+            "migrate_to" => self.migrate_to_failed(outcome),
+            "migrate_from" => self.migrate_from_failed(outcome),
+            "promote" => self.status.resource_mut(resource).role = Role::Promoted,
+            "demote" => {
+                let state = self.status.resource_mut(resource);
+                if strategy == OnFail::Block {
+                    state.role = Role::Promoted;
+                    state.next_role = Role::Stopped;
+                } else if outcome.rc == OcfCode::NOT_RUNNING {
+                    state.role = Role::Stopped;
+                } else {
+                    state.role = Role::Unpromoted;
+                }
+            }
+            _ => {}
+        }
+        if outcome.is_probe() && outcome.rc == OcfCode::NOT_INSTALLED {
+            self.status.resource_mut(resource).role = Role::Stopped;
+        } else if self.status.resource(resource).role < Role::Started {
+            self.set_active_role(resource);
+            failure.only_suspected = outcome.is_probe();
+        }
+        let state = self.status.resource_mut(resource);
+        if role != Role::Started && state.next_role < role {
+            state.next_role = role;
+        }
+        if role == Role::Stopped {
+            // Of instances that are all the same, none may run if one must not.
+            let top = self.cluster.top_of(resource);
+            let anonymous =
+                self.cluster.resource(top).variant == Variant::Clone && !self.status.resource(top).unique;
+            let cause = || outcome.cause(FailureKind::OnFailStop);
+            self.placement.ban_everywhere(
+                self.cluster,
+                self.status,
+                if anonymous { top } else { resource },
+                cause,
+            );
+        }
+    }
+
+    fn mask_probe_failure(&mut self, outcome: &Outcome<'_>, failure: &mut Failure) {
+        let banned = if self.status.resource(outcome.resource).unique {
+            outcome.resource
+        } else {
+            self.cluster.top_of(outcome.resource)
+        };
+        self.update_role(outcome, outcome.expected, failure);
+        self.record_failure(outcome);
+        let cause = || outcome.cause(FailureKind::Probe);
+        self.placement.add_location(
+            self.cluster,
+            self.status,
+            banned,
+            Some(outcome.node),
+            Score::MINUS_INFINITY,
+            cause,
+        );
+    }
+
+    fn record_failure(&mut self, outcome: &Outcome<'_>) {
+        if !self.status.node(outcome.node).online {
+            return;
+        }
+        let node = self.cluster.node(outcome.node).name.to_string();
+        let key = history_key(outcome.xml);
+        let known = |failed: &FailedOperation| {
+            history_key(&failed.operation) == key && failed.node.eq_ignore_ascii_case(&node)
+        };
+        if self.cluster.failed.iter().any(known) {
+            return;
+        }
+        let resource = self.cluster.resource(outcome.resource).id.to_string();
+        let operation = outcome.xml.clone().with_attr("uname", &node).with_attr("rsc-id", &resource);
+        self.cluster.failed.push(FailedOperation { node, resource, operation });
+    }
+
+    fn note_pending(&mut self, outcome: &Outcome<'_>, last_failure: Option<&Element>) {
+        if last_failure.is_some_and(|failure| is_newer_failure(failure, outcome)) {
+            return;
+        }
+        let resource = outcome.resource;
+        match outcome.task {
+            "start" => {
+                self.status.resource_mut(resource).start_pending = true;
+                self.set_active_role(resource);
+            }
+            "promote" => self.status.resource_mut(resource).role = Role::Promoted,
+            "monitor" if outcome.is_probe() => self.doubt_leaver(resource, outcome.node),
+            "migrate_to" if self.status.node(outcome.node).unclean => {
+                let target =
+                    outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
+                if target.is_some() {
+                    self.factory().stop_action(resource, target, false);
+                }
+            }
+            _ => {}
+        }
+        let state = self.status.resource_mut(resource);
+        if state.pending_action.is_none() && !outcome.is_probe() {
+            state.pending_action = Some(Arc::from(outcome.task));
+            state.pending_node = Some(outcome.node);
+        }
+    }
+}
+
+/// Whether a failure of the same operation came after it was recorded as pending.
+fn is_newer_failure(failure: &Element, outcome: &Outcome<'_>) -> bool {
+    // What has no date is older than all that has one.
+    let when = |op: &Element| op.attr("last-rc-change").map_or(Some(0), |_| number(op, "last-rc-change"));
+    failure.attr("operation") == Some(outcome.task)
+        && number(failure, "interval") == i64::try_from(outcome.interval_ms).ok()
+        && match (when(failure), when(outcome.xml)) {
+            (Some(failed), Some(this)) => failed >= this,
+            _ => false,
+        }
+}
