@@ -10,7 +10,7 @@ use crate::plan::placement::colocations::ColocationId;
 use crate::resolve::Resolver;
 use crate::stage::scores::NodeScorer;
 use crate::unpack::status::history::{active_range, compare_operations, sorted_operations};
-use crate::{Cluster, Digests, NodeId, Parameters, ResourceId, Variant};
+use crate::{Cluster, Digests, MetaKey, NodeId, Parameters, ResourceId, Task, Variant};
 use model::{Role, Score};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -84,9 +84,10 @@ impl Cluster {
 
     /// Returns the timeout of a non-recurring operation.
     pub fn timeout_ms_of(&self, id: ResourceId, task: &str) -> u64 {
+        let task = &Task::from(task);
         let config = self.operation_config(id, task, 0, true);
         let meta = self.with_resolver(|resolver| resolver.action_meta(id, None, task, 0, config.as_ref()));
-        meta.get("timeout").and_then(|timeout| timeout.parse().ok()).unwrap_or_default()
+        meta.get(MetaKey::Timeout.name()).and_then(|timeout| timeout.parse().ok()).unwrap_or_default()
     }
 
     /// Computes an operation's digests on a node from the configuration and `overrides`.
@@ -101,7 +102,7 @@ impl Cluster {
         overrides: &Parameters,
     ) -> Digests {
         self.with_resolver(|resolver| {
-            resolver.digests(resource, node, (task, interval_ms), operation, overrides)
+            resolver.digests(resource, node, (&Task::from(task), interval_ms), operation, overrides)
         })
     }
 

@@ -23,7 +23,9 @@ mod summary;
 mod unpack;
 mod unsafe_actions;
 
-pub use action::{Action, ActionId, ActionMeta, FenceReason, Loss, Reason, Relation, relation};
+pub use action::{
+    Action, ActionId, ActionMeta, FenceReason, Loss, MetaKey, Reason, Relation, RelationKind, Task, relation,
+};
 pub use cluster::{
     Agent, Cluster, ClusterOptions, Discovery, FailedOperation, InstanceTerms, Location, Node, NodeId,
     NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica, Resource, ResourceId,

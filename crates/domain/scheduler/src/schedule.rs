@@ -6,7 +6,8 @@
 use crate::action::relation;
 use crate::stage::graph::drawn_key;
 use crate::{
-    Action, ActionId, Cluster, ConfigIssue, NodeId, NodeState, Reasons, ResourceId, ResourceState, ScoreLine,
+    Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeState, Reasons, ResourceId, ResourceState,
+    ScoreLine, Task,
 };
 use graph::{Dot, TransitionGraph};
 use model::{CompatLevel, FeatureSet};
@@ -153,8 +154,8 @@ fn action_name(cluster: &Cluster, action: &Action, verbose: bool) -> String {
     let base = match (history_key, host) {
         (Some(key), Some(host)) => format!("{prefix}{key} {host}"),
         (Some(key), None) => format!("{prefix}{key}"),
-        (None, host) if *action.task == *"stonith" => {
-            let kind = action.meta("stonith_action").unwrap_or_default();
+        (None, host) if action.task == Task::Fence => {
+            let kind = action.meta(MetaKey::StonithAction).unwrap_or_default();
             format!("{prefix}{} '{kind}' {}", action.task, host.unwrap_or_default())
         }
         (None, Some(host)) if action.resource.is_some() => format!("{prefix}{} {host}", action.key),

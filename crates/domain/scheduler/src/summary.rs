@@ -4,7 +4,7 @@
 //! Decides: the word (Start, Move, Recover, …) and the layout. Given: a schedule. Leaves to others: why it is so, and where
 //! it is shown (`crm_simulate`, the log of `pacemaker-schedulerd`).
 
-use crate::{Action, Cluster, NodeId, ResourceId, ResourcePlan, Schedule, Variant};
+use crate::{Action, Cluster, MetaKey, NodeId, ResourceId, ResourcePlan, Schedule, Task, Variant};
 use model::Role;
 use std::fmt;
 
@@ -61,10 +61,10 @@ impl NodeChange {
         if action.resource.is_some() || action.optional {
             return None;
         }
-        let task = match &*action.task {
-            "do_shutdown" => "Shutdown".to_owned(),
-            "stonith" => {
-                let how = action.meta.get("stonith_action").map_or("reboot", |how| &**how);
+        let task = match &action.task {
+            Task::Shutdown => "Shutdown".to_owned(),
+            Task::Fence => {
+                let how = action.meta(MetaKey::StonithAction).unwrap_or("reboot");
                 format!("Fence ({how})")
             }
             _ => return None,
@@ -224,7 +224,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The oldest action of a kind, on a node if one is given.
-    fn action(&self, task: &str, node: Option<NodeId>) -> Option<&'a Action> {
+    fn action(&self, task: &Task, node: Option<NodeId>) -> Option<&'a Action> {
         let key = format!("{}_{task}_0", self.cluster.resource(self.id).id);
         let actions = self.placement.actions.iter().rev();
         let mut actions = actions.filter_map(|action| self.schedule.actions.get(action.index()));
@@ -239,11 +239,11 @@ impl<'a> Plan<'a> {
     }
 
     fn lines(&self) -> Vec<Line<'a>> {
-        let start = self.action("start", self.next);
+        let start = self.action(&Task::Start, self.next);
         let start_runs = start.is_some_and(|start| start.runnable);
-        let stop = self.action("stop", if start_runs { self.current } else { None }).or_else(|| {
+        let stop = self.action(&Task::Stop, if start_runs { self.current } else { None }).or_else(|| {
             let elsewhere = self.placement.state.stop_unexpected;
-            if elsewhere { self.action("stop", None) } else { None }
+            if elsewhere { self.action(&Task::Stop, None) } else { None }
         });
         if self.role == self.placement.state.next_role {
             self.same_role(start, stop).into_iter().collect()
@@ -258,7 +258,7 @@ impl<'a> Plan<'a> {
 
     fn same_role(&self, start: Option<&'a Action>, stop: Option<&'a Action>) -> Option<Line<'a>> {
         let state = &self.placement.state;
-        let migrate = self.action("migrate_from", self.next);
+        let migrate = self.action(&Task::MigrateFrom, self.next);
         if self.current.is_some() && migrate.is_some_and(|migrate| migrate.runnable) {
             return self.line("Migrate", start);
         }
@@ -266,7 +266,8 @@ impl<'a> Plan<'a> {
             return self.line("Reload", start);
         }
         let Some(start) = start.filter(|start| !start.optional) else {
-            let (demote, promote) = (self.action("demote", self.next)?, self.action("promote", self.next)?);
+            let (demote, promote) =
+                (self.action(&Task::Demote, self.next)?, self.action(&Task::Promote, self.next)?);
             let both = !demote.optional && !promote.optional;
             let line = self.line("Re-promote", Some(promote)).filter(|_| both)?;
             return Some(Line { reason_of: Some(demote), ..line });
@@ -298,8 +299,10 @@ impl<'a> Plan<'a> {
             _ if self.is_moving() => self.line("Move", stop),
             _ if state.reload => self.line("Reload", start),
             Some(stop) if !stop.optional => self.line("Restart", start),
-            _ if self.role == Role::Promoted => self.line("Demote", self.action("demote", self.next)),
-            _ if state.next_role == Role::Promoted => self.line("Promote", self.action("promote", self.next)),
+            _ if self.role == Role::Promoted => self.line("Demote", self.action(&Task::Demote, self.next)),
+            _ if state.next_role == Role::Promoted => {
+                self.line("Promote", self.action(&Task::Promote, self.next))
+            }
             _ if self.role <= Role::Stopped && state.next_role > Role::Stopped => self.line("Start", start),
             _ => None,
         };
@@ -307,7 +310,7 @@ impl<'a> Plan<'a> {
     }
 
     fn stop_line(&self, start: Option<&'a Action>, node: NodeId) -> Option<Line<'a>> {
-        let stop = self.action("stop", Some(node))?;
+        let stop = self.action(&Task::Stop, Some(node))?;
         let reason_of = if stop.reason.is_some() { Some(stop) } else { start };
         Some(Line { word: "Stop", from: Some(node), to: None, action: stop, reason_of })
     }

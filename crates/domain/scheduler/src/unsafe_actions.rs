@@ -5,7 +5,7 @@
 //! Decides: what in a graph comes before an action. Given: a plan, and the cluster it is for. Shares nothing with the stages that
 //! have made the plan, and changes nothing in it.
 
-use crate::{Action, ActionId, Cluster, NodeId, ResourceId, Schedule};
+use crate::{Action, ActionId, Cluster, NodeId, ResourceId, Schedule, Task};
 use model::Role;
 use std::collections::BTreeSet;
 
@@ -42,9 +42,9 @@ impl Schedule {
             if cluster.resource(resource).agent.is_none() || !is_managed {
                 continue;
             }
-            let (promotes, doubtful) = match &*action.task {
-                "start" => (false, self.runs_elsewhere(cluster, resource, ActionId::new(index))),
-                "promote" => (true, self.promoted_elsewhere(cluster, resource, ActionId::new(index))),
+            let (promotes, doubtful) = match &action.task {
+                Task::Start => (false, self.runs_elsewhere(cluster, resource, ActionId::new(index))),
+                Task::Promote => (true, self.promoted_elsewhere(cluster, resource, ActionId::new(index))),
                 _ => continue,
             };
             found.extend(doubtful.into_iter().map(|doubtful| UnsafeAction { resource, promotes, doubtful }));
@@ -63,7 +63,7 @@ impl Schedule {
         let elsewhere = |node: NodeId| Some(node) != here && cluster.launcher_of(node) != Some(resource);
         let mut doubtful = state.active_on.iter().copied().filter(|&node| elsewhere(node)).collect();
         self.strike_ended(start, &mut doubtful, |action| {
-            action.resource == Some(resource) && *action.task == *"stop"
+            action.resource == Some(resource) && action.task == Task::Stop
         });
         doubtful.retain(|&node| !forgoes_fencing(cluster, resource, node));
         doubtful
@@ -85,7 +85,7 @@ impl Schedule {
         let nodes = promoted.iter().flat_map(|&id| &cluster.resource(id).state.active_on).copied();
         let mut doubtful = nodes.filter(|&node| Some(node) != here).collect();
         self.strike_ended(promote, &mut doubtful, |action| {
-            matches!(&*action.task, "demote" | "stop")
+            matches!(action.task, Task::Demote | Task::Stop)
                 && action.resource.is_some_and(|id| promoted.contains(&id))
         });
         doubtful.retain(|&node| !forgoes_fencing(cluster, resource, node));
@@ -106,7 +106,7 @@ impl Schedule {
                 }
                 next.push(relation.action);
                 let earlier = self.action(relation.action);
-                if let Some(node) = earlier.node.filter(|_| *earlier.task == *"stonith" || ends(earlier)) {
+                if let Some(node) = earlier.node.filter(|_| earlier.task == Task::Fence || ends(earlier)) {
                     nodes.remove(&node);
                 }
             }

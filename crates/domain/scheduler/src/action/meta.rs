@@ -8,6 +8,69 @@ use crate::Parameters;
 use std::sync::Arc;
 use xml::Name;
 
+/// An action meta-attribute that the scheduler sets or interprets. Others pass through by name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetaKey {
+    CallId,
+    DigestsAll,
+    DigestsSecure,
+    Interval,
+    IntervalOrigin,
+    MigrateSource,
+    MigrateTarget,
+    NotifyKeyOperation,
+    NotifyKeyType,
+    NotifyOperation,
+    NotifyType,
+    OnFail,
+    OnNode,
+    OnNodeUuid,
+    OpNoWait,
+    OpTargetRc,
+    Operation,
+    PriorityFencingDelay,
+    RecordPending,
+    StartDelay,
+    StonithAction,
+    Timeout,
+}
+
+impl MetaKey {
+    /// Returns the name without the graph's `CRM_meta_` prefix.
+    pub const fn name(self) -> &'static str {
+        match self {
+            MetaKey::CallId => "call-id",
+            MetaKey::DigestsAll => "digests-all",
+            MetaKey::DigestsSecure => "digests-secure",
+            MetaKey::Interval => "interval",
+            MetaKey::IntervalOrigin => "interval-origin",
+            MetaKey::MigrateSource => "migrate_source",
+            MetaKey::MigrateTarget => "migrate_target",
+            MetaKey::NotifyKeyOperation => "notify_key_operation",
+            MetaKey::NotifyKeyType => "notify_key_type",
+            MetaKey::NotifyOperation => "notify_operation",
+            MetaKey::NotifyType => "notify_type",
+            MetaKey::OnFail => "on-fail",
+            MetaKey::OnNode => "on_node",
+            MetaKey::OnNodeUuid => "on_node_uuid",
+            MetaKey::OpNoWait => "op_no_wait",
+            MetaKey::OpTargetRc => "op_target_rc",
+            MetaKey::Operation => "operation",
+            MetaKey::PriorityFencingDelay => "priority-fencing-delay",
+            MetaKey::RecordPending => "record-pending",
+            MetaKey::StartDelay => "start-delay",
+            MetaKey::StonithAction => "stonith_action",
+            MetaKey::Timeout => "timeout",
+        }
+    }
+}
+
+impl AsRef<str> for MetaKey {
+    fn as_ref(&self) -> &str {
+        self.name()
+    }
+}
+
 /// An action's meta-attributes: those that all actions of the operation have, and its own, which count first.
 #[derive(Clone, Debug, Default)]
 pub struct ActionMeta {

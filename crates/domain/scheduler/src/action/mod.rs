@@ -11,9 +11,12 @@ mod meta;
 pub(crate) mod notify;
 mod reason;
 pub mod relation;
+mod task;
 
-pub use meta::ActionMeta;
+pub use meta::{ActionMeta, MetaKey};
 pub use reason::{FenceReason, Loss, Reason};
+pub use relation::RelationKind;
+pub use task::Task;
 
 use crate::{NodeId, Parameters, ResourceId};
 use model::Interval;
@@ -46,9 +49,9 @@ pub struct Action {
     /// Where.
     pub node: Option<NodeId>,
     /// `start`, `stop`, `monitor`, `stonith`, `do_shutdown`, …
-    pub task: Arc<str>,
+    pub task: Task,
     /// What a `cancel` cancels.
-    pub cancel_task: Option<Arc<str>>,
+    pub cancel_task: Option<Task>,
     /// Its name among a resource's actions, such as `web_start_0`.
     pub key: Arc<str>,
     /// Zero unless recurring.
@@ -101,7 +104,7 @@ pub struct Relation {
     /// The other action.
     pub action: ActionId,
     /// What kind of ordering: bits, none if it turned out not to matter.
-    pub flags: u32,
+    pub flags: RelationKind,
     /// It is a trigger in the graph.
     pub graphed: bool,
 }
@@ -150,12 +153,12 @@ impl Action {
     }
 
     /// Sets a meta-attribute.
-    pub(crate) fn set_meta(&mut self, name: &'static str, value: impl AsRef<str>) {
-        self.meta.insert(name, value.as_ref());
+    pub(crate) fn set_meta(&mut self, key: MetaKey, value: impl AsRef<str>) {
+        self.meta.insert(key.name(), value.as_ref());
     }
 
     /// A meta-attribute.
-    pub fn meta(&self, name: &str) -> Option<&str> {
-        self.meta.get(name).map(|value| &**value)
+    pub fn meta(&self, key: impl AsRef<str>) -> Option<&str> {
+        self.meta.get(key.as_ref()).map(|value| &**value)
     }
 }

@@ -4,7 +4,7 @@
 use super::factory::ActionFactory;
 use super::relation;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, NodeId, ResourceId};
+use crate::{ActionId, Cluster, MetaKey, NodeId, ResourceId, Task};
 use model::{Role, Score};
 
 /// What is notified about.
@@ -17,12 +17,12 @@ enum About {
 }
 
 impl About {
-    const fn task(self) -> &'static str {
+    const fn task(self) -> Task {
         match self {
-            About::Start => "start",
-            About::Stop => "stop",
-            About::Promote => "promote",
-            About::Demote => "demote",
+            About::Start => Task::Start,
+            About::Stop => Task::Stop,
+            About::Promote => Task::Promote,
+            About::Demote => Task::Demote,
         }
     }
 }
@@ -169,8 +169,8 @@ impl<'a> Notifier<'a> {
     }
 
     fn notice_before(&mut self, resource: ResourceId, about: About, action: ActionId) -> Told {
-        let tell = self.notice_action(resource, about, action, "notify", "pre", "pre");
-        let told = self.notice_action(resource, about, action, "notified", "confirmed-pre", "pre");
+        let tell = self.notice_action(resource, about, action, &Task::Notify, "pre", "pre");
+        let told = self.notice_action(resource, about, action, &Task::Notified, "confirmed-pre", "pre");
         self.actions[tell].runnable = true;
         self.actions[told].runnable = true;
         self.actions.order_actions(tell, told, relation::ORDERED);
@@ -179,8 +179,8 @@ impl<'a> Notifier<'a> {
     }
 
     fn notice_after(&mut self, resource: ResourceId, about: About, complete: ActionId) -> Told {
-        let tell = self.notice_action(resource, about, complete, "notify", "post", "post");
-        let told = self.notice_action(resource, about, complete, "notified", "confirmed-post", "post");
+        let tell = self.notice_action(resource, about, complete, &Task::Notify, "post", "post");
+        let told = self.notice_action(resource, about, complete, &Task::Notified, "confirmed-post", "post");
         let runnable = self.actions[complete].runnable;
         for action in [tell, told] {
             let action = &mut self.actions[action];
@@ -197,7 +197,7 @@ impl<'a> Notifier<'a> {
         resource: ResourceId,
         about: About,
         action: ActionId,
-        task: &str,
+        task: &Task,
         kind: &str,
         when: &str,
     ) -> ActionId {
@@ -206,10 +206,10 @@ impl<'a> Notifier<'a> {
         let notice = self.factory().keyed_action(resource, &key, task, 0, None, optional);
         let action = &mut self.actions[notice];
         action.pseudo = true;
-        action.set_meta("notify_key_type", kind);
-        action.set_meta("notify_key_operation", of);
-        action.set_meta("notify_type", when);
-        action.set_meta("notify_operation", about.task());
+        action.set_meta(MetaKey::NotifyKeyType, kind);
+        action.set_meta(MetaKey::NotifyKeyOperation, of.as_str());
+        action.set_meta(MetaKey::NotifyType, when);
+        action.set_meta(MetaKey::NotifyOperation, about.task().as_str());
         notice
     }
 
@@ -260,15 +260,15 @@ impl<'a> Notifier<'a> {
         for &action in self.actions.resource(id).actions.iter().filter(|_| with_actions) {
             let action = &self.actions[action];
             let Some(node) = action.node.filter(|_| !action.optional) else { continue };
-            let implied = *action.task == *"stop" && self.status.node(node).unclean;
+            let implied = action.task == Task::Stop && self.status.node(node).unclean;
             if !implied && !action.runnable {
                 continue;
             }
-            match &*action.task {
-                "start" => news.starting.push((id, Some(node))),
-                "stop" => news.stopping.push((id, Some(node))),
-                "promote" => news.promoting.push((id, Some(node))),
-                "demote" => news.demoting.push((id, Some(node))),
+            match &action.task {
+                Task::Start => news.starting.push((id, Some(node))),
+                Task::Stop => news.stopping.push((id, Some(node))),
+                Task::Promote => news.promoting.push((id, Some(node))),
+                Task::Demote => news.demoting.push((id, Some(node))),
                 _ => {}
             }
         }
@@ -370,7 +370,7 @@ impl<'a> Notifier<'a> {
         for index in 0..self.actions.resource(id).actions.len() {
             let action = self.actions.resource(id).actions[index];
             let known = &self.actions[action];
-            let is_told_of = matches!(&*known.task, "start" | "stop" | "promote" | "demote");
+            let is_told_of = matches!(known.task, Task::Start | Task::Stop | Task::Promote | Task::Demote);
             if is_told_of && !known.optional && known.node.is_some() {
                 self.add_words(action, news);
             }
@@ -390,7 +390,7 @@ impl<'a> Notifier<'a> {
         if self.status.resource(id).role == Role::Stopped {
             return;
         }
-        let stop = self.actions.find_first_action(id, "stop", None);
+        let stop = self.actions.find_first_action(id, &Task::Stop, None);
         for node in self.status.resource(id).active_on.clone() {
             let implied = stop.is_some_and(|stop| self.actions[stop].pseudo);
             if implied && (self.status.node(node).unclean || self.status.node(node).remote_reset) {
@@ -409,7 +409,7 @@ impl<'a> Notifier<'a> {
         if self.status.resource(id).next_role == Role::Stopped {
             return;
         }
-        let start = self.actions.find_first_action(id, "start", None);
+        let start = self.actions.find_first_action(id, &Task::Start, None);
         if start.is_some_and(|start| self.is_connection_blocked(start)) {
             return;
         }
@@ -430,8 +430,8 @@ impl<'a> Notifier<'a> {
         for index in (0..self.actions.resource(id).actions.len()).rev() {
             let action = self.actions.resource(id).actions[index];
             let known = &self.actions[action];
-            let recurs = known.meta("interval").is_some_and(|interval| interval != "0");
-            if recurs && *known.task != *"cancel" {
+            let recurs = known.meta(MetaKey::Interval).is_some_and(|interval| interval != "0");
+            if recurs && known.task != Task::Cancel {
                 self.actions.order_actions(told, action, relation::ORDERED);
             }
         }
@@ -444,12 +444,12 @@ impl<'a> Notifier<'a> {
         }
         let of_all = &self.actions[tell];
         let (optional, meta, task) = (of_all.optional, of_all.meta.clone(), of_all.task.clone());
-        let part = |name: &str| meta.get(name).map(|value| &**value).unwrap_or_default();
+        let part = |key: MetaKey| meta.get(key.name()).map(|value| &**value).unwrap_or_default();
         let key = format!(
             "{}_{}_notify_{}_0",
             self.cluster.resource(id).id,
-            part("notify_type"),
-            part("notify_operation")
+            part(MetaKey::NotifyType),
+            part(MetaKey::NotifyOperation)
         );
         let notification = self.factory().keyed_action(id, &key, &task, 0, Some(node), optional);
         // What is set already, such as a timeout, is the notification's own.
@@ -464,7 +464,7 @@ impl<'a> Notifier<'a> {
     /// Whether an action is on a node that is reached through a connection which cannot be made.
     fn is_connection_blocked(&self, action: ActionId) -> bool {
         let connection = self.actions[action].node.and_then(|node| self.cluster.node(node).connection);
-        let start = connection.and_then(|id| self.actions.find_first_action(id, "start", None));
+        let start = connection.and_then(|id| self.actions.find_first_action(id, &Task::Start, None));
         start.is_some_and(|start| !self.actions[start].runnable)
     }
 

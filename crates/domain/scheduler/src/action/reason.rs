@@ -4,6 +4,7 @@
 //! Decides: the causes there are, and their words, which administrators know from `crm_simulate`'s "due to". Given: what
 //! a stage found. Leaves to others: showing them.
 
+use crate::Task;
 use std::fmt;
 use std::sync::Arc;
 
@@ -34,7 +35,7 @@ pub enum Reason {
         /// The other action's resource; none of fencing and the like.
         resource: Option<Arc<str>>,
         /// The other action's task.
-        task: Arc<str>,
+        task: Task,
     },
 }
 
@@ -114,7 +115,7 @@ pub enum FenceReason {
         /// The resource.
         resource: Arc<str>,
         /// The action.
-        task: Arc<str>,
+        task: Task,
     },
 }
 

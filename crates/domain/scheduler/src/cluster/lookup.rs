@@ -2,13 +2,13 @@
 //! HEAD
 
 use crate::notation::{RuleNews, flag, interval_ms, op_key, rule_input, unpack_blocks};
-use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId};
+use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
 use rules::{Input, Values};
 use xml::Element;
 
 impl Cluster {
     /// The key of one of a resource's operations.
-    pub(crate) fn key(&self, resource: ResourceId, task: &str) -> String {
+    pub(crate) fn key(&self, resource: ResourceId, task: &Task) -> String {
         op_key(&self.resource(resource).id, task, 0)
     }
 
@@ -21,7 +21,7 @@ impl Cluster {
     pub(crate) fn operation_config(
         &self,
         resource: ResourceId,
-        task: &str,
+        task: &Task,
         interval: u64,
         include_disabled: bool,
     ) -> Option<Element> {
@@ -33,8 +33,9 @@ impl Cluster {
             };
             self.resource(resource).operations.iter().find(matches).cloned()
         };
-        find(task, interval)
-            .or_else(|| matches!(task, "migrate_to" | "migrate_from").then(|| find("migrate", 0)).flatten())
+        find(task, interval).or_else(|| {
+            matches!(task, Task::MigrateTo | Task::MigrateFrom).then(|| find("migrate", 0)).flatten()
+        })
     }
 
     /// The parameters of a resource on a node, read anew. `news` gets when they may be others.

@@ -2,7 +2,7 @@
 //! HEAD
 
 use crate::resolve::digest::Definition;
-use crate::{NodeId, Parameters, ResourceId};
+use crate::{NodeId, Parameters, ResourceId, Task};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
@@ -39,7 +39,7 @@ pub(crate) struct ResourceCache {
 /// What is configured of an operation of a resource.
 #[derive(Clone, Debug)]
 pub(crate) struct OperationTerms {
-    pub task: Arc<str>,
+    pub task: Task,
     pub interval_ms: u64,
     /// What is configured for notifications counts where nothing is for the task.
     pub notifies: bool,

@@ -5,7 +5,7 @@ use super::placement::colocations::{Colocation, ColocationId};
 use super::{ActionGraph, Placement, Report, Status};
 use crate::action::relation;
 use crate::notation::insert_ordered;
-use crate::{Cluster, ConfigIssue, ResourceId};
+use crate::{Cluster, ConfigIssue, ResourceId, Task};
 use model::{Role, Score};
 use std::sync::Arc;
 
@@ -92,15 +92,15 @@ impl<'a> ColocationBuilder<'a> {
 
     /// What may not be together has to leave a node before the other comes.
     fn order_apart(&mut self, first: ResourceId, first_role: Role, then: ResourceId, then_role: Role) {
-        let leaving: &[&str] = match first_role {
-            Role::Promoted => &["demote"],
-            Role::Unpromoted => &["stop", "promote"],
-            _ => &["stop"],
+        let leaving: &[Task] = match first_role {
+            Role::Promoted => &[Task::Demote],
+            Role::Unpromoted => &[Task::Stop, Task::Promote],
+            _ => &[Task::Stop],
         };
-        let coming: &[&str] = match then_role {
-            Role::Promoted => &["promote"],
-            Role::Unpromoted => &["start", "demote"],
-            _ => &["start"],
+        let coming: &[Task] = match then_role {
+            Role::Promoted => &[Task::Promote],
+            Role::Unpromoted => &[Task::Start, Task::Demote],
+            _ => &[Task::Start],
         };
         for leave in leaving {
             for come in coming {

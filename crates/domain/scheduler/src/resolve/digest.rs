@@ -3,7 +3,7 @@
 
 use super::Resolver;
 use crate::notation::{number, op_key};
-use crate::{NodeId, Parameters, ResourceId};
+use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
 use model::{CompatLevel, FeatureSet};
 use std::sync::Arc;
 use xml::{Element, Escaping, Name, digest_v1_sorted};
@@ -133,7 +133,7 @@ impl Resolver<'_> {
         &mut self,
         resource: ResourceId,
         node: NodeId,
-        task: &str,
+        task: &Task,
         interval: u64,
     ) -> (Parameters, bool) {
         let all = self.parameters(resource, Some(node));
@@ -147,7 +147,7 @@ impl Resolver<'_> {
         all.retain(|name, _| !is_provenance(name));
         if interval != 0 {
             let meta = self.operation_terms(resource, Some(node), task, interval, false).meta;
-            if let Some(timeout) = meta.get("timeout") {
+            if let Some(timeout) = meta.get(MetaKey::Timeout.name()) {
                 all.insert(Arc::from(crm_meta_name("timeout")), timeout.clone());
             }
         }
@@ -160,7 +160,7 @@ impl Resolver<'_> {
         &mut self,
         resource: ResourceId,
         node: NodeId,
-        (task, interval_ms): (&str, u64),
+        (task, interval_ms): (&Task, u64),
         operation: Option<&Element>,
         overrides: &Parameters,
     ) -> Digests {
@@ -176,7 +176,8 @@ impl Resolver<'_> {
         let config = self.cluster.operation_config(resource, task, interval_ms, true);
         add_parameters(&mut all, &self.operation_parameters(config.as_ref(), node));
         let meta = self.action_meta(resource, Some(node), task, interval_ms, config.as_ref());
-        let timeout = all.attr("CRM_meta_timeout").or(meta.get("timeout").map(|timeout| &**timeout));
+        let timeout =
+            all.attr("CRM_meta_timeout").or(meta.get(MetaKey::Timeout.name()).map(|timeout| &**timeout));
         let timeout = timeout.filter(|_| interval_ms != 0).map(str::to_owned);
         all.retain_attrs(|a| !is_provenance(a.name().as_str()));
         all.set_attr_opt("CRM_meta_timeout", timeout);
@@ -224,7 +225,7 @@ impl Resolver<'_> {
         node: NodeId,
         operation: &Element,
     ) -> DigestVerdict {
-        let task = operation.attr("operation").unwrap_or_default();
+        let task = &Task::of_history(operation);
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
         // What failed and is forgotten is taken for something that was run with other parameters.
         let forgotten =
@@ -259,7 +260,7 @@ impl Resolver<'_> {
         &mut self,
         resource: ResourceId,
         node: NodeId,
-        (task, interval): (&str, u64),
+        (task, interval): (&Task, u64),
         operation: &Element,
         has_restart_digest: bool,
     ) -> Definition {
@@ -286,7 +287,7 @@ impl Resolver<'_> {
         device: ResourceId,
         node: NodeId,
     ) -> (String, String, [String; 2]) {
-        let (all, _) = self.definition(device, node, "stonith-on", 0);
+        let (all, _) = self.definition(device, node, &Task::from("stonith-on"), 0);
         let version = self.cluster.cib.attr("crm_feature_set").map(str::to_owned);
         let secure = self.secure_digest(device, node, &all, Some(SECRETS), version.as_deref());
         let of_any_level = [Escaping::Modern, Escaping::Legacy].map(|escaping| digest(&all, escaping));
@@ -322,7 +323,7 @@ impl Resolver<'_> {
         operation: &Element,
     ) -> bool {
         let Some(theirs) = operation.attr("op-secure-digest") else { return false };
-        let task = operation.attr("operation").unwrap_or_default();
+        let task = &Task::of_history(operation);
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
         let (all, _) = self.definition(resource, node, task, interval);
         let version =
@@ -359,7 +360,7 @@ impl Resolver<'_> {
         if operation.attr("op-digest").is_none() {
             return;
         }
-        let task = operation.attr("operation").unwrap_or_default();
+        let task = &Task::of_history(operation);
         let interval = number(operation, "interval").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
         let has_restart_digest = operation.attr("op-restart-digest").is_some();
         let definition = self.define(resource, node, (task, interval), operation, has_restart_digest);

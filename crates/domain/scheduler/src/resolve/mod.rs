@@ -7,7 +7,7 @@ pub(crate) mod operation;
 use crate::notation::RuleNews;
 use crate::plan::cache::OperationTerms;
 use crate::plan::{ConfigCache, Placement, Report, Status};
-use crate::{Cluster, NodeId, Parameters, ResourceId};
+use crate::{Cluster, NodeId, Parameters, ResourceId, Task};
 use std::sync::Arc;
 use xml::Element;
 
@@ -45,24 +45,24 @@ impl<'a> Resolver<'a> {
         &mut self,
         resource: ResourceId,
         node: Option<NodeId>,
-        task: &str,
+        task: &Task,
         interval_ms: u64,
         notifies: bool,
     ) -> OperationTerms {
         let same = |terms: &&OperationTerms| {
-            terms.interval_ms == interval_ms && terms.notifies == notifies && *terms.task == *task
+            terms.interval_ms == interval_ms && terms.notifies == notifies && terms.task == *task
         };
         if let Some(known) = self.cache.resource(resource).operations.iter().find(same) {
             return known.clone();
         }
         let config = self.cluster.operation_config(resource, task, interval_ms, true);
         let config = config.or_else(|| {
-            notifies.then(|| self.cluster.operation_config(resource, "notify", 0, true)).flatten()
+            notifies.then(|| self.cluster.operation_config(resource, &Task::Notify, 0, true)).flatten()
         });
         let issues = self.report.issues.len();
         let meta = self.action_meta(resource, node, task, interval_ms, config.as_ref());
         let terms =
-            OperationTerms { task: Arc::from(task), interval_ms, notifies, config, meta: Arc::new(meta) };
+            OperationTerms { task: task.clone(), interval_ms, notifies, config, meta: Arc::new(meta) };
         // What is wrong with it is to be said whenever it is asked for.
         if self.report.issues.len() == issues && !self.status.resource(resource).fence_device {
             self.cache.resource_mut(resource).operations.push(terms.clone());

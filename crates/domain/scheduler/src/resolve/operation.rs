@@ -5,7 +5,7 @@ use super::Resolver;
 use crate::notation::{
     RuleNews, flag, interval_ms, parse_moment, rule_input, timeout_ms, unpack_blocks, whole_seconds,
 };
-use crate::{ConfigIssue, NodeId, NodeKind, Parameters, ResourceId};
+use crate::{ConfigIssue, MetaKey, NodeId, NodeKind, Parameters, ResourceId, Task};
 use model::{Interval, Role};
 use rules::Input;
 use std::sync::Arc;
@@ -58,24 +58,24 @@ impl Resolver<'_> {
         &mut self,
         resource: ResourceId,
         node: Option<NodeId>,
-        task: &str,
+        task: &Task,
         interval: u64,
         config: Option<&Element>,
     ) -> Parameters {
         let mut meta = Parameters::new();
         let mut news = RuleNews::since(self.report.recheck_by);
         let input = self.operation_input(resource, task, interval);
-        let is_probe = interval == 0 && task == "monitor";
+        let is_probe = interval == 0 && *task == Task::Monitor;
         if let Some(config) = config {
             unpack_blocks(config, "meta_attributes", &input, &mut news, &mut meta);
             for attribute in config.attributes() {
                 meta.insert(Arc::from(attribute.name().as_str()), Arc::from(attribute.value()));
             }
         }
-        if is_probe && !meta.contains_key("timeout") {
+        if is_probe && !meta.contains_key(MetaKey::Timeout.name()) {
             let frequent = self.most_frequent_monitor(resource);
             if let Some(timeout) = frequent.as_ref().and_then(|op| op.attr("timeout")) {
-                meta.insert(Arc::from("timeout"), Arc::from(timeout));
+                meta.insert(Arc::from(MetaKey::Timeout.name()), Arc::from(timeout));
             }
         }
         if let Some(defaults) = &self.cluster.defaults.operations {
@@ -84,9 +84,9 @@ impl Resolver<'_> {
         self.report.heed(news);
         meta.remove("id");
         if interval > 0 {
-            meta.insert(Arc::from("interval"), Arc::from(interval.to_string()));
+            meta.insert(Arc::from(MetaKey::Interval.name()), Arc::from(interval.to_string()));
         } else {
-            meta.remove("interval");
+            meta.remove(MetaKey::Interval.name());
         }
         let fences = self
             .cluster
@@ -94,15 +94,15 @@ impl Resolver<'_> {
             .agent
             .as_ref()
             .is_some_and(|a| a.class.eq_ignore_ascii_case("stonith"));
-        if fences && (task == "start" || is_probe) {
+        if fences && (*task == Task::Start || is_probe) {
             let parameters = self.parameters(resource, node);
             if let Some(timeout) = parameters.get("pcmk_monitor_timeout") {
-                meta.insert(Arc::from("timeout"), timeout.clone());
+                meta.insert(Arc::from(MetaKey::Timeout.name()), timeout.clone());
             }
         }
-        let timeout = meta.get("timeout").and_then(|t| timeout_ms(t)).filter(|&ms| ms > 0);
+        let timeout = meta.get(MetaKey::Timeout.name()).and_then(|t| timeout_ms(t)).filter(|&ms| ms > 0);
         let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT_MS).min(i64::from(i32::MAX));
-        meta.insert(Arc::from("timeout"), Arc::from(timeout.to_string()));
+        meta.insert(Arc::from(MetaKey::Timeout.name()), Arc::from(timeout.to_string()));
         self.validate_on_fail(resource, task, config, &mut meta);
         self.note_start_delay(interval, config, &mut meta);
         meta
@@ -119,9 +119,9 @@ impl Resolver<'_> {
     }
 
     fn note_start_delay(&mut self, interval: u64, config: Option<&Element>, meta: &mut Parameters) {
-        let delay_ms = if let Some(delay) = meta.get("start-delay") {
+        let delay_ms = if let Some(delay) = meta.get(MetaKey::StartDelay.name()) {
             timeout_ms(delay).unwrap_or(0).clamp(0, i64::from(i32::MAX))
-        } else if let Some(origin) = meta.get("interval-origin").filter(|_| interval > 0) {
+        } else if let Some(origin) = meta.get(MetaKey::IntervalOrigin.name()).filter(|_| interval > 0) {
             let Some(moment) = parse_moment(origin, self.cluster.now) else {
                 let id = config.and_then(Element::id).unwrap_or("(missing ID)");
                 let issue = format!(
@@ -137,17 +137,17 @@ impl Resolver<'_> {
         } else {
             return;
         };
-        meta.insert(Arc::from("start-delay"), Arc::from(delay_ms.to_string()));
+        meta.insert(Arc::from(MetaKey::StartDelay.name()), Arc::from(delay_ms.to_string()));
     }
 
     fn validate_on_fail(
         &mut self,
         resource: ResourceId,
-        task: &str,
+        task: &Task,
         config: Option<&Element>,
         meta: &mut Parameters,
     ) {
-        let value = meta.get("on-fail").map(|v| v.to_ascii_lowercase());
+        let value = meta.get(MetaKey::OnFail.name()).map(|v| v.to_ascii_lowercase());
         let value = value.as_deref();
         let is_promoted_monitor = |op: &Element| {
             op.attr("name") == Some("monitor")
@@ -155,20 +155,20 @@ impl Resolver<'_> {
                 && interval_ms(op.attr("interval")) > 0
         };
         match (task, value) {
-            ("stop", Some("standby" | "demote" | "stop")) => {
+            (Task::Stop, Some("standby" | "demote" | "stop")) => {
                 self.refuse_on_fail(resource, task, meta);
             }
-            ("demote", None) => {
+            (Task::Demote, None) => {
                 for op in &self.cluster.resource(resource).operations {
                     let Some(on_fail) = op.attr("on-fail") else { continue };
                     let counts = is_promoted_monitor(op) && flag(op, "enabled") != Some(false);
                     if counts && !on_fail.eq_ignore_ascii_case("demote") {
-                        meta.insert(Arc::from("on-fail"), Arc::from(on_fail));
+                        meta.insert(Arc::from(MetaKey::OnFail.name()), Arc::from(on_fail));
                     }
                 }
             }
-            ("lrm_delete", other) if other != Some("ignore") => {
-                meta.insert(Arc::from("on-fail"), Arc::from("ignore"));
+            (Task::LrmDelete, other) if other != Some("ignore") => {
+                meta.insert(Arc::from(MetaKey::OnFail.name()), Arc::from("ignore"));
             }
             (_, Some("demote")) => {
                 let fits =
@@ -179,7 +179,7 @@ impl Resolver<'_> {
             }
             _ => {}
         }
-        if let Some(value) = meta.get("on-fail").cloned() {
+        if let Some(value) = meta.get(MetaKey::OnFail.name()).cloned() {
             self.doubt_on_fail(resource, task, &value);
         }
     }
@@ -198,11 +198,11 @@ impl Resolver<'_> {
         self.report.note_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_on_fail"));
     }
 
-    fn refuse_on_fail(&mut self, resource: ResourceId, task: &str, meta: &mut Parameters) {
-        let value = meta.remove("on-fail").unwrap_or_default();
+    fn refuse_on_fail(&mut self, resource: ResourceId, task: &Task, meta: &mut Parameters) {
+        let value = meta.remove(MetaKey::OnFail.name()).unwrap_or_default();
         let id = self.cluster.resource(resource).id.clone();
         let issue = match task {
-            "stop" => format!(
+            Task::Stop => format!(
                 "Resetting 'on-fail' for {id} stop action to default value because '{value}' is not allowed for stop"
             ),
             _ => format!(
@@ -216,16 +216,16 @@ impl Resolver<'_> {
     pub(crate) fn on_fail(
         &mut self,
         resource: ResourceId,
-        task: &str,
+        task: &Task,
         interval: u64,
         value: Option<&str>,
     ) -> OnFail {
         let fencing = self.cluster.options.fencing_enabled;
         let container = self.cluster.resource(resource).launcher.map(|_| OnFail::RestartContainer);
         // A connection that drops leaves a node unwatched; one that could not be made, or is not there, does not.
-        let is_probe = task == "monitor" && interval == 0;
+        let is_probe = *task == Task::Monitor && interval == 0;
         let drops = !is_probe
-            && task != "start"
+            && *task != Task::Start
             && self
                 .cluster
                 .remote_node_of(resource)
@@ -251,8 +251,8 @@ impl Resolver<'_> {
         let configured = configured.filter(|_| !drops || managed);
         let reset = drops.then_some(if managed { OnFail::ResetRemote } else { OnFail::Stop });
         configured.or(container).or(reset).unwrap_or(match task {
-            "stop" if fencing => OnFail::Fence,
-            "stop" => OnFail::Block,
+            Task::Stop if fencing => OnFail::Fence,
+            Task::Stop => OnFail::Block,
             _ => OnFail::Restart,
         })
     }

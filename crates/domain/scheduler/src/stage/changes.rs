@@ -14,7 +14,7 @@ use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::resolve::digest::DigestVerdict;
 use crate::unpack::status::history::{active_range, sorted_operations};
-use crate::{Cluster, FenceReason, NodeId, Reason, ResourceId, ScoreLine, Variant};
+use crate::{Cluster, FenceReason, MetaKey, NodeId, Reason, ResourceId, ScoreLine, Task, Variant};
 use xml::Element;
 
 pub(crate) struct ChangeDetector<'a> {
@@ -105,14 +105,14 @@ impl<'a> ChangeDetector<'a> {
     }
 
     fn check_operation(&mut self, id: ResourceId, node: NodeId, operation: &Element) {
-        let Some(task) = operation.attr("operation") else { return };
+        let Some(task) = &operation.attr("operation").map(Task::from) else { return };
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
         let maintenance = self.status.resource(id).maintenance || self.status.node(node).maintenance;
         if interval > 0 && maintenance {
             self.schedule_cancel(id, operation, task, interval, node);
             return;
         }
-        let matters = matches!(task, "monitor" | "start" | "promote" | "migrate_from");
+        let matters = matches!(task, Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom);
         if (interval > 0 || matters) && self.resolver().has_open_address(id) {
             self.actions.defer_check(id, node, operation, CheckKind::Active);
         } else if (interval > 0 || matters)
@@ -135,7 +135,7 @@ impl<'a> ChangeDetector<'a> {
                     matches!(verdict, DigestVerdict::Mismatch | DigestVerdict::Restart)
                 }
                 CheckKind::Active => {
-                    let task = operation.attr("operation").unwrap_or_default();
+                    let task = &Task::of_history(operation);
                     let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok());
                     self.check_definition(resource, node, operation, task, interval.unwrap_or(0))
                         && self
@@ -164,7 +164,7 @@ impl<'a> ChangeDetector<'a> {
         id: ResourceId,
         node: NodeId,
         operation: &Element,
-        task: &str,
+        task: &Task,
         interval: u64,
     ) -> bool {
         if interval > 0 && self.cluster.operation_config(id, task, interval, false).is_none() {
@@ -173,15 +173,15 @@ impl<'a> ChangeDetector<'a> {
             }
             return true;
         }
-        let start_like = interval == 0 && matches!(task, "monitor" | "migrate_from" | "promote");
-        let restarted = if start_like { "start" } else { task };
+        let start_like = interval == 0 && matches!(task, Task::Monitor | Task::MigrateFrom | Task::Promote);
+        let restarted = if start_like { &Task::Start } else { task };
         let verdict = self.resolver().compare_digests(id, node, operation);
         if self.cache.sanitized
             && verdict != DigestVerdict::Match
             && self.resolver().differs_in_secrets_only(id, node, operation)
         {
             self.report.scores.push(ScoreLine::SecretsDiffer {
-                task: restarted.into(),
+                task: restarted.as_str().into(),
                 interval: model::Interval::from_ms(interval),
                 resource: self.cluster.resource(id).id.clone(),
                 node: self.cluster.node(node).name.clone(),
@@ -213,7 +213,7 @@ impl<'a> ChangeDetector<'a> {
         }
     }
 
-    fn force_restart(&mut self, id: ResourceId, node: NodeId, task: &str, interval: u64) {
+    fn force_restart(&mut self, id: ResourceId, node: NodeId, task: &Task, interval: u64) {
         let required = self.factory().resource_action(id, task, interval, None, false);
         self.actions[required].set_reason(Some(Reason::DefinitionChange), true);
         self.factory().trigger_unfencing(Some(id), Some(node), FenceReason::DeviceParametersChanged(None));
@@ -229,9 +229,9 @@ impl<'a> ChangeDetector<'a> {
             return;
         }
         self.status.resource_mut(id).reload = true;
-        let reload = self.factory().resource_action(id, "reload-agent", 0, Some(node), false);
+        let reload = self.factory().resource_action(id, &Task::ReloadAgent, 0, Some(node), false);
         self.actions[reload].set_reason(Some(Reason::DefinitionChange), false);
-        for task in ["stop", "demote"] {
+        for task in &[Task::Stop, Task::Demote] {
             let (first, then) = (Side::action(self.actions, reload), Side::operation(self.cluster, id, task));
             self.actions.add_ordering(
                 self.cluster,
@@ -249,9 +249,9 @@ impl<'a> ChangeDetector<'a> {
         if self.status.resource(id).failed || node_state.unclean || !node_state.online {
             return;
         }
-        self.factory().resource_action(id, "delete", 0, Some(node), false);
-        self.actions.order(self.cluster, self.status, id, "stop", id, "delete", relation::ORDERED);
-        self.actions.order(self.cluster, self.status, id, "delete", id, "start", relation::ORDERED);
+        self.factory().resource_action(id, &Task::Delete, 0, Some(node), false);
+        self.actions.order(self.cluster, self.status, id, &Task::Stop, id, &Task::Delete, relation::ORDERED);
+        self.actions.order(self.cluster, self.status, id, &Task::Delete, id, &Task::Start, relation::ORDERED);
     }
 
     /// Ends a recurring operation that should not run any more.
@@ -259,21 +259,21 @@ impl<'a> ChangeDetector<'a> {
         &mut self,
         id: ResourceId,
         operation: &Element,
-        task: &str,
+        task: &Task,
         interval: u64,
         node: NodeId,
     ) {
         let cancel = self.factory().cancel_action(id, task, interval, node);
         if let Some(call) = operation.attr("call-id") {
-            self.actions[cancel].set_meta("call-id", call);
+            self.actions[cancel].set_meta(MetaKey::CallId, call);
         }
-        let first = Side::operation(self.cluster, id, "stop");
+        let first = Side::operation(self.cluster, id, &Task::Stop);
         let then = Side::action(self.actions, cancel);
         self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
     }
 
     /// Starts a recurring operation anew, because its definition changed.
-    fn reschedule(&mut self, id: ResourceId, task: &str, interval: u64, node: NodeId) {
+    fn reschedule(&mut self, id: ResourceId, task: &Task, interval: u64, node: NodeId) {
         self.factory().trigger_unfencing(
             Some(id),
             Some(node),

@@ -6,7 +6,9 @@ use crate::action::notify::Notifier;
 use crate::action::{Requires, relation};
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, ResourceId, Variant};
+use crate::{
+    ActionId, Cluster, ConfigIssue, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
+};
 use model::{Flaw, flaw};
 
 pub(crate) struct FencingPlanner<'a> {
@@ -81,7 +83,7 @@ impl<'a> FencingPlanner<'a> {
         self.note_unfenced(&unfenced);
         let Some(dc_down) = dc_down else { return };
         // The DC goes last: somebody has to see to the others.
-        if *self.actions[dc_down].task == *"do_shutdown" {
+        if self.actions[dc_down].task == Task::Shutdown {
             for &shutdown in shutdowns.iter().rev() {
                 self.actions.order_actions(shutdown, dc_down, relation::ORDERED);
             }
@@ -111,12 +113,12 @@ impl<'a> FencingPlanner<'a> {
 
     fn shutdown_action(&mut self, node: NodeId) -> ActionId {
         let key = format!("do_shutdown-{}", self.cluster.node(node).name);
-        let down = self.actions.cluster_action(&key, "do_shutdown", Some(node), false);
+        let down = self.actions.cluster_action(&key, &Task::Shutdown, Some(node), false);
         for index in (0..self.actions.len()).rev() {
             let stop = ActionId::new(index);
             let action = &self.actions[stop];
             let Some(resource) =
-                action.resource.filter(|_| action.node == Some(node) && *action.task == *"stop")
+                action.resource.filter(|_| action.node == Some(node) && action.task == Task::Stop)
             else {
                 continue;
             };
@@ -134,15 +136,15 @@ impl<'a> FencingPlanner<'a> {
                 relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS,
             );
         }
-        self.actions[down].set_meta("op_no_wait", "true");
+        self.actions[down].set_meta(MetaKey::OpNoWait, "true");
         down
     }
 
     /// Tells of a guest's being down, which its container's recovery brings about.
     fn fence_guest(&mut self, node: NodeId) {
         let Some(launcher) = self.cluster.launcher_of(node) else { return };
-        let stop = self.actions.find_first_action(launcher, "stop", None);
-        let restarts = self.actions.find_first_action(launcher, "start", None).is_some();
+        let stop = self.actions.find_first_action(launcher, &Task::Stop, None);
+        let restarts = self.actions.find_first_action(launcher, &Task::Start, None).is_some();
         let kind = if restarts { "reboot" } else { "off" };
         let fencing =
             self.factory().fence_action(node, Some(kind), false, Some(FenceReason::GuestUnclean), false);
@@ -164,7 +166,7 @@ impl<'a> FencingPlanner<'a> {
                 // which the connection's stop waits for.
                 self.order_fencing_after_unprobed(launcher, fencing);
                 let connection = self.cluster.node(node).connection;
-                let close = connection.and_then(|id| self.actions.find_first_action(id, "stop", None));
+                let close = connection.and_then(|id| self.actions.find_first_action(id, &Task::Stop, None));
                 if let Some(close) = close {
                     self.actions.order_actions(close, fencing, relation::ORDERED);
                 }
@@ -200,7 +202,7 @@ impl<'a> FencingPlanner<'a> {
         let known = self.is_known_on(id, target);
         for index in (0..self.actions.resource(id).actions.len()).rev() {
             let action = self.actions.resource(id).actions[index];
-            let (needs, is_start) = (self.actions[action].needs, *self.actions[action].task == *"start");
+            let (needs, is_start) = (self.actions[action].needs, self.actions[action].task == Task::Start);
             match needs {
                 Requires::Nothing => {}
                 Requires::Fencing => {
@@ -234,11 +236,11 @@ impl<'a> FencingPlanner<'a> {
         let implied =
             self.status.resource(id).needs_fencing || self.cluster.node(target).kind == NodeKind::Guest;
         let bundled = self.cluster.is_bundled(id);
-        let stop_key = self.cluster.key(id, "stop");
+        let stop_key = self.cluster.key(id, &Task::Stop);
         let stops = self.actions.find_actions(id, &stop_key, Some(target));
         let top = self.cluster.top_of(id);
         let parent_stop = if implied && !stops.is_empty() {
-            self.actions.find_first_action(top, "stop", None)
+            self.actions.find_first_action(top, &Task::Stop, None)
         } else {
             None
         };
@@ -259,7 +261,7 @@ impl<'a> FencingPlanner<'a> {
                 self.notifier().notify_after_fencing(stop, id, fencing);
             }
         }
-        let demote_key = self.cluster.key(id, "demote");
+        let demote_key = self.cluster.key(id, &Task::Demote);
         for demote in self.actions.find_actions(id, &demote_key, Some(target)) {
             let state = self.status.node(target);
             if state.online && !state.unclean && !self.status.resource(id).failed {
@@ -277,7 +279,7 @@ impl<'a> FencingPlanner<'a> {
     /// Delays the implied fencing of a guest whose container only seems stopped, until the probes have confirmed that.
     fn order_fencing_after_unprobed(&mut self, launcher: ResourceId, fencing: ActionId) {
         if self.cluster.node_ids().any(|node| self.status.is_unprobed_on(self.cluster, launcher, node)) {
-            for probe in self.actions.required_actions(launcher, &["monitor"]) {
+            for probe in self.actions.required_actions(launcher, &[Task::Monitor]) {
                 self.actions.order_actions(probe, fencing, relation::ORDERED | relation::GUEST_ALLOWED);
             }
         }

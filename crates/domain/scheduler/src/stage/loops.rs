@@ -10,7 +10,7 @@
 
 use crate::action::relation;
 use crate::plan::{ActionGraph, Report};
-use crate::{ActionId, Cluster, ConfigIssue, ResourceId};
+use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task};
 use graph::TransitionGraph;
 
 /// How strongly an ordering is held to: the lower the stronger.
@@ -167,7 +167,7 @@ impl<'a> LoopBreaker<'a> {
     fn ordering_rank(&self, first: i32, then: i32) -> Rank {
         let (first_id, then_id) = (ActionId::new(index_of(first)), ActionId::new(index_of(then)));
         let (first, then) = (&self.actions[first_id], &self.actions[then_id]);
-        if *first.task == *"stonith" || *then.task == *"stonith" {
+        if first.task == Task::Fence || then.task == Task::Fence {
             return SAFETY;
         }
         let (Some(one), Some(other)) = (first.resource, then.resource) else { return 3 };
@@ -190,7 +190,7 @@ impl<'a> LoopBreaker<'a> {
         let relation = then.before.iter().find(|relation| relation.action == first_id);
         let flags = relation.map_or(relation::NONE, |relation| relation.flags);
         let weak = relation::ORDERED | relation::SERIALIZE | relation::ASYMMETRIC;
-        if flags & !weak == 0 { 4 } else { 3 }
+        if weak.contains(flags) { 4 } else { 3 }
     }
 
     fn give_up(&mut self, graph: &mut TransitionGraph, edge: Edge) {

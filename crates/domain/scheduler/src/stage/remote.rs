@@ -9,7 +9,7 @@ use crate::action::relation;
 use crate::plan::actions::orderings::Side;
 use crate::plan::status::Link;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, FenceReason, NodeId, NodeKind, ResourceId};
+use crate::{ActionId, Cluster, FenceReason, NodeId, NodeKind, RelationKind, ResourceId, Task};
 use model::Role;
 
 pub(crate) struct RemoteOrderer<'a> {
@@ -46,15 +46,15 @@ impl<'a> RemoteOrderer<'a> {
     fn order_remote_action(&mut self, id: ActionId) {
         let action = &self.actions[id];
         let Some(resource) = action.resource else { return };
-        if self.cluster.resource(resource).remote_connection && *action.task == *"clear_failcount" {
+        if self.cluster.resource(resource).remote_connection && action.task == Task::ClearFailcount {
             let (first, then) =
-                (Side::action(self.actions, id), Side::operation(self.cluster, resource, "start"));
+                (Side::action(self.actions, id), Side::operation(self.cluster, resource, &Task::Start));
             self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
             return;
         }
         let Some(node) = action.node.filter(|_| !action.pseudo) else { return };
         let Some(connection) = self.cluster.node(node).connection else { return };
-        if *action.task == *"start" {
+        if action.task == Task::Start {
             self.keep_until_connected(resource, node, connection);
         }
         match self.cluster.resource(connection).launcher {
@@ -68,26 +68,28 @@ impl<'a> RemoteOrderer<'a> {
         for index in (0..self.actions.resource(resource).actions.len()).rev() {
             let stop = self.actions.resource(resource).actions[index];
             let action = &self.actions[stop];
-            if action.node != Some(node) && action.node.is_some() && *action.task == *"stop" {
-                let (first, then) =
-                    (Side::operation(self.cluster, connection, "start"), Side::action(self.actions, stop));
+            if action.node != Some(node) && action.node.is_some() && action.task == Task::Stop {
+                let (first, then) = (
+                    Side::operation(self.cluster, connection, &Task::Start),
+                    Side::action(self.actions, stop),
+                );
                 self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
             }
         }
     }
 
     /// An action waits for the start of a connection (or container).
-    fn order_after_start(&mut self, resource: ResourceId, action: ActionId, flags: u32) {
+    fn order_after_start(&mut self, resource: ResourceId, action: ActionId, flags: RelationKind) {
         let (first, then) =
-            (Side::operation(self.cluster, resource, "start"), Side::action(self.actions, action));
+            (Side::operation(self.cluster, resource, &Task::Start), Side::action(self.actions, action));
         let flags = flags | relation::GUEST_ALLOWED | relation::UNRUNNABLE_FIRST_BLOCKS;
         self.actions.add_ordering(self.cluster, self.status, first, then, flags);
     }
 
     /// A connection is closed only after an action.
-    fn order_before_stop(&mut self, action: ActionId, resource: ResourceId, flags: u32) {
+    fn order_before_stop(&mut self, action: ActionId, resource: ResourceId, flags: RelationKind) {
         let (first, then) =
-            (Side::action(self.actions, action), Side::operation(self.cluster, resource, "stop"));
+            (Side::action(self.actions, action), Side::operation(self.cluster, resource, &Task::Stop));
         self.actions.add_ordering(self.cluster, self.status, first, then, flags | relation::GUEST_ALLOWED);
     }
 
@@ -95,13 +97,13 @@ impl<'a> RemoteOrderer<'a> {
         let link = self.status.link_to(self.cluster, self.placement, node, connection);
         let task = self.actions[id].task.clone();
         let recurs = !self.actions[id].interval.is_zero();
-        match &*task {
-            "start" | "promote" => {
+        match &task {
+            Task::Start | Task::Promote => {
                 let flags = if link == Link::Failed { relation::FIRST_IMPLIES_THEN } else { relation::NONE };
                 self.order_after_start(connection, id, flags);
             }
             // Migrations go the way of stops, whichever end of them it is.
-            "stop" | "migrate_to" | "migrate_from" => match link {
+            Task::Stop | Task::MigrateTo | Task::MigrateFrom => match link {
                 // The stop will be implied by the fencing.
                 Link::Failed => self.factory().fence_node(node, FenceReason::ActiveUnreachable, false),
                 Link::Alive => self.order_before_stop(id, connection, relation::THEN_IMPLIES_FIRST),
@@ -110,7 +112,7 @@ impl<'a> RemoteOrderer<'a> {
                 }
                 _ => self.order_after_start(connection, id, relation::NONE),
             },
-            "demote" => {
+            Task::Demote => {
                 // Otherwise the stop that follows is ordered.
                 if matches!(link, Link::Resting | Link::Unknown) {
                     self.order_after_start(connection, id, relation::NONE);
@@ -118,7 +120,7 @@ impl<'a> RemoteOrderer<'a> {
             }
             _ if recurs => self.order_after_start(connection, id, relation::FIRST_IMPLIES_THEN),
             task => {
-                if task == "monitor" && link == Link::Failed {
+                if *task == Task::Monitor && link == Link::Failed {
                     self.factory().fence_node(node, FenceReason::UnknownUnreachable, false);
                 }
                 if link == Link::Stopped && self.status.current_node(self.cluster, connection).is_some() {
@@ -144,18 +146,18 @@ impl<'a> RemoteOrderer<'a> {
         }
         let task = self.actions[id].task.clone();
         let recurs = !self.actions[id].interval.is_zero();
-        match &*task {
-            "start" | "promote" => {
+        match &task {
+            Task::Start | Task::Promote => {
                 self.order_after_start(launcher, id, relation::FIRST_IMPLIES_THEN);
                 self.order_after_start(connection, id, relation::NONE);
             }
-            "stop" | "demote" | "migrate_to" | "migrate_from" => {
+            Task::Stop | Task::Demote | Task::MigrateTo | Task::MigrateFrom => {
                 // With the container gone, so is what ran in it.
                 if !failed {
                     self.order_before_stop(id, connection, relation::NONE);
                 }
             }
-            "monitor" if recurs => self.order_after_start(connection, id, relation::FIRST_IMPLIES_THEN),
+            Task::Monitor if recurs => self.order_after_start(connection, id, relation::FIRST_IMPLIES_THEN),
             _ if recurs => {}
             _ => self.order_after_start(connection, id, relation::NONE),
         }

@@ -5,7 +5,7 @@ use crate::action::factory::ActionFactory;
 use crate::notation::{integer, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::unpack::constraints::ticket::{LossPolicy, TicketTerms};
-use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Variant};
+use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
 use model::{Role, Score};
 
 pub(crate) struct NodeScorer<'a> {
@@ -199,7 +199,7 @@ impl<'a> NodeScorer<'a> {
         }
         // Failures that are going to be forgotten do not count.
         if !self.actions.resource(id).actions.is_empty() {
-            let clear = self.cluster.key(id, "clear_failcount");
+            let clear = self.cluster.key(id, &Task::ClearFailcount);
             if !self.actions.find_actions_on(id, &clear, node).is_empty() {
                 return;
             }
@@ -252,7 +252,7 @@ impl<'a> NodeScorer<'a> {
         }
         if let Some(node) = state.lock_node {
             if !state.active_on.is_empty() {
-                self.factory().resource_action(id, "lrm_delete", 0, Some(node), false);
+                self.factory().resource_action(id, &Task::LrmDelete, 0, Some(node), false);
                 let state = self.status.resource_mut(id);
                 state.lock_node = None;
                 state.lock_time = 0;

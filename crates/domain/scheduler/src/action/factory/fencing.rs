@@ -3,7 +3,10 @@
 
 use super::ActionFactory;
 use crate::notation::whole_seconds;
-use crate::{ActionId, ConfigIssue, FenceReason, NodeId, NodeKind, NodeState, Reason, ResourceId, ScoreLine};
+use crate::{
+    ActionId, ConfigIssue, FenceReason, MetaKey, NodeId, NodeKind, NodeState, Reason, RelationKind,
+    ResourceId, ScoreLine, Task,
+};
 use std::sync::Arc;
 
 impl ActionFactory<'_> {
@@ -77,24 +80,24 @@ impl ActionFactory<'_> {
         let id = match self.actions.singletons.get(key.as_str()) {
             Some(&id) => id,
             None => {
-                let id = self.actions.cluster_action(&key, "stonith", Some(node), true);
+                let id = self.actions.cluster_action(&key, &Task::Fence, Some(node), true);
                 let action = &mut self.actions[id];
-                action.set_meta("on_node", name);
-                action.set_meta("on_node_uuid", node_id);
-                action.set_meta("stonith_action", kind);
+                action.set_meta(MetaKey::OnNode, name);
+                action.set_meta(MetaKey::OnNodeUuid, node_id);
+                action.set_meta(MetaKey::StonithAction, kind);
                 id
             }
         };
-        let optional = if self.cluster.unfencing && self.actions[id].meta("digests-all").is_none() {
+        let optional = if self.cluster.unfencing && self.actions[id].meta(MetaKey::DigestsAll).is_none() {
             self.note_unfencing_digests(id, node, optional)
         } else {
             optional
         };
         if self.cluster.options.priority_fencing_delay_ms > 0
-            && (priority_delay || self.actions[id].meta("priority-fencing-delay").is_some())
+            && (priority_delay || self.actions[id].meta(MetaKey::PriorityFencingDelay).is_some())
         {
             let delay = self.priority_delay_s(node).to_string();
-            self.actions[id].set_meta("priority-fencing-delay", delay);
+            self.actions[id].set_meta(MetaKey::PriorityFencingDelay, delay);
         }
         let can_fence = self.status.can_fence(self.cluster, self.placement, node);
         let action = &mut self.actions[id];
@@ -156,7 +159,7 @@ impl ActionFactory<'_> {
         resource: ResourceId,
         node: NodeId,
         action: ActionId,
-        flags: u32,
+        flags: RelationKind,
     ) {
         let state = self.status.resource(resource);
         if !(state.needs_unfencing || state.fence_device && self.cluster.unfencing) {
@@ -207,8 +210,8 @@ impl ActionFactory<'_> {
             secure_text.push_str(&format!("{name}:{agent}:{secure},"));
         }
         let action = &mut self.actions[id];
-        action.set_meta("digests-all", all_text);
-        action.set_meta("digests-secure", secure_text);
+        action.set_meta(MetaKey::DigestsAll, all_text);
+        action.set_meta(MetaKey::DigestsSecure, secure_text);
         optional
     }
 }

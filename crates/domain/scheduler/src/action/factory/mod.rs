@@ -8,7 +8,8 @@ use crate::notation::op_key;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{
-    Action, ActionId, ActionMeta, Cluster, FenceReason, NodeId, NodeKind, QuorumPolicy, Reason, ResourceId,
+    Action, ActionId, ActionMeta, Cluster, FenceReason, MetaKey, NodeId, NodeKind, QuorumPolicy, Reason,
+    ResourceId, Task,
 };
 use model::{Interval, Role};
 use std::sync::Arc;
@@ -38,7 +39,7 @@ impl<'a> ActionFactory<'a> {
     pub(crate) fn resource_action(
         &mut self,
         resource: ResourceId,
-        task: &str,
+        task: &Task,
         interval_ms: u64,
         node: Option<NodeId>,
         optional: bool,
@@ -52,7 +53,7 @@ impl<'a> ActionFactory<'a> {
         &mut self,
         resource: ResourceId,
         key: &str,
-        task: &str,
+        task: &Task,
         interval_ms: u64,
         node: Option<NodeId>,
         optional: bool,
@@ -71,7 +72,7 @@ impl<'a> ActionFactory<'a> {
         &mut self,
         resource: ResourceId,
         key: &str,
-        task: &str,
+        task: &Task,
         interval_ms: u64,
         node: Option<NodeId>,
         optional: bool,
@@ -87,7 +88,7 @@ impl<'a> ActionFactory<'a> {
             interval: Interval::from_ms(interval_ms),
             runnable: true,
             optional,
-            on_dc: task == "lrm_delete",
+            on_dc: *task == Task::LrmDelete,
             needs: self.requirement(resource, task),
             config: terms.config,
             meta: ActionMeta::new(terms.meta),
@@ -104,7 +105,7 @@ impl<'a> ActionFactory<'a> {
         node: Option<NodeId>,
         optional: bool,
     ) -> ActionId {
-        self.resource_action(resource, "start", 0, node, optional)
+        self.resource_action(resource, &Task::Start, 0, node, optional)
     }
 
     /// Stop.
@@ -114,19 +115,19 @@ impl<'a> ActionFactory<'a> {
         node: Option<NodeId>,
         optional: bool,
     ) -> ActionId {
-        self.resource_action(resource, "stop", 0, node, optional)
+        self.resource_action(resource, &Task::Stop, 0, node, optional)
     }
 
     /// The fail count of a resource on a node is to be forgotten.
     pub(crate) fn clear_fail_count(&mut self, resource: ResourceId, node: NodeId) -> ActionId {
-        let id = self.resource_action(resource, "clear_failcount", 0, Some(node), false);
-        self.actions[id].set_meta("op_no_wait", "true");
+        let id = self.resource_action(resource, &Task::ClearFailcount, 0, Some(node), false);
+        self.actions[id].set_meta(MetaKey::OpNoWait, "true");
         id
     }
 
-    fn requirement(&self, resource: ResourceId, task: &str) -> Requires {
+    fn requirement(&self, resource: ResourceId, task: &Task) -> Requires {
         let state = self.status.resource(resource);
-        if !matches!(task, "start" | "promote") {
+        if !matches!(task, Task::Start | Task::Promote) {
             Requires::Nothing
         } else if state.needs_fencing {
             Requires::Fencing
@@ -140,7 +141,7 @@ impl<'a> ActionFactory<'a> {
     fn update_optional(&mut self, id: ActionId, resource: ResourceId, optional: bool) {
         let managed = self.status.resource(resource).managed;
         let action = &mut self.actions[id];
-        if action.node.is_some() && !action.pseudo && !managed && action.meta("interval").is_none() {
+        if action.node.is_some() && !action.pseudo && !managed && action.meta(MetaKey::Interval).is_none() {
             action.optional = true;
         } else if !optional {
             action.optional = false;
@@ -160,7 +161,7 @@ impl<'a> ActionFactory<'a> {
         // A guest is taken to come up, unless all that ran there is to be brought down first.
         let guest = self.cluster.node(node_id).kind == NodeKind::Guest;
         if !action.on_dc && !node.online && (!guest || node.remote_reset) {
-            let fence = self.status.resource(resource).managed && *action.task == *"stop" && !node.unclean;
+            let fence = self.status.resource(resource).managed && action.task == Task::Stop && !node.unclean;
             self.actions[id].runnable = false;
             if fence {
                 self.fence_node(node_id, FenceReason::StopUnrunnable, false);
@@ -235,7 +236,7 @@ impl<'a> ActionFactory<'a> {
     pub(crate) fn stand_in(
         &mut self,
         id: ResourceId,
-        task: &str,
+        task: &Task,
         optional: bool,
         runnable: bool,
     ) -> ActionId {
@@ -250,17 +251,17 @@ impl<'a> ActionFactory<'a> {
     pub(crate) fn cancel_action(
         &mut self,
         id: ResourceId,
-        task: &str,
+        task: &Task,
         interval: u64,
         node: NodeId,
     ) -> ActionId {
         let key = op_key(&self.cluster.resource(id).id, task, interval);
-        let cancel = self.keyed_action(id, &key, "cancel", interval, Some(node), false);
+        let cancel = self.keyed_action(id, &key, &Task::Cancel, interval, Some(node), false);
         let action = &mut self.actions[cancel];
-        action.task = Arc::from("cancel");
-        action.cancel_task = Some(Arc::from(task));
-        action.set_meta("operation", task);
-        action.set_meta("interval", interval.to_string());
+        action.task = Task::Cancel;
+        action.cancel_task = Some(task.clone());
+        action.set_meta(MetaKey::Operation, task.as_str());
+        action.set_meta(MetaKey::Interval, interval.to_string());
         cancel
     }
 

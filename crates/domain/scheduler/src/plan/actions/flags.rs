@@ -4,15 +4,15 @@
 use crate::action::{Flags, relation};
 use crate::notation::parse_op_key;
 use crate::plan::{ActionGraph, Placement, Status};
-use crate::{Action, ActionId, Cluster, NodeId, ResourceId, Variant};
+use crate::{Action, ActionId, Cluster, MetaKey, NodeId, RelationKind, ResourceId, Task, Variant};
 
 /// What a primitive does when a group has this done: `running` is over when the last `start` is.
-fn member_task(task: &str) -> &str {
+fn member_task(task: &Task) -> &Task {
     match task {
-        "stopped" => "stop",
-        "running" => "start",
-        "demoted" => "demote",
-        "promoted" => "promote",
+        Task::Stopped => &Task::Stop,
+        Task::Running => &Task::Start,
+        Task::Demoted => &Task::Demote,
+        Task::Promoted => &Task::Promote,
         other => other,
     }
 }
@@ -33,8 +33,13 @@ impl ActionGraph {
             Variant::Clone | Variant::Bundle => {
                 // What is done with roles in a bundle is done with what is in it, not with its containers.
                 let inner = matches!(
-                    &*self[id].task,
-                    "promote" | "promoted" | "demote" | "demoted" | "notify" | "notified"
+                    self[id].task,
+                    Task::Promote
+                        | Task::Promoted
+                        | Task::Demote
+                        | Task::Demoted
+                        | Task::Notify
+                        | Task::Notified
                 );
                 let clone = cluster.bundled_clone(resource).filter(|_| inner);
                 let instances = placement.instances(cluster, clone.unwrap_or(resource));
@@ -57,7 +62,7 @@ impl ActionGraph {
         for index in 0..cluster.resource(group).children.len() {
             let member = cluster.resource(group).children[index];
             let Some(action) = self.find_first_action(member, wanted, node) else {
-                if !matches!(wanted, "stop" | "demote") {
+                if !matches!(wanted, Task::Stop | Task::Demote) {
                     flags.runnable = false;
                 }
                 continue;
@@ -67,7 +72,7 @@ impl ActionGraph {
                 flags.optional = false;
                 self[id].optional = false;
             }
-            if *wanted != *task && flags.runnable && !member_flags.runnable {
+            if *wanted != task && flags.runnable && !member_flags.runnable {
                 flags.runnable = false;
                 self[id].runnable = false;
             }
@@ -109,22 +114,22 @@ impl ActionGraph {
 
     /// What an action of the whole is called with its instances: a notification goes by what it is about, and of
     /// primitives there is no `running` or `stopped`.
-    pub(crate) fn instance_task(&self, cluster: &Cluster, id: ActionId) -> String {
+    pub(crate) fn instance_task(&self, cluster: &Cluster, id: ActionId) -> Task {
         let action = &self[id];
-        let task = match &*action.task {
-            "notify" | "notified" => {
+        let task = match &action.task {
+            Task::Notify | Task::Notified => {
                 let about = parse_op_key(&action.key).and_then(|(_, task, _)| task.split_once("_notify_"));
-                about.map_or("", |(_, about)| about)
+                Task::from(about.map_or("", |(_, about)| about))
             }
-            task => task,
+            task => task.clone(),
         };
         let resource = action.resource.map(|id| cluster.resource(id));
         let child =
             resource.and_then(|resource| resource.children.first()).map(|&child| cluster.resource(child));
         if child.is_some_and(|child| child.variant == Variant::Primitive) {
-            return member_task(task).to_owned();
+            return member_task(&task).clone();
         }
-        task.to_owned()
+        task
     }
 
     pub(crate) fn belongs_in_graph(&self, status: &Status, id: ActionId) -> bool {
@@ -134,8 +139,8 @@ impl ActionGraph {
         }
         if let Some(resource) = action.resource
             && !status.resource(resource).managed
-            && *action.task != *"monitor"
-            && action.meta("interval").is_none_or(|interval| interval == "0")
+            && action.task != Task::Monitor
+            && action.meta(MetaKey::Interval).is_none_or(|interval| interval == "0")
         {
             return false;
         }
@@ -160,8 +165,8 @@ impl ActionGraph {
             relation::THEN_IMPLIES_FIRST_GRAPHED | relation::FIRST_IMPLIES_THEN_GRAPHED | relation::ORDERED;
         let blocking = relation::MIN_RUNNABLE | relation::UNMIGRATABLE_THEN_BLOCKS;
         if flags == relation::NONE
-            || !first.runnable && (flags & !only_order == 0 || flags & blocking != 0)
-            || flags & relation::IF_FIRST_UNMIGRATABLE != 0 && first.migratable
+            || !first.runnable && (only_order.contains(flags) || flags.intersects(blocking))
+            || flags.intersects(relation::IF_FIRST_UNMIGRATABLE) && first.migratable
             || flags == relation::ORDERED && first.migratable && first.key.ends_with("_stop_0")
         {
             return false;
@@ -187,13 +192,19 @@ impl ActionGraph {
             || self.belongs_in_graph(status, input.action)
     }
 
-    fn is_same_node_input(&self, placement: &Placement, action: &Action, first: &Action, flags: u32) -> bool {
+    fn is_same_node_input(
+        &self,
+        placement: &Placement,
+        action: &Action,
+        first: &Action,
+        flags: RelationKind,
+    ) -> bool {
         if flags == relation::IF_REQUIRED_ON_SAME_NODE {
             let apart = matches!((first.node, action.node), (Some(a), Some(b)) if a != b);
             return !apart && !first.optional;
         }
         match action.resource {
-            Some(resource) if *action.task == *"migrate_to" => {
+            Some(resource) if action.task == Task::MigrateTo => {
                 first.node.is_some() && first.node == placement.resource(resource).assigned
             }
             _ => first.node.is_some() && first.node == action.node && !first.optional,

@@ -6,7 +6,7 @@ pub(crate) mod orderings;
 
 use crate::action::notify::Notices;
 use crate::action::relation;
-use crate::{Action, ActionId, NodeId, Relation, ResourceId};
+use crate::{Action, ActionId, NodeId, Relation, RelationKind, ResourceId, Task};
 use orderings::Ordering;
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -121,21 +121,21 @@ impl ActionGraph {
     pub(crate) fn find_first_action(
         &self,
         resource: ResourceId,
-        task: &str,
+        task: &Task,
         node: Option<NodeId>,
     ) -> Option<ActionId> {
         let matches = |id: &ActionId| {
             let action = &self[*id];
-            *action.task == *task && (node.is_none() || action.node == node)
+            action.task == *task && (node.is_none() || action.node == node)
         };
         self.resource(resource).actions.iter().rev().copied().find(matches)
     }
 
     /// What has to be done once with a resource, of these tasks.
-    pub(crate) fn required_actions(&self, id: ResourceId, tasks: &[&str]) -> Vec<ActionId> {
+    pub(crate) fn required_actions(&self, id: ResourceId, tasks: &[Task]) -> Vec<ActionId> {
         let wanted = |&action: &ActionId| {
             let action = &self[action];
-            !action.optional && action.interval.is_zero() && tasks.contains(&&*action.task)
+            !action.optional && action.interval.is_zero() && tasks.contains(&action.task)
         };
         self.resource(id).actions.iter().copied().filter(wanted).collect()
     }
@@ -151,7 +151,7 @@ impl ActionGraph {
     pub(crate) fn cluster_action(
         &mut self,
         key: &str,
-        task: &str,
+        task: &Task,
         node: Option<NodeId>,
         optional: bool,
     ) -> ActionId {
@@ -163,7 +163,7 @@ impl ActionGraph {
         }
         let action = Action {
             node,
-            task: Arc::from(task),
+            task: task.clone(),
             key: Arc::from(key),
             runnable: true,
             optional,
@@ -179,7 +179,7 @@ impl ActionGraph {
         if let Some(&id) = self.singletons.get(name) {
             return id;
         }
-        let id = self.cluster_action(name, name, None, true);
+        let id = self.cluster_action(name, &Task::from(name), None, true);
         let action = &mut self[id];
         action.pseudo = true;
         action.runnable = true;
@@ -187,17 +187,17 @@ impl ActionGraph {
     }
 
     /// Orders two actions; false if they already were, in one of these ways.
-    pub(crate) fn order_actions(&mut self, first: ActionId, then: ActionId, flags: u32) -> bool {
+    pub(crate) fn order_actions(&mut self, first: ActionId, then: ActionId, flags: RelationKind) -> bool {
         if flags == relation::NONE {
             return false;
         }
         // Whichever list is shorter tells as well whether they already were.
         let known = if self[first].after.len() <= self[then].before.len() {
-            self[first].after.iter().any(|r| r.action == then && r.flags & flags != 0)
+            self[first].after.iter().any(|r| r.action == then && r.flags.intersects(flags))
         } else {
             // Only the other side's flags count: this side's may have been changed since.
             self[then].before.iter().any(|r| r.action == first)
-                && self[first].after.iter().any(|r| r.action == then && r.flags & flags != 0)
+                && self[first].after.iter().any(|r| r.action == then && r.flags.intersects(flags))
         };
         if known {
             return false;

@@ -4,7 +4,7 @@
 use crate::action::relation;
 use crate::notation::{op_key, parse_op_key};
 use crate::plan::{ActionGraph, Status};
-use crate::{ActionId, Cluster, ResourceId};
+use crate::{ActionId, Cluster, RelationKind, ResourceId, Task};
 use std::sync::Arc;
 
 /// An ordering to be resolved.
@@ -15,7 +15,7 @@ pub(crate) struct Ordering {
     /// What comes then.
     pub then: Side,
     /// See `action::relation`.
-    pub flags: u32,
+    pub flags: RelationKind,
 }
 
 /// One side of an ordering: an operation by its key, or a certain action.
@@ -31,7 +31,7 @@ pub(crate) struct Side {
 
 impl Side {
     /// An operation of a resource.
-    pub(crate) fn operation(cluster: &Cluster, resource: ResourceId, task: &str) -> Side {
+    pub(crate) fn operation(cluster: &Cluster, resource: ResourceId, task: &Task) -> Side {
         let key = op_key(&cluster.resource(resource).id, task, 0);
         Side { resource: Some(resource), key: Some(Arc::from(key)), action: None }
     }
@@ -43,10 +43,10 @@ impl Side {
     }
 
     /// What is done on this side.
-    pub(crate) fn task(&self, actions: &ActionGraph) -> Option<Arc<str>> {
+    pub(crate) fn task(&self, actions: &ActionGraph) -> Option<Task> {
         match (self.action, &self.key) {
             (Some(action), _) => Some(actions[action].task.clone()),
-            (None, Some(key)) => parse_op_key(key).map(|(_, task, _)| Arc::from(task)),
+            (None, Some(key)) => parse_op_key(key).map(|(_, task, _)| Task::from(task)),
             (None, None) => None,
         }
     }
@@ -59,10 +59,10 @@ impl ActionGraph {
         cluster: &Cluster,
         status: &Status,
         first: ResourceId,
-        first_task: &str,
+        first_task: &Task,
         then: ResourceId,
-        then_task: &str,
-        flags: u32,
+        then_task: &Task,
+        flags: RelationKind,
     ) {
         let first = Side::operation(cluster, first, first_task);
         let then = Side::operation(cluster, then, then_task);
@@ -76,7 +76,7 @@ impl ActionGraph {
         status: &Status,
         first: Side,
         then: Side,
-        flags: u32,
+        flags: RelationKind,
     ) {
         let ordering = Ordering { first, then, flags };
         self.orderings.push(ordering.clone());
@@ -98,37 +98,53 @@ impl ActionGraph {
         let (Some(first_task), Some(then_task)) = tasks else { return };
         let if_unmigratable = if first_migratable { relation::IF_FIRST_UNMIGRATABLE } else { relation::NONE };
         let to_target = status.resource(then).migration_target.is_some();
-        match (&*first_task, &*then_task) {
-            ("start", "start") => {
+        match (&first_task, &then_task) {
+            (Task::Start, Task::Start) => {
                 if first_migratable && then_migratable {
-                    self.order(cluster, status, first, "migrate_from", then, "migrate_to", relation::ORDERED);
+                    self.order(
+                        cluster,
+                        status,
+                        first,
+                        &Task::MigrateFrom,
+                        then,
+                        &Task::MigrateTo,
+                        relation::ORDERED,
+                    );
                 }
                 if then_migratable {
                     self.order(
                         cluster,
                         status,
                         first,
-                        "start",
+                        &Task::Start,
                         then,
-                        "migrate_to",
+                        &Task::MigrateTo,
                         relation::ORDERED | if_unmigratable,
                     );
                 }
             }
-            ("stop", "stop") if then_migratable => {
+            (Task::Stop, Task::Stop) if then_migratable => {
                 let flags = relation::ORDERED | if_unmigratable;
-                self.order(cluster, status, first, "stop", then, "migrate_to", flags);
+                self.order(cluster, status, first, &Task::Stop, then, &Task::MigrateTo, flags);
                 if to_target {
-                    self.order(cluster, status, first, "stop", then, "migrate_from", flags);
+                    self.order(cluster, status, first, &Task::Stop, then, &Task::MigrateFrom, flags);
                 }
             }
-            ("promote", "start") if then_migratable => {
-                self.order(cluster, status, first, "promote", then, "migrate_to", relation::ORDERED);
+            (Task::Promote, Task::Start) if then_migratable => {
+                self.order(cluster, status, first, &Task::Promote, then, &Task::MigrateTo, relation::ORDERED);
             }
-            ("demote", "stop") if then_migratable => {
-                self.order(cluster, status, first, "demote", then, "migrate_to", relation::ORDERED);
+            (Task::Demote, Task::Stop) if then_migratable => {
+                self.order(cluster, status, first, &Task::Demote, then, &Task::MigrateTo, relation::ORDERED);
                 if to_target {
-                    self.order(cluster, status, first, "demote", then, "migrate_from", relation::ORDERED);
+                    self.order(
+                        cluster,
+                        status,
+                        first,
+                        &Task::Demote,
+                        then,
+                        &Task::MigrateFrom,
+                        relation::ORDERED,
+                    );
                 }
             }
             _ => {}

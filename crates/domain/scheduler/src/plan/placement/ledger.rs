@@ -5,7 +5,7 @@ use super::add_scores;
 use super::colocations::ColocationId;
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, Placement, Status};
-use crate::{ActionId, Cluster, NodeId, ResourceId};
+use crate::{ActionId, Cluster, NodeId, ResourceId, Task};
 use model::{Role, Score};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub enum Cause {
         /// What failed.
         of: ResourceId,
         /// Which operation.
-        task: Arc<str>,
+        task: Task,
         /// Its result.
         rc: i32,
         /// What that means.
@@ -554,7 +554,7 @@ pub struct ConfiguredSide {
     /// Whose operation; none for gates.
     pub resource: Option<ResourceId>,
     /// Which operation.
-    pub task: Option<Arc<str>>,
+    pub task: Option<Task>,
     /// The very action, if it is a gate (`clone-one-or-more:…`, `one-or-more:…`).
     pub action: Option<ActionId>,
 }

@@ -3,7 +3,7 @@
 
 use super::ActionPlanner;
 use crate::notation::is_true;
-use crate::{Action, ActionId, Loss, NodeId, Reason, ResourceId, Variant};
+use crate::{Action, ActionId, Loss, NodeId, Reason, ResourceId, Task, Variant};
 use model::{Role, Score};
 use std::sync::Arc;
 
@@ -24,11 +24,11 @@ impl ActionPlanner<'_> {
         }
         let promotable = self.cluster.resource(group).meta.get("promotable");
         let roles = if is_true(promotable.map(|value| &**value)) {
-            ["demote", "demoted", "promote", "promoted"].as_slice()
+            [Task::Demote, Task::Demoted, Task::Promote, Task::Promoted].as_slice()
         } else {
             &[]
         };
-        for task in ["start", "running", "stop", "stopped"].iter().chain(roles) {
+        for task in [Task::Start, Task::Running, Task::Stop, Task::Stopped].iter().chain(roles) {
             self.factory().stand_in(group, task, true, true);
         }
     }
@@ -52,7 +52,7 @@ impl ActionPlanner<'_> {
         let Some(clone) = self.cluster.bundled_clone(bundle) else { return };
         self.create_actions(clone);
         if self.cluster.resource(clone).promotable {
-            for (task, done) in [("promote", "promoted"), ("demote", "demoted")] {
+            for (task, done) in &[(Task::Promote, Task::Promoted), (Task::Demote, Task::Demoted)] {
                 self.factory().stand_in(bundle, task, true, true);
                 let done = self.factory().stand_in(bundle, done, true, true);
                 self.actions[done].priority = Score::INFINITY.value();
@@ -67,14 +67,14 @@ impl ActionPlanner<'_> {
             self.create_actions(instance);
             self.add_doings(instance, &mut doings);
         }
-        let start = self.factory().stand_in(collective, "start", !doings.starting, true);
-        let started = self.factory().stand_in(collective, "running", !doings.starting, false);
+        let start = self.factory().stand_in(collective, &Task::Start, !doings.starting, true);
+        let started = self.factory().stand_in(collective, &Task::Running, !doings.starting, false);
         self.actions[started].priority = Score::INFINITY.value();
         if doings.active || doings.starting {
             self.actions[started].runnable = true;
         }
-        let stop = self.factory().stand_in(collective, "stop", !doings.stopping, true);
-        let stopped = self.factory().stand_in(collective, "stopped", !doings.stopping, true);
+        let stop = self.factory().stand_in(collective, &Task::Stop, !doings.stopping, true);
+        let stopped = self.factory().stand_in(collective, &Task::Stopped, !doings.stopping, true);
         self.actions[stopped].priority = Score::INFINITY.value();
         if !doings.restarting {
             self.actions[stop].migratable = true;
@@ -95,10 +95,10 @@ impl ActionPlanner<'_> {
         let (mut starting, mut stopping) = (false, false);
         for &action in &self.actions.resource(id).actions {
             let action = &self.actions[action];
-            match &*action.task {
-                "start" => starting |= !action.optional && action.runnable,
+            match &action.task {
+                Task::Start => starting |= !action.optional && action.runnable,
                 // A stop that fencing implies is none that is carried out, but the instance is down then.
-                "stop" => stopping |= !action.optional && (action.pseudo || action.runnable),
+                Task::Stop => stopping |= !action.optional && (action.pseudo || action.runnable),
                 _ => {}
             }
         }
@@ -133,8 +133,8 @@ impl ActionPlanner<'_> {
             let required =
                 self.actions.resource(id).actions.iter().map(|&id| &self.actions[id]).filter(|a| !a.optional);
             for action in required {
-                *promoting |= *action.task == *"promote";
-                *demoting |= *action.task == *"demote";
+                *promoting |= action.task == Task::Promote;
+                *demoting |= action.task == Task::Demote;
             }
         }
     }
@@ -143,10 +143,10 @@ impl ActionPlanner<'_> {
     /// they would write the same data. Pacemaker promotes it all the same.
     fn hold_back_promotions(&mut self, clone: ResourceId, instances: &[ResourceId]) {
         let leaves = |id| self.cluster.primitives_in(id);
-        let required = |id, tasks: &[&str]| self.actions.required_actions(id, tasks);
+        let required = |id, tasks: &[Task]| self.actions.required_actions(id, tasks);
         let is_promoted = |id: &ResourceId| self.status.resource(*id).role == Role::Promoted;
         let is_stuck = |id: &ResourceId| {
-            let ends = required(*id, &["demote", "stop"]);
+            let ends = required(*id, &[Task::Demote, Task::Stop]);
             // A lost node is fenced before.
             let can_be_lost = |node: NodeId| self.status.node(node).unclean;
             let cannot_be = |action: &Action| !action.runnable && !action.node.is_some_and(can_be_lost);
@@ -158,19 +158,22 @@ impl ActionPlanner<'_> {
             stuck(id).is_some()
                 || leaves(**id)
                     .iter()
-                    .any(|leaf| is_promoted(leaf) && required(*leaf, &["demote", "stop"]).is_empty())
+                    .any(|leaf| is_promoted(leaf) && required(*leaf, &[Task::Demote, Task::Stop]).is_empty())
         };
         let room = self.cluster.resource(clone).instances.promoted_max.max(1);
         let room = room.saturating_sub(instances.iter().filter(remains).count());
         let promotions = |id: &ResourceId| {
-            leaves(*id).into_iter().flat_map(|leaf| required(leaf, &["promote"])).collect::<Vec<ActionId>>()
+            leaves(*id)
+                .into_iter()
+                .flat_map(|leaf| required(leaf, &[Task::Promote]))
+                .collect::<Vec<ActionId>>()
         };
         let promoting = instances.iter().map(promotions).filter(|actions| !actions.is_empty());
         let held_back: Vec<ActionId> = promoting.skip(room).flatten().collect();
         let reason = Reason::Ordering {
             loss: Loss::Runnable,
             resource: Some(Arc::from(&*self.cluster.resource(first).id)),
-            task: "demote".into(),
+            task: Task::Demote,
         };
         for action in held_back {
             let action = &mut self.actions[action];
@@ -181,12 +184,12 @@ impl ActionPlanner<'_> {
 
     /// The actions that stand for all promotions and all demotions.
     fn create_promote_demote_stand_ins(&mut self, clone: ResourceId, promoting: bool, demoting: bool) {
-        let promote = self.factory().stand_in(clone, "promote", !promoting, true);
-        let promoted = self.factory().stand_in(clone, "promoted", !promoting, true);
+        let promote = self.factory().stand_in(clone, &Task::Promote, !promoting, true);
+        let promoted = self.factory().stand_in(clone, &Task::Promoted, !promoting, true);
         self.actions[promoted].priority = Score::INFINITY.value();
         self.notifier().create_promotion_notice(clone, promote, promoted);
-        let demote = self.factory().stand_in(clone, "demote", !demoting, true);
-        let demoted = self.factory().stand_in(clone, "demoted", !demoting, true);
+        let demote = self.factory().stand_in(clone, &Task::Demote, !demoting, true);
+        let demoted = self.factory().stand_in(clone, &Task::Demoted, !demoting, true);
         self.actions[demoted].priority = Score::INFINITY.value();
         self.notifier().create_demotion_notice(clone, demote, demoted);
     }

@@ -3,7 +3,7 @@
 
 use super::ActionPlanner;
 use crate::action::relation;
-use crate::{NodeId, ResourceId};
+use crate::{MetaKey, NodeId, ResourceId, Task};
 
 impl ActionPlanner<'_> {
     pub(super) fn can_migrate(&self, id: ResourceId, current: Option<NodeId>) -> bool {
@@ -22,9 +22,9 @@ impl ActionPlanner<'_> {
         let continuing = self.status.resource(id).migration_target.is_some();
         let start = self.factory().start_action(id, Some(assigned), true);
         let stop = self.factory().stop_action(id, Some(current), true);
-        let to =
-            (!continuing).then(|| self.factory().resource_action(id, "migrate_to", 0, Some(current), true));
-        let from = self.factory().resource_action(id, "migrate_from", 0, Some(assigned), true);
+        let to = (!continuing)
+            .then(|| self.factory().resource_action(id, &Task::MigrateTo, 0, Some(current), true));
+        let from = self.factory().resource_action(id, &Task::MigrateFrom, 0, Some(assigned), true);
         self.actions[start].migratable = true;
         self.actions[stop].migratable = true;
         self.actions[start].pseudo = true;
@@ -34,28 +34,28 @@ impl ActionPlanner<'_> {
             Some(to) => {
                 self.actions[to].migratable = true;
                 self.actions[to].needs = needs;
-                self.order(id, "monitor", id, "migrate_to", relation::ORDERED);
+                self.order(id, &Task::Monitor, id, &Task::MigrateTo, relation::ORDERED);
                 let both = relation::ORDERED | relation::UNMIGRATABLE_THEN_BLOCKS;
-                self.order(id, "migrate_to", id, "migrate_from", both);
+                self.order(id, &Task::MigrateTo, id, &Task::MigrateFrom, both);
             }
             None => {
                 self.actions[from].needs = needs;
-                self.order(id, "monitor", id, "migrate_from", relation::ORDERED);
+                self.order(id, &Task::Monitor, id, &Task::MigrateFrom, relation::ORDERED);
             }
         }
         let both = relation::ORDERED | relation::UNMIGRATABLE_THEN_BLOCKS;
-        self.order(id, "migrate_from", id, "stop", both);
-        self.order(id, "migrate_from", id, "start", both | relation::FIRST_ELSE_THEN);
+        self.order(id, &Task::MigrateFrom, id, &Task::Stop, both);
+        self.order(id, &Task::MigrateFrom, id, &Task::Start, both | relation::FIRST_ELSE_THEN);
         let names = [current, assigned].map(|node| self.cluster.node(node).name.clone());
         for action in [to, Some(from)].into_iter().flatten() {
             let action = &mut self.actions[action];
-            action.set_meta("migrate_source", &*names[0]);
-            action.set_meta("migrate_target", &*names[1]);
+            action.set_meta(MetaKey::MigrateSource, &*names[0]);
+            action.set_meta(MetaKey::MigrateTarget, &*names[1]);
         }
         if let Some(to) = to
             && !self.cluster.resource(id).remote_connection
         {
-            self.actions[to].set_meta("record-pending", "true");
+            self.actions[to].set_meta(MetaKey::RecordPending, "true");
         }
     }
 }

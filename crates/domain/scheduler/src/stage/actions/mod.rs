@@ -12,7 +12,7 @@ use crate::action::relation;
 use crate::plan::actions::orderings::Side;
 use crate::plan::failcount::FailCountScope;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, ResourceId, Variant};
+use crate::{ActionId, Cluster, RelationKind, ResourceId, Task, Variant};
 
 pub(crate) struct ActionPlanner<'a> {
     cluster: &'a Cluster,
@@ -89,7 +89,7 @@ impl<'a> ActionPlanner<'a> {
     /// Orders a resource's clearing of fail counts before its stop.
     fn order_clear_before_stop(&mut self, resource: ResourceId, clear: ActionId) {
         let first = Side::action(self.actions, clear);
-        let then = Side::operation(self.cluster, resource, "stop");
+        let then = Side::operation(self.cluster, resource, &Task::Stop);
         self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
     }
 
@@ -101,7 +101,14 @@ impl<'a> ActionPlanner<'a> {
         Notifier::new(self.cluster, self.status, self.placement, self.actions, self.cache, self.report)
     }
 
-    fn order(&mut self, first: ResourceId, first_task: &str, then: ResourceId, then_task: &str, flags: u32) {
+    fn order(
+        &mut self,
+        first: ResourceId,
+        first_task: &Task,
+        then: ResourceId,
+        then_task: &Task,
+        flags: RelationKind,
+    ) {
         self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
     }
 }

@@ -4,7 +4,7 @@
 use super::ActionPlanner;
 use crate::action::relation;
 use crate::cluster::MultiplyActive;
-use crate::{ConfigIssue, NodeId, Reason, ResourceId};
+use crate::{ConfigIssue, NodeId, Reason, ResourceId, Task};
 use model::Role;
 
 /// One step from a role towards another.
@@ -235,7 +235,7 @@ impl ActionPlanner<'_> {
     fn create_demotes(&mut self, id: ResourceId, optional: bool) {
         for current in self.status.resource(id).active_on.clone() {
             if !self.is_expected_on(id, current) {
-                self.factory().resource_action(id, "demote", 0, Some(current), optional);
+                self.factory().resource_action(id, &Task::Demote, 0, Some(current), optional);
             }
         }
     }
@@ -254,16 +254,16 @@ impl ActionPlanner<'_> {
     }
 
     fn create_promote(&mut self, id: ResourceId, node: NodeId, optional: bool) {
-        let start = self.cluster.key(id, "start");
+        let start = self.cluster.key(id, &Task::Start);
         let starts = self.actions.find_actions_on(id, &start, node);
         if starts.iter().all(|&start| self.actions[start].runnable) {
-            let promote = self.factory().resource_action(id, "promote", 0, Some(node), optional);
+            let promote = self.factory().resource_action(id, &Task::Promote, 0, Some(node), optional);
             if self.is_expected_on(id, node) {
                 self.actions[promote].pseudo = true;
             }
             return;
         }
-        let promote = self.cluster.key(id, "promote");
+        let promote = self.cluster.key(id, &Task::Promote);
         for promote in self.actions.find_actions_on(id, &promote, node) {
             self.actions[promote].runnable = false;
         }

@@ -5,21 +5,28 @@ use super::ActionPlanner;
 use crate::action::relation;
 use crate::notation::{interval_ms, op_key};
 use crate::plan::actions::orderings::Side;
-use crate::{ActionId, ConfigIssue, NodeId, ResourceId};
+use crate::{ActionId, ConfigIssue, MetaKey, NodeId, ResourceId, Task};
 use model::Role;
 use xml::Element;
 
 /// A configured recurring operation.
 struct Recurring {
-    name: String,
+    name: Task,
     interval: u64,
     key: String,
     /// Only in this role, if not unknown.
     role: Role,
 }
 
-const CANNOT_RECUR: [&str; 7] =
-    ["stop", "start", "demote", "promote", "reload-agent", "migrate_to", "migrate_from"];
+const CANNOT_RECUR: &[Task] = &[
+    Task::Stop,
+    Task::Start,
+    Task::Demote,
+    Task::Promote,
+    Task::ReloadAgent,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+];
 
 impl ActionPlanner<'_> {
     pub(super) fn create_recurring(&mut self, id: ResourceId) {
@@ -46,9 +53,9 @@ impl ActionPlanner<'_> {
         if interval == 0 {
             return None;
         }
-        let name = operation.attr("name").unwrap_or_default().to_owned();
+        let name = Task::from(operation.attr("name").unwrap_or_default());
         let resource = self.cluster.resource(id).id.clone();
-        if operation.id().is_none_or(str::is_empty) || CANNOT_RECUR.contains(&name.as_str()) {
+        if operation.id().is_none_or(str::is_empty) || CANNOT_RECUR.contains(&name) {
             let issue = match operation.id().filter(|id| !id.is_empty()) {
                 Some(id) => format!("Ignoring {id} because {name} action cannot be recurring"),
                 None => "Ignoring resource history entry without ID".to_owned(),
@@ -111,7 +118,7 @@ impl ActionPlanner<'_> {
             self.actions[monitor].runnable = false;
         }
         if next_role == Role::Promoted {
-            self.actions[monitor].set_meta("op_target_rc", "8");
+            self.actions[monitor].set_meta(MetaKey::OpTargetRc, "8");
         }
         if !self.status.resource(id).managed {
             return;
@@ -122,14 +129,14 @@ impl ActionPlanner<'_> {
         self.actions.add_ordering(
             self.cluster,
             self.status,
-            Side::operation(self.cluster, id, "start"),
+            Side::operation(self.cluster, id, &Task::Start),
             then.clone(),
             follow,
         );
         self.actions.add_ordering(
             self.cluster,
             self.status,
-            Side::operation(self.cluster, id, "reload-agent"),
+            Side::operation(self.cluster, id, &Task::ReloadAgent),
             then.clone(),
             follow,
         );
@@ -137,7 +144,7 @@ impl ActionPlanner<'_> {
             self.actions.add_ordering(
                 self.cluster,
                 self.status,
-                Side::operation(self.cluster, id, "promote"),
+                Side::operation(self.cluster, id, &Task::Promote),
                 then,
                 after,
             );
@@ -145,7 +152,7 @@ impl ActionPlanner<'_> {
             self.actions.add_ordering(
                 self.cluster,
                 self.status,
-                Side::operation(self.cluster, id, "demote"),
+                Side::operation(self.cluster, id, &Task::Demote),
                 then,
                 after,
             );
@@ -157,9 +164,9 @@ impl ActionPlanner<'_> {
         let cancel = self.factory().cancel_action(id, &op.name, op.interval, node);
         let state = self.status.resource(id);
         let then = match (state.role, state.next_role) {
-            (Role::Unpromoted | Role::Started, Role::Promoted) => "promote",
-            (Role::Unpromoted | Role::Started, Role::Stopped) => "stop",
-            (Role::Promoted, _) => "demote",
+            (Role::Unpromoted | Role::Started, Role::Promoted) => &Task::Promote,
+            (Role::Unpromoted | Role::Started, Role::Stopped) => &Task::Stop,
+            (Role::Promoted, _) => &Task::Demote,
             _ => return,
         };
         let first = Side::action(self.actions, cancel);
@@ -180,10 +187,10 @@ impl ActionPlanner<'_> {
             let optional = !self.actions.find_actions_on(id, &op.key, node).is_empty();
             let monitor =
                 self.factory().keyed_action(id, &op.key, &op.name, op.interval, Some(node), optional);
-            self.actions[monitor].set_meta("op_target_rc", "7");
+            self.actions[monitor].set_meta(MetaKey::OpTargetRc, "7");
             let managed = self.status.resource(id).managed;
             if managed {
-                let probe = self.cluster.key(id, "monitor");
+                let probe = self.cluster.key(id, &Task::Monitor);
                 for probe in self.actions.find_actions(id, &probe, Some(node)) {
                     self.actions.order_actions(probe, monitor, relation::UNRUNNABLE_FIRST_BLOCKS);
                 }
@@ -197,7 +204,7 @@ impl ActionPlanner<'_> {
     }
 
     fn order_after_stops(&mut self, id: ResourceId, node: NodeId, monitor: ActionId, managed: bool) {
-        let stop = self.cluster.key(id, "stop");
+        let stop = self.cluster.key(id, &Task::Stop);
         for stop in self.actions.find_actions_on(id, &stop, node) {
             let (optional, runnable) = (self.actions[stop].optional, self.actions[stop].runnable);
             let action = &mut self.actions[monitor];
@@ -222,7 +229,7 @@ impl ActionPlanner<'_> {
         let cancel = self.factory().cancel_action(id, &op.name, op.interval, node);
         if matches!(self.status.resource(id).next_role, Role::Started | Role::Unpromoted) {
             let first = Side::action(self.actions, cancel);
-            let then = Side::operation(self.cluster, id, "start");
+            let then = Side::operation(self.cluster, id, &Task::Start);
             self.actions.add_ordering(
                 self.cluster,
                 self.status,

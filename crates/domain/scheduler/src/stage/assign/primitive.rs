@@ -3,7 +3,7 @@
 
 use super::Assigner;
 use crate::plan::placement::colocations::ColocationId;
-use crate::{Cause, ChoiceBy, NodeId, NodeKind, QuorumPolicy, ResourceId, Variant};
+use crate::{Cause, ChoiceBy, MetaKey, NodeId, NodeKind, QuorumPolicy, ResourceId, Task, Variant};
 use model::{Role, Score};
 
 impl Assigner<'_> {
@@ -214,12 +214,12 @@ impl Assigner<'_> {
         for index in 0..self.actions.resource(id).actions.len() {
             let action = self.actions.resource(id).actions[index];
             let action = &mut self.actions[action];
-            match &*action.task {
-                "stop" => action.optional = false,
-                "start" => action.runnable = false,
+            match &action.task {
+                Task::Stop => action.optional = false,
+                Task::Start => action.runnable = false,
                 _ => {
-                    let recurring = action.meta("interval").is_some_and(|interval| interval != "0");
-                    if recurring && action.meta("op_target_rc") != Some("7") {
+                    let recurring = action.meta(MetaKey::Interval).is_some_and(|interval| interval != "0");
+                    if recurring && action.meta(MetaKey::OpTargetRc) != Some("7") {
                         action.runnable = false;
                     }
                 }

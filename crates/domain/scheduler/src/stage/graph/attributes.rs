@@ -2,7 +2,7 @@
 //! HEAD
 
 use super::GraphBuilder;
-use crate::{Action, ActionId, NodeId, ResourceId, Variant};
+use crate::{Action, ActionId, MetaKey, NodeId, ResourceId, Task, Variant};
 use model::FeatureSet;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -169,13 +169,17 @@ impl GraphBuilder<'_> {
     /// Where the guest of an action is, or will be, when that is done.
     fn guest_host_of(&self, action: &Action) -> Option<NodeId> {
         let launcher = self.cluster.launcher_of(action.node?)?;
-        let task = match &*action.task {
-            "notify" | "notified" => action.meta("notify_operation").unwrap_or_default(),
+        let task = match &action.task {
+            Task::Notify | Task::Notified => {
+                &Task::from(action.meta(MetaKey::NotifyOperation).unwrap_or_default())
+            }
             task => task,
         };
         match task {
-            "stop" | "stopped" | "demote" | "demoted" => self.status.current_node(self.cluster, launcher),
-            "start" | "running" | "monitor" | "promote" | "promoted" => {
+            Task::Stop | Task::Stopped | Task::Demote | Task::Demoted => {
+                self.status.current_node(self.cluster, launcher)
+            }
+            Task::Start | Task::Running | Task::Monitor | Task::Promote | Task::Promoted => {
                 self.placement.resource(launcher).assigned
             }
             _ => None,

@@ -8,8 +8,8 @@ use crate::notation::{integer, op_key};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{
-    Action, ActionId, Cluster, ConfigIssue, NodeId, NodeKind, Options, QuorumPolicy, Relation, ResourceId,
-    Variant,
+    Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeKind, Options, QuorumPolicy, Relation,
+    ResourceId, Task, Variant,
 };
 use attributes::Words;
 use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
@@ -90,7 +90,7 @@ impl<'a> GraphBuilder<'a> {
         let (Some(resource), Some(node)) = (action.resource, action.node) else { return };
         let heeded = self.cluster.quorate || self.cluster.options.quorum_policy == QuorumPolicy::Ignore;
         let (state, node_state) = (self.status.resource(resource), self.status.node(node));
-        if *action.task != *"stop" || action.optional || action.runnable || !heeded {
+        if action.task != Task::Stop || action.optional || action.runnable || !heeded {
             return;
         }
         if !node_state.shutdown || state.maintenance {
@@ -177,12 +177,12 @@ impl<'a> GraphBuilder<'a> {
     /// Why nobody could carry an action out, if so.
     fn misplaced(&self, id: ActionId, making: &Making) -> Option<&'static str> {
         let action = &self.actions[id];
-        if action.pseudo || matches!(&*action.task, "stonith" | "do_shutdown") {
+        if action.pseudo || matches!(action.task, Task::Fence | Task::Shutdown) {
             return None;
         }
         let Some(node) = action.node else { return Some("not assigned to a node") };
         let state = self.status.node(node);
-        let is_kept = making.is_all_kept && state.lacks_only_quorum && *action.task == *"monitor";
+        let is_kept = making.is_all_kept && state.lacks_only_quorum && action.task == Task::Monitor;
         let guest = self.cluster.node(node).kind == NodeKind::Guest && !state.remote_reset;
         match (action.on_dc || guest, state.online, state.unclean) {
             (true, ..) | (false, true, false) => None,
@@ -202,7 +202,7 @@ impl<'a> GraphBuilder<'a> {
 
     fn note_maintenance(&mut self) {
         if !self.maintenance_changes().is_empty() {
-            let update = self.actions.pseudo_action("maintenance_nodes");
+            let update = self.actions.pseudo_action(&Task::MaintenanceNodes);
             self.actions[update].always_in_graph = true;
         }
     }
@@ -218,14 +218,14 @@ impl<'a> GraphBuilder<'a> {
 
     fn identity(&self, id: ActionId) -> Input {
         let action = &self.actions[id];
-        let (kind, mode) = match &*action.task {
-            "stonith" if action.pseudo => (ActionKind::Pseudo, None),
-            "stonith" | "do_shutdown" | "clear_failcount" => (ActionKind::Cluster, None),
-            "lrm_delete" => (ActionKind::Cluster, Some("cib".to_owned())),
+        let (kind, mode) = match &action.task {
+            Task::Fence if action.pseudo => (ActionKind::Pseudo, None),
+            Task::Fence | Task::Shutdown | Task::ClearFailcount => (ActionKind::Cluster, None),
+            Task::LrmDelete => (ActionKind::Cluster, Some("cib".to_owned())),
             _ if action.pseudo => (ActionKind::Pseudo, None),
             _ => (ActionKind::Resource, None),
         };
-        let without_node = kind == ActionKind::Pseudo && *action.task != *"stonith";
+        let without_node = kind == ActionKind::Pseudo && action.task != Task::Fence;
         let node = action.node.filter(|_| !without_node);
         let router_node = node.and_then(|_| self.router_of(action));
         let router_node = router_node.map(|node| self.cluster.node(node).name.to_string());
@@ -256,15 +256,15 @@ impl<'a> GraphBuilder<'a> {
             let (name, node_id) =
                 (Arc::clone(&self.cluster.node(node).name), Arc::clone(&self.cluster.node(node).id));
             let meta = &mut self.actions[id].meta;
-            meta.insert("on_node", name);
-            meta.insert("on_node_uuid", node_id);
+            meta.insert(MetaKey::OnNode.name(), name);
+            meta.insert(MetaKey::OnNodeUuid.name(), node_id);
         }
         let attributes = self.graph_attributes(id, &mut making.words);
         let action = &self.actions[id];
         let resource = action.resource.filter(|_| !action.pseudo);
         let downed = action.node.filter(|_| identity.node.is_some());
         let downed = downed.and_then(|node| self.downed_by(action, node));
-        let maintenance = (*action.task == *"maintenance_nodes").then(|| self.maintenance_changes());
+        let maintenance = (action.task == Task::MaintenanceNodes).then(|| self.maintenance_changes());
         let shared_resource = |id: ResourceId| {
             let known = &mut making.resources[id.index()];
             Arc::clone(known.get_or_insert_with(|| Arc::new(self.graph_resource(id))))
@@ -282,18 +282,19 @@ impl<'a> GraphBuilder<'a> {
     /// The nodes that an action brings down.
     fn downed_by(&self, action: &Action, node: NodeId) -> Option<Vec<String>> {
         let id = |node: NodeId| self.cluster.node(node).id.to_string();
-        match &*action.task {
-            "do_shutdown" => Some(vec![id(node)]),
-            "stonith" => {
-                let fences = matches!(action.meta("stonith_action"), Some("off" | "reboot" | "poweroff"));
+        match &action.task {
+            Task::Shutdown => Some(vec![id(node)]),
+            Task::Fence => {
+                let fences =
+                    matches!(action.meta(MetaKey::StonithAction), Some("off" | "reboot" | "poweroff"));
                 let guests = self.status.guests_on(self.cluster, node);
                 fences.then(|| std::iter::once(node).chain(guests).map(id).collect())
             }
-            "stop" => {
+            Task::Stop => {
                 let connection = action.resource.filter(|&id| self.cluster.resource(id).remote_connection)?;
                 let moves = action.before.iter().any(|input| {
                     let input = &self.actions[input.action];
-                    input.resource == Some(connection) && *input.task == *"migrate_from"
+                    input.resource == Some(connection) && input.task == Task::MigrateFrom
                 });
                 (!moves).then(|| vec![self.cluster.resource(connection).id.to_string()])
             }
@@ -305,7 +306,7 @@ impl<'a> GraphBuilder<'a> {
     fn lock_for(&self, resource: ResourceId, action: &Action) -> Option<i64> {
         let state = self.status.resource(resource);
         let node = action.node.filter(|&node| state.lock_node == Some(node))?;
-        let leaving = self.status.node(node).shutdown && *action.task != *"stop";
+        let leaving = self.status.node(node).shutdown && action.task != Task::Stop;
         (!leaving).then_some(state.lock_time)
     }
 
@@ -350,7 +351,7 @@ impl<'a> GraphBuilder<'a> {
 
     /// The cluster node through which an action on a remote or guest node is done.
     fn router_of(&self, action: &Action) -> Option<NodeId> {
-        let node = action.node.filter(|_| *action.task != *"stonith")?;
+        let node = action.node.filter(|_| action.task != Task::Fence)?;
         let connection = self.cluster.node(node).connection?;
         let (began, ended) = (
             self.status.current_node(self.cluster, connection),
@@ -362,12 +363,13 @@ impl<'a> GraphBuilder<'a> {
         }
         let half_migrated = self.cluster.resource(connection).launcher.is_none()
             && self.status.resource(connection).migration_target.is_some();
-        let task = match &*action.task {
-            "notify" => action.meta("notify_operation").unwrap_or_default(),
+        let task = match &action.task {
+            Task::Notify => &Task::from(action.meta(MetaKey::NotifyOperation).unwrap_or_default()),
             task => task,
         };
         // What has to be done before the connection moves is done where it still is.
-        let before = matches!(task, "cancel" | "stop" | "demote" | "migrate_from" | "migrate_to");
+        let before =
+            matches!(task, Task::Cancel | Task::Stop | Task::Demote | Task::MigrateFrom | Task::MigrateTo);
         if before && !half_migrated { began } else { ended }
     }
 
@@ -383,8 +385,8 @@ impl<'a> GraphBuilder<'a> {
 /// An action's key in drawings. Notifications are told apart by the action they follow there (`promoted`), not by what
 /// they are about.
 pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String {
-    let told = matches!(&*action.task, "notify" | "notified");
-    match (told, action.meta("notify_key_type"), action.meta("notify_key_operation")) {
+    let told = matches!(action.task, Task::Notify | Task::Notified);
+    match (told, action.meta(MetaKey::NotifyKeyType), action.meta(MetaKey::NotifyKeyOperation)) {
         (true, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
         _ => op_key(history_id, task, action.interval.as_ms()),
     }
@@ -392,8 +394,8 @@ pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String
 
 /// An action's key with the name its resource goes by in the history.
 fn history_key(action: &Action, history_id: &str, task: &str) -> String {
-    match (&*action.task, action.meta("notify_type"), action.meta("notify_operation")) {
-        ("notify", Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
+    match (&action.task, action.meta(MetaKey::NotifyType), action.meta(MetaKey::NotifyOperation)) {
+        (Task::Notify, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
         _ => op_key(history_id, task, action.interval.as_ms()),
     }
 }

@@ -4,7 +4,7 @@
 use super::ImplicitConstraints;
 use crate::action::relation;
 use crate::plan::colocate::Terms;
-use crate::{Replica, ResourceId};
+use crate::{Replica, ResourceId, Task};
 use model::Score;
 
 impl ImplicitConstraints<'_> {
@@ -13,17 +13,17 @@ impl ImplicitConstraints<'_> {
             self.add_replica_constraints(bundle, &replica);
         }
         let Some(clone) = self.cluster.bundled_clone(bundle) else { return };
-        self.order_bundle_with_clone(bundle, clone, ["start", "running"]);
-        self.order_bundle_with_clone(bundle, clone, ["stop", "stopped"]);
+        self.order_bundle_with_clone(bundle, clone, [&Task::Start, &Task::Running]);
+        self.order_bundle_with_clone(bundle, clone, [&Task::Stop, &Task::Stopped]);
         self.add_internal_constraints(clone);
         if self.cluster.resource(clone).promotable {
             self.order_promotion_restarts(bundle);
-            self.order_bundle_with_clone(bundle, clone, ["demote", "demoted"]);
-            self.order_bundle_with_clone(bundle, clone, ["promote", "promoted"]);
+            self.order_bundle_with_clone(bundle, clone, [&Task::Demote, &Task::Demoted]);
+            self.order_bundle_with_clone(bundle, clone, [&Task::Promote, &Task::Promoted]);
         }
     }
 
-    fn order_bundle_with_clone(&mut self, bundle: ResourceId, clone: ResourceId, [task, done]: [&str; 2]) {
+    fn order_bundle_with_clone(&mut self, bundle: ResourceId, clone: ResourceId, [task, done]: [&Task; 2]) {
         self.order(bundle, task, clone, task, relation::THEN_IMPLIES_FIRST_GRAPHED);
         self.order(clone, done, bundle, done, relation::FIRST_IMPLIES_THEN_GRAPHED);
     }
@@ -36,17 +36,17 @@ impl ImplicitConstraints<'_> {
         let container = replica.container;
         self.add_internal_constraints(container);
         let up = UNRUNNABLE_FIRST_BLOCKS | THEN_IMPLIES_FIRST_GRAPHED;
-        self.order(bundle, "start", container, "start", up);
+        self.order(bundle, &Task::Start, container, &Task::Start, up);
         if let Some(child) = replica.child {
-            self.order(bundle, "stop", child, "stop", THEN_IMPLIES_FIRST_GRAPHED);
+            self.order(bundle, &Task::Stop, child, &Task::Stop, THEN_IMPLIES_FIRST_GRAPHED);
         }
-        self.order(bundle, "stop", container, "stop", THEN_IMPLIES_FIRST_GRAPHED);
-        self.order(container, "start", bundle, "running", FIRST_IMPLIES_THEN_GRAPHED);
-        self.order(container, "stop", bundle, "stopped", FIRST_IMPLIES_THEN_GRAPHED);
+        self.order(bundle, &Task::Stop, container, &Task::Stop, THEN_IMPLIES_FIRST_GRAPHED);
+        self.order(container, &Task::Start, bundle, &Task::Running, FIRST_IMPLIES_THEN_GRAPHED);
+        self.order(container, &Task::Stop, bundle, &Task::Stopped, FIRST_IMPLIES_THEN_GRAPHED);
         if let Some(ip) = replica.ip {
             self.add_internal_constraints(ip);
-            self.order(ip, "start", container, "start", UNRUNNABLE_FIRST_BLOCKS | GUEST_ALLOWED);
-            self.order(container, "stop", ip, "stop", THEN_IMPLIES_FIRST | GUEST_ALLOWED);
+            self.order(ip, &Task::Start, container, &Task::Start, UNRUNNABLE_FIRST_BLOCKS | GUEST_ALLOWED);
+            self.order(container, &Task::Stop, ip, &Task::Stop, THEN_IMPLIES_FIRST | GUEST_ALLOWED);
             let terms = Terms {
                 id: "#ip-with-container",
                 score: Score::INFINITY,

@@ -2,16 +2,16 @@
 //! HEAD
 
 use super::ImplicitConstraints;
-use crate::ResourceId;
 use crate::action::relation;
 use crate::plan::colocate::Terms;
+use crate::{ResourceId, Task};
 use model::Score;
 
 impl ImplicitConstraints<'_> {
     pub(super) fn add_group_constraints(&mut self, group: ResourceId) {
-        self.order(group, "stop", group, "stopped", relation::UNRUNNABLE_FIRST_BLOCKS);
-        self.order(group, "stopped", group, "start", relation::ORDERED);
-        self.order(group, "start", group, "running", relation::UNRUNNABLE_FIRST_BLOCKS);
+        self.order(group, &Task::Stop, group, &Task::Stopped, relation::UNRUNNABLE_FIRST_BLOCKS);
+        self.order(group, &Task::Stopped, group, &Task::Start, relation::ORDERED);
+        self.order(group, &Task::Start, group, &Task::Running, relation::UNRUNNABLE_FIRST_BLOCKS);
         let mut previous = None;
         let mut last_active = None;
         for &member in &self.cluster.resource(group).children {
@@ -42,54 +42,54 @@ impl ImplicitConstraints<'_> {
         let after_down = if first_of_ordered { FIRST_IMPLIES_THEN } else { FIRST_IMPLIES_THEN_GRAPHED };
         let promotable = self.cluster.resource(self.cluster.top_of(group)).promotable;
         if promotable {
-            self.order(group, "demote", member, "demote", down);
-            self.order(member, "demote", group, "demoted", after_down);
+            self.order(group, &Task::Demote, member, &Task::Demote, down);
+            self.order(member, &Task::Demote, group, &Task::Demoted, after_down);
             let after_up = UNRUNNABLE_FIRST_BLOCKS | FIRST_IMPLIES_THEN | FIRST_IMPLIES_THEN_GRAPHED;
-            self.order(member, "promote", group, "promoted", after_up);
-            self.order(group, "promote", member, "promote", THEN_IMPLIES_FIRST_GRAPHED);
+            self.order(member, &Task::Promote, group, &Task::Promoted, after_up);
+            self.order(group, &Task::Promote, member, &Task::Promote, THEN_IMPLIES_FIRST_GRAPHED);
         }
-        self.order(group, "stop", member, "stop", down);
-        self.order(member, "stop", group, "stopped", after_down);
-        self.order(group, "start", member, "start", THEN_IMPLIES_FIRST_GRAPHED);
+        self.order(group, &Task::Stop, member, &Task::Stop, down);
+        self.order(member, &Task::Stop, group, &Task::Stopped, after_down);
+        self.order(group, &Task::Start, member, &Task::Start, THEN_IMPLIES_FIRST_GRAPHED);
         let after_up = UNRUNNABLE_FIRST_BLOCKS | FIRST_IMPLIES_THEN | FIRST_IMPLIES_THEN_GRAPHED;
-        self.order(member, "start", group, "running", after_up);
+        self.order(member, &Task::Start, group, &Task::Running, after_up);
         let member_active = !self.status.resource(member).active_on.is_empty();
         match previous {
             _ if !ordered => {
                 let up = FIRST_IMPLIES_THEN | UNRUNNABLE_FIRST_BLOCKS | THEN_IMPLIES_FIRST_GRAPHED;
-                self.order(group, "start", member, "start", up);
+                self.order(group, &Task::Start, member, &Task::Start, up);
                 if promotable {
-                    self.order(group, "promote", member, "promote", up);
+                    self.order(group, &Task::Promote, member, &Task::Promote, up);
                 }
             }
             None => {
-                self.order(group, "start", member, "start", NONE);
+                self.order(group, &Task::Start, member, &Task::Start, NONE);
                 if promotable {
-                    self.order(group, "promote", member, "promote", NONE);
+                    self.order(group, &Task::Promote, member, &Task::Promote, NONE);
                 }
             }
             Some(previous) => {
                 let up = FIRST_IMPLIES_THEN | UNRUNNABLE_FIRST_BLOCKS;
                 let first =
                     if member_active { self.last_to_be_started(group, previous, member) } else { previous };
-                self.order(first, "start", member, "start", up);
-                self.order(member, "stop", previous, "stop", ORDERED | INTERMEDIATE_STOP);
+                self.order(first, &Task::Start, member, &Task::Start, up);
+                self.order(member, &Task::Stop, previous, &Task::Stop, ORDERED | INTERMEDIATE_STOP);
                 if member_active && self.status.resource(previous).active_on.is_empty() {
                     // A member that was put before one that runs already.
                     let flags = THEN_IMPLIES_FIRST | UNRUNNABLE_FIRST_BLOCKS;
                     let stopped = self.first_to_be_stopped(group, member);
-                    self.order(stopped, "stop", previous, "start", flags);
+                    self.order(stopped, &Task::Stop, previous, &Task::Start, flags);
                 }
                 if promotable {
-                    self.order(previous, "promote", member, "promote", up);
-                    self.order(member, "demote", previous, "demote", ORDERED);
+                    self.order(previous, &Task::Promote, member, &Task::Promote, up);
+                    self.order(member, &Task::Demote, previous, &Task::Demote, ORDERED);
                 }
             }
         }
         if member_active {
             let gap = previous.is_some_and(|previous| self.status.resource(previous).active_on.is_empty());
             if let Some(last) = last_active.filter(|_| ordered && gap) {
-                self.order(member, "stop", last, "stop", ORDERED);
+                self.order(member, &Task::Stop, last, &Task::Stop, ORDERED);
             }
             *last_active = Some(member);
         }

@@ -9,7 +9,7 @@ mod primitive;
 use crate::action::factory::ActionFactory;
 use crate::plan::colocate::ColocationBuilder;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{Cluster, ResourceId, Variant};
+use crate::{Cluster, RelationKind, ResourceId, Task, Variant};
 
 pub(crate) struct ImplicitConstraints<'a> {
     cluster: &'a Cluster,
@@ -56,7 +56,14 @@ impl<'a> ImplicitConstraints<'a> {
         ColocationBuilder::new(self.cluster, self.status, self.placement, self.actions, self.report)
     }
 
-    fn order(&mut self, first: ResourceId, first_task: &str, then: ResourceId, then_task: &str, flags: u32) {
+    fn order(
+        &mut self,
+        first: ResourceId,
+        first_task: &Task,
+        then: ResourceId,
+        then_task: &Task,
+        flags: RelationKind,
+    ) {
         self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
     }
 }

@@ -5,7 +5,7 @@ use super::ImplicitConstraints;
 use crate::action::relation;
 use crate::plan::actions::orderings::Side;
 use crate::plan::colocate::Terms;
-use crate::{ActionId, Cause, NodeId, ResourceId};
+use crate::{ActionId, Cause, NodeId, ResourceId, Task};
 use model::{Flaw, Role, Score, flaw};
 
 /// How much a bundle's connection wants to be where its container is.
@@ -22,14 +22,14 @@ impl ImplicitConstraints<'_> {
         let unfence = !state.fence_device && self.cluster.unfencing && state.needs_unfencing;
         let restart = relation::ORDERED | relation::FIRST_IMPLIES_THEN | relation::INTERMEDIATE_STOP;
         if !flaw::has(Flaw::StartNotAfterStop) {
-            self.order(id, "stop", id, "start", restart);
+            self.order(id, &Task::Stop, id, &Task::Start, restart);
         }
         if promoted {
-            self.order(id, "demote", id, "stop", relation::PROMOTED_THEN_IMPLIES_FIRST);
-            self.order(id, "start", id, "promote", relation::UNRUNNABLE_FIRST_BLOCKS);
+            self.order(id, &Task::Demote, id, &Task::Stop, relation::PROMOTED_THEN_IMPLIES_FIRST);
+            self.order(id, &Task::Start, id, &Task::Promote, relation::UNRUNNABLE_FIRST_BLOCKS);
         }
         let forget = relation::IF_ON_SAME_NODE | relation::THEN_CANCELS_FIRST;
-        self.order(id, "lrm_delete", id, "monitor", forget);
+        self.order(id, &Task::LrmDelete, id, &Task::Monitor, forget);
         if unfence {
             for node in self.cluster.node_ids() {
                 if self.placement.resource(id).allowed.get(node.index()).is_some_and(Option::is_some) {
@@ -67,7 +67,7 @@ impl ImplicitConstraints<'_> {
                 self.avoid_remote_nodes(container);
             }
             // If the container's history was deleted, its probe may spare the connection's recovery.
-            self.order(container, "monitor", id, "stop", relation::ORDERED);
+            self.order(container, &Task::Monitor, id, &Task::Stop, relation::ORDERED);
             None
         } else if self.cluster.resource(container).remote_connection {
             Some(container)
@@ -90,8 +90,8 @@ impl ImplicitConstraints<'_> {
         // A bundle's connection would best be where its container is, but the container may be on a remote node.
         let score = if self.cluster.resource(id).nested { Score::new(NESTED_SCORE) } else { Score::INFINITY };
         let up = relation::FIRST_IMPLIES_THEN | relation::UNRUNNABLE_FIRST_BLOCKS;
-        self.order(container, "start", id, "start", up);
-        self.order(id, "stop", container, "stop", relation::THEN_IMPLIES_FIRST);
+        self.order(container, &Task::Start, id, &Task::Start, up);
+        self.order(id, &Task::Stop, container, &Task::Stop, relation::THEN_IMPLIES_FIRST);
         let terms = Terms {
             id: "#resource-with-container",
             score,
@@ -107,7 +107,7 @@ impl ImplicitConstraints<'_> {
     fn order_restart_vs_unfencing(&mut self, id: ResourceId, node: NodeId) {
         let unfence = self.factory().fence_action(node, Some("on"), true, None, false);
         let (stop, start) =
-            (Side::operation(self.cluster, id, "stop"), Side::operation(self.cluster, id, "start"));
+            (Side::operation(self.cluster, id, &Task::Stop), Side::operation(self.cluster, id, &Task::Start));
         let gate = Side::action(self.actions, unfence);
         self.actions.add_ordering(
             self.cluster,
@@ -128,7 +128,8 @@ impl ImplicitConstraints<'_> {
         let flags = relation::IF_ON_SAME_NODE_OR_TARGET;
         for node in self.status.resource(id).active_on.clone() {
             let gate = self.load_stopped(node);
-            let (first, then) = (Side::operation(self.cluster, id, "stop"), Side::action(self.actions, gate));
+            let (first, then) =
+                (Side::operation(self.cluster, id, &Task::Stop), Side::action(self.actions, gate));
             self.actions.add_ordering(self.cluster, self.status, first, then, flags);
         }
         for node in self.cluster.node_ids() {
@@ -136,7 +137,7 @@ impl ImplicitConstraints<'_> {
                 continue;
             }
             let gate = self.load_stopped(node);
-            for task in ["start", "migrate_to"] {
+            for task in &[Task::Start, Task::MigrateTo] {
                 let (first, then) =
                     (Side::action(self.actions, gate), Side::operation(self.cluster, id, task));
                 self.actions.add_ordering(self.cluster, self.status, first, then, flags);

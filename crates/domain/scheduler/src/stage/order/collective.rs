@@ -5,7 +5,7 @@ use super::Orderer;
 use super::propagate::{Change, Filter};
 use crate::action::relation;
 use crate::plan::placement::instances::Fit;
-use crate::{ActionId, NodeId, ResourceId, Variant};
+use crate::{ActionId, NodeId, ResourceId, Task, Variant};
 use model::Role;
 
 impl Orderer<'_> {
@@ -95,7 +95,7 @@ impl Orderer<'_> {
                 self.placement.compatible_instance(self.cluster, self.status, instance, first_of, &fit)
             else {
                 let needs = relation::UNRUNNABLE_FIRST_BLOCKS | relation::FIRST_IMPLIES_THEN;
-                if !current && filter.kind & needs != 0 {
+                if !current && filter.kind.intersects(needs) {
                     // Nothing there that it needs: it cannot be up either.
                     change.then |= self.assigner().force_assign(instance, None);
                 }
@@ -123,14 +123,14 @@ impl Orderer<'_> {
         &self,
         action: ActionId,
         instance: ResourceId,
-        task: &str,
+        task: &Task,
         node: Option<NodeId>,
         is_first: bool,
     ) -> Option<ActionId> {
-        let of_whole = &*self.actions[action].task;
+        let of_whole = &self.actions[action].task;
         let inner = match is_first {
-            true => !matches!(of_whole, "stop" | "stopped"),
-            false => matches!(of_whole, "promote" | "promoted" | "demote" | "demoted"),
+            true => !matches!(of_whole, Task::Stop | Task::Stopped),
+            false => matches!(of_whole, Task::Promote | Task::Promoted | Task::Demote | Task::Demoted),
         };
         match self.cluster.resource_in_container(instance).filter(|_| inner) {
             Some(contained) => self.actions.find_first_action(contained, task, None),

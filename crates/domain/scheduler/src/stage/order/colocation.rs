@@ -3,7 +3,7 @@
 
 use super::Orderer;
 use super::propagate::PutOff;
-use crate::{ActionId, Reason, ResourceId};
+use crate::{ActionId, Reason, ResourceId, Task};
 use model::{Role, Score};
 
 impl Orderer<'_> {
@@ -23,8 +23,8 @@ impl Orderer<'_> {
         let action = &self.actions[id];
         let Some(resource) = action.resource.filter(|_| !action.runnable) else { return };
         let task = action.task.clone();
-        let is_start = *task == *"start";
-        if !is_start && *task != *"promote" {
+        let is_start = task == Task::Start;
+        if !is_start && task != Task::Promote {
             return;
         }
         let inner = self.cluster.top_of(resource);
@@ -42,16 +42,16 @@ impl Orderer<'_> {
             if terms.score < Score::INFINITY || !is_start && terms.primary_role != Role::Promoted {
                 continue;
             }
-            let blocked = if terms.dependent_role == Role::Promoted { "promote" } else { "start" };
+            let blocked = if terms.dependent_role == Role::Promoted { &Task::Promote } else { &Task::Start };
             self.block_action(terms.dependent, blocked, &reason);
         }
     }
 
-    fn block_action(&mut self, id: ResourceId, task: &str, reason: &Reason) {
+    fn block_action(&mut self, id: ResourceId, task: &Task, reason: &Reason) {
         for index in (0..self.actions.resource(id).actions.len()).rev() {
             let action_id = self.actions.resource(id).actions[index];
             let action = &mut self.actions[action_id];
-            if action.runnable && *action.task == *task {
+            if action.runnable && action.task == *task {
                 action.runnable = false;
                 action.set_reason(Some(reason.clone()), false);
                 self.block_colocation_dependents(action_id);

@@ -12,7 +12,7 @@ use crate::action::relation;
 use crate::notation::{op_key, parse_op_key};
 use crate::plan::actions::orderings::Ordering;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Variant};
+use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task, Variant};
 use model::Role;
 use propagate::PutOff;
 use std::collections::BTreeSet;
@@ -76,13 +76,13 @@ impl<'a> Orderer<'a> {
                 continue;
             }
             let goes_to = self.placement.resource(id).assigned;
-            let node = match &*action.task {
-                "start" | "promote" | "demote" => goes_to,
-                "migrate_from" if self.status.resource(id).role == self.status.resource(id).next_role => {
+            let node = match &action.task {
+                Task::Start | Task::Promote | Task::Demote => goes_to,
+                Task::MigrateFrom if self.status.resource(id).role == self.status.resource(id).next_role => {
                     goes_to
                 }
-                "stop" => {
-                    let start = self.actions.find_first_action(id, "start", goes_to);
+                Task::Stop => {
+                    let start = self.actions.find_first_action(id, &Task::Start, goes_to);
                     let starts = start.is_some_and(|start| self.actions[start].runnable);
                     self.status.current_node(self.cluster, id).filter(|_| starts)
                 }
@@ -112,9 +112,10 @@ impl<'a> Orderer<'a> {
         };
         if firsts.is_empty() && then != Some(first) {
             let Some((_, task, interval)) = parse_op_key(key) else { return };
+            let task = &Task::from(task);
             let role = self.status.current_role(self.cluster, first);
-            let implied =
-                role == Role::Stopped && task == "stop" || role == Role::Unpromoted && task == "demote";
+            let implied = role == Role::Stopped && *task == Task::Stop
+                || role == Role::Unpromoted && *task == Task::Demote;
             if !implied {
                 firsts.push(self.factory().resource_action(first, task, interval, None, true));
             }
@@ -146,9 +147,9 @@ impl<'a> Orderer<'a> {
             && self.actions[first].resource == Some(then)
             && self.actions[first].ends_migration
         {
-            flags &= !relation::FIRST_IMPLIES_THEN;
+            flags.remove(relation::FIRST_IMPLIES_THEN);
         }
-        if first.is_none() && flags & relation::FIRST_IMPLIES_THEN == 0 {
+        if first.is_none() && !flags.intersects(relation::FIRST_IMPLIES_THEN) {
             return;
         }
         for action in thens {
@@ -167,7 +168,7 @@ impl<'a> Orderer<'a> {
         for index in (0..self.actions.len()).rev() {
             let id = ActionId::new(index);
             self.disable_orderings_with_own_guest(id);
-            if *self.actions[id].task != *"migrate_to" {
+            if self.actions[id].task != Task::MigrateTo {
                 continue;
             }
             for at in (0..self.actions[id].before.len()).rev() {
@@ -192,7 +193,7 @@ impl<'a> Orderer<'a> {
                 .node
                 .and_then(|node| self.cluster.node(node).connection)
                 .map(|id| self.cluster.resource(id).launcher);
-            let configured = input.flags & relation::GUEST_ALLOWED == 0 && first.resource.is_some();
+            let configured = !input.flags.intersects(relation::GUEST_ALLOWED) && first.resource.is_some();
             if configured && inside == Some(Some(launcher)) {
                 let first = first.resource.map(|id| self.cluster.resource(id).id.clone()).unwrap_or_default();
                 let then = &self.cluster.resource(launcher).id;

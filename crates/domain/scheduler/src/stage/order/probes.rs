@@ -4,7 +4,7 @@
 use super::Orderer;
 use crate::action::relation;
 use crate::plan::placement::instances::Fit;
-use crate::{ActionId, NodeId, Relation, ResourceId, Variant};
+use crate::{ActionId, MetaKey, NodeId, Relation, ResourceId, Task, Variant};
 use model::Role;
 use std::collections::BTreeSet;
 
@@ -40,16 +40,17 @@ impl Orderer<'_> {
         let instances = self.placement.resource(clone).children.clone();
         let leaves: Vec<ResourceId> =
             instances.into_iter().flat_map(|id| self.cluster.primitives_in(id)).collect();
-        let required = |id: ResourceId, task: &str| self.actions.required_actions(id, &[task]);
+        let required =
+            |id: ResourceId, task: &Task| self.actions.required_actions(id, std::slice::from_ref(task));
         let promotions_of = |&id: &ResourceId| {
-            let runs = required(id, "start").is_empty();
-            required(id, "promote").into_iter().map(move |promotion| (promotion, runs))
+            let runs = required(id, &Task::Start).is_empty();
+            required(id, &Task::Promote).into_iter().map(move |promotion| (promotion, runs))
         };
         let promotions: Vec<_> = leaves.iter().flat_map(promotions_of).collect();
         if promotions.is_empty() {
             return;
         }
-        let probes: Vec<_> = leaves.iter().flat_map(|&id| required(id, "monitor")).collect();
+        let probes: Vec<_> = leaves.iter().flat_map(|&id| required(id, &Task::Monitor)).collect();
         for (promotion, runs) in promotions {
             for &probe in &probes {
                 if self.actions[probe].node.is_some_and(|node| self.status.node(node).unaccounted) {
@@ -70,7 +71,7 @@ impl Orderer<'_> {
         self.actions
             .all
             .iter()
-            .any(|action| action.node.is_some() && matches!(&*action.task, "stop" | "demote"))
+            .any(|action| action.node.is_some() && matches!(action.task, Task::Stop | Task::Demote))
     }
 
     fn order_restarts_after_probes(&mut self, id: ResourceId) {
@@ -80,7 +81,7 @@ impl Orderer<'_> {
             }
             return;
         }
-        let key = self.cluster.key(id, "monitor");
+        let key = self.cluster.key(id, &Task::Monitor);
         for probe in self.actions.find_actions(id, &key, None) {
             for index in (0..self.actions[probe].after.len()).rev() {
                 let after = self.actions[probe].after[index];
@@ -103,7 +104,7 @@ impl Orderer<'_> {
             };
             *left = index;
             let next = self.actions[action].after[index];
-            let follows = next.flags & relation::FIRST_IMPLIES_THEN != 0
+            let follows = next.flags.intersects(relation::FIRST_IMPLIES_THEN)
                 || self.passes_into_member(probed, self.actions[action].resource, next.action, neighbour);
             if follows && seen.insert(next.action) {
                 self.order_reverse_after_probe(probed, probe, next.action);
@@ -120,9 +121,9 @@ impl Orderer<'_> {
         if self.cluster.resource(resource).variant != Variant::Primitive {
             return;
         }
-        let reverse = match &*action.task {
-            "start" => "stop",
-            "promote" => "demote",
+        let reverse = match &action.task {
+            Task::Start => &Task::Stop,
+            Task::Promote => &Task::Demote,
             _ => return,
         };
         let key = self.cluster.key(resource, reverse);
@@ -143,9 +144,9 @@ impl Orderer<'_> {
         };
         let probe_top = self.actions[probe].resource.map(|id| self.cluster.top_of(id));
         if self.actions[probe].runnable
-            || after.flags & relation::UNRUNNABLE_FIRST_BLOCKS != 0
+            || after.flags.intersects(relation::UNRUNNABLE_FIRST_BLOCKS)
             || probe_top != Some(clone)
-            || *start.task != *"start"
+            || start.task != Task::Start
         {
             return;
         }
@@ -154,7 +155,7 @@ impl Orderer<'_> {
             let action = &self.actions[then];
             let Some(resource) = action.resource else { continue };
             let inactive = self.status.resource(resource).active_on.is_empty();
-            if inactive && self.cluster.top_of(resource) == clone && *action.task == *"start" {
+            if inactive && self.cluster.top_of(resource) == clone && action.task == Task::Start {
                 let flags = relation::ORDERED | relation::UNRUNNABLE_FIRST_BLOCKS;
                 self.actions.order_actions(probe, then, flags);
             }
@@ -203,7 +204,7 @@ impl Orderer<'_> {
                 continue;
             }
             let is_stop = match (ordering.first.action, &ordering.first.key) {
-                (Some(action), _) => *self.actions[action].task == *"stop",
+                (Some(action), _) => self.actions[action].task == Task::Stop,
                 (None, Some(key)) => key.ends_with("_stop_0"),
                 (None, None) => false,
             };
@@ -211,7 +212,7 @@ impl Orderer<'_> {
                 continue;
             }
             let then_is_stop = match (ordering.then.action, &ordering.then.key) {
-                (Some(action), _) => *self.actions[action].task == *"stop",
+                (Some(action), _) => self.actions[action].task == Task::Stop,
                 (None, key) => key.as_ref().is_some_and(|key| key.ends_with("_stop_0")),
             };
             let container = self.cluster.resource(first).launcher;
@@ -223,7 +224,7 @@ impl Orderer<'_> {
                 only @ (relation::IF_REQUIRED_ON_SAME_NODE | relation::IF_ON_SAME_NODE_OR_TARGET) => only,
                 flags => relation::ORDERED | flags & passing,
             };
-            let key = self.cluster.key(first, "monitor");
+            let key = self.cluster.key(first, &Task::Monitor);
             let probes = self.actions.find_actions(first, &key, None);
             if probes.is_empty() {
                 continue;
@@ -245,9 +246,9 @@ impl Orderer<'_> {
 
     fn is_probe_needed_before(&self, probe: ActionId, then: ActionId) -> bool {
         let (probe, then) = (&self.actions[probe], &self.actions[then]);
-        match &*then.task {
-            "stonith" => !(probe.node == then.node && then.meta("stonith_action") == Some("on")),
-            "do_shutdown" => {
+        match &then.task {
+            Task::Fence => !(probe.node == then.node && then.meta(MetaKey::StonithAction) == Some("on")),
+            Task::Shutdown => {
                 let different: fn(Option<NodeId>, Option<NodeId>) -> bool =
                     |a, b| matches!((a, b), (Some(a), Some(b)) if a != b);
                 !different(probe.node, then.node)

@@ -3,7 +3,7 @@
 
 use super::Orderer;
 use crate::action::{Flags, relation};
-use crate::{ActionId, Loss, NodeId, Reason, ResourceId, Variant};
+use crate::{ActionId, Loss, NodeId, Reason, RelationKind, ResourceId, Task, Variant};
 use model::Role;
 use std::ops::BitOrAssign;
 
@@ -43,7 +43,7 @@ pub(crate) struct Filter {
     /// Whether `runnable` may change.
     pub runnable: bool,
     /// One kind, see `action::relation`.
-    pub kind: u32,
+    pub kind: RelationKind,
 }
 
 impl Orderer<'_> {
@@ -120,7 +120,7 @@ impl Orderer<'_> {
         let (first_resource, then_resource) = (self.actions[first].resource, self.actions[then].resource);
         let first_node = self.effective_node(first);
         let then_node = self.effective_node(then);
-        if relation.flags & relation::IF_ON_SAME_NODE != 0
+        if relation.flags.intersects(relation::IF_ON_SAME_NODE)
             && first_node.is_some()
             && then_node.is_some()
             && first_node != then_node
@@ -129,11 +129,11 @@ impl Orderer<'_> {
             return None;
         }
         if let Some(resource) = first_resource
-            && relation.flags & relation::THEN_CANCELS_FIRST != 0
+            && relation.flags.intersects(relation::THEN_CANCELS_FIRST)
             && !self.actions[then].optional
         {
             self.actions[first].optional = true;
-            if *self.actions[first].task == *"reload-agent" {
+            if self.actions[first].task == Task::ReloadAgent {
                 self.status.resource_mut(resource).reload = false;
             }
         }
@@ -160,7 +160,8 @@ impl Orderer<'_> {
         let action = &self.actions[id];
         match action.resource {
             Some(resource)
-                if *action.task == *"start" && self.cluster.resource(resource).variant == Variant::Group =>
+                if action.task == Task::Start
+                    && self.cluster.resource(resource).variant == Variant::Group =>
             {
                 self.placement.assigned_node(self.cluster, resource)
             }
@@ -187,11 +188,11 @@ impl Orderer<'_> {
         if variant < Variant::Group || self.actions[id].key.contains("notify") {
             return id;
         }
-        let finished = match &*self.actions[id].task {
-            "stop" | "stopped" => "stopped",
-            "start" | "running" => "running",
-            "promote" | "promoted" => "promoted",
-            "demote" | "demoted" => "demoted",
+        let finished = match &self.actions[id].task {
+            Task::Stop | Task::Stopped => &Task::Stopped,
+            Task::Start | Task::Running => &Task::Running,
+            Task::Promote | Task::Promoted => &Task::Promoted,
+            Task::Demote | Task::Demoted => &Task::Demoted,
             _ => return id,
         };
         let notifies = variant == Variant::Clone || self.cluster.is_bundled(resource);
@@ -213,8 +214,8 @@ impl Orderer<'_> {
         let mut change = Change::default();
         let mut node = self.actions[then].node;
         let entry = &mut self.actions[then].before[index];
-        if entry.flags & relation::FIRST_IMPLIES_SAME_NODE_THEN != 0 {
-            entry.flags &= !relation::FIRST_IMPLIES_SAME_NODE_THEN;
+        if entry.flags.intersects(relation::FIRST_IMPLIES_SAME_NODE_THEN) {
+            entry.flags.remove(relation::FIRST_IMPLIES_SAME_NODE_THEN);
             entry.flags |= relation::FIRST_IMPLIES_THEN;
             node = self.actions[first].node;
         }
@@ -236,7 +237,7 @@ impl Orderer<'_> {
             (relation::ASYMMETRIC, runnable),
         ];
         for (kind, filter) in steps {
-            if kinds & kind == 0 {
+            if !kinds.intersects(kind) {
                 continue;
             }
             let mut kind = kind;
@@ -263,9 +264,9 @@ impl Orderer<'_> {
         let forces =
             relation::FIRST_IMPLIES_THEN | relation::THEN_IMPLIES_FIRST | relation::INTERMEDIATE_STOP;
         let action = &self.actions[first];
-        if kinds & forces != 0
+        if kinds.intersects(forces)
             && !action.runnable
-            && *action.task == *"stop"
+            && action.task == Task::Stop
             && action
                 .resource
                 .is_some_and(|id| !self.status.resource(id).managed && self.status.resource(id).blocked)
@@ -288,7 +289,7 @@ impl Orderer<'_> {
         &mut self,
         first: ActionId,
         then: ActionId,
-        kind: u32,
+        kind: RelationKind,
         first_flags: Flags,
     ) -> Change {
         let mut change = Change::default();
@@ -322,17 +323,17 @@ impl Orderer<'_> {
         &mut self,
         first: ActionId,
         then: ActionId,
-        kinds: u32,
+        kinds: RelationKind,
         first_flags: Flags,
         then_flags: Flags,
     ) {
-        if kinds & relation::FIRST_IMPLIES_THEN_GRAPHED != 0
+        if kinds.intersects(relation::FIRST_IMPLIES_THEN_GRAPHED)
             && self.actions[first].runnable
             && !first_flags.optional
         {
             self.actions[then].always_in_graph = true;
         }
-        if kinds & relation::THEN_IMPLIES_FIRST_GRAPHED != 0 && !then_flags.optional {
+        if kinds.intersects(relation::THEN_IMPLIES_FIRST_GRAPHED) && !then_flags.optional {
             self.actions[first].always_in_graph = true;
         }
     }
@@ -439,9 +440,9 @@ impl Orderer<'_> {
         if action.optional {
             let role = self.status.current_role(self.cluster, resource);
             let only_there = || matches!((self.status.resource(resource).active_on.as_slice(), action.node), (&[a], Some(b)) if a == b);
-            match &*action.task {
-                "stop" if role == Role::Stopped => return,
-                "start" if role >= Role::Started && only_there() => return,
+            match &action.task {
+                Task::Stop if role == Role::Stopped => return,
+                Task::Start if role >= Role::Started && only_there() => return,
                 _ => {}
             }
         }

@@ -7,7 +7,9 @@ use crate::action::factory::ActionFactory;
 use crate::action::relation;
 use crate::plan::actions::orderings::Side;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::{ActionId, Cluster, Discovery, FenceReason, NodeId, NodeKind, ResourceId, Variant};
+use crate::{
+    ActionId, Cluster, Discovery, FenceReason, MetaKey, NodeId, NodeKind, ResourceId, Task, Variant,
+};
 use model::Role;
 
 pub(crate) struct Prober<'a> {
@@ -108,10 +110,10 @@ impl<'a> Prober<'a> {
             self.cluster,
             self.status,
             first.clone(),
-            Side::operation(self.cluster, gated, "start"),
+            Side::operation(self.cluster, gated, &Task::Start),
             flags,
         );
-        let reload = Side { resource: Some(gated), ..Side::operation(self.cluster, id, "reload-agent") };
+        let reload = Side { resource: Some(gated), ..Side::operation(self.cluster, id, &Task::ReloadAgent) };
         self.actions.add_ordering(self.cluster, self.status, first, reload, relation::ORDERED);
         true
     }
@@ -141,9 +143,9 @@ impl<'a> Prober<'a> {
                     self.cluster,
                     self.status,
                     launcher,
-                    "monitor",
+                    &Task::Monitor,
                     top,
-                    "start",
+                    &Task::Start,
                     relation::ORDERED,
                 );
             }
@@ -158,7 +160,15 @@ impl<'a> Prober<'a> {
             || state.next_role == Role::Stopped
             || moves
         {
-            self.actions.order(self.cluster, self.status, launcher, "stop", top, "start", relation::ORDERED);
+            self.actions.order(
+                self.cluster,
+                self.status,
+                launcher,
+                &Task::Stop,
+                top,
+                &Task::Start,
+                relation::ORDERED,
+            );
             return false;
         }
         true
@@ -203,8 +213,8 @@ impl<'a> Prober<'a> {
                 any = true;
                 // Where only one may be, no other starts before it is known whether one is there already.
                 for other in replicas.iter().filter(|other| alone && other.container != replica.container) {
-                    let first = Side::operation(self.cluster, replica.container, "monitor");
-                    let then = Side::operation(self.cluster, other.container, "start");
+                    let first = Side::operation(self.cluster, replica.container, &Task::Monitor);
+                    let then = Side::operation(self.cluster, other.container, &Task::Start);
                     self.actions.add_ordering(
                         self.cluster,
                         self.status,
@@ -216,11 +226,11 @@ impl<'a> Prober<'a> {
             }
             if let Some(remote) = replica.remote
                 && self.probe(remote, node)
-                && let Some(probe) = self.actions.find_first_action(remote, "monitor", Some(node))
+                && let Some(probe) = self.actions.find_first_action(remote, &Task::Monitor, Some(node))
             {
                 // Where the connection would be is only known once the container is somewhere.
                 any = true;
-                let first = Side::operation(self.cluster, replica.container, "start");
+                let first = Side::operation(self.cluster, replica.container, &Task::Start);
                 let then = Side::action(self.actions, probe);
                 self.actions.add_ordering(
                     self.cluster,
@@ -243,7 +253,7 @@ impl<'a> Prober<'a> {
     }
 
     fn probe_action(&mut self, id: ResourceId, node: NodeId) -> ActionId {
-        let probe = self.factory().resource_action(id, "monitor", 0, Some(node), false);
+        let probe = self.factory().resource_action(id, &Task::Monitor, 0, Some(node), false);
         self.actions[probe].optional = false;
         self.factory().order_vs_unfencing(id, node, probe, relation::ORDERED);
         let state = self.status.resource(id);
@@ -255,7 +265,7 @@ impl<'a> Prober<'a> {
             None
         };
         if let Some(rc) = expected {
-            self.actions[probe].set_meta("op_target_rc", rc);
+            self.actions[probe].set_meta(MetaKey::OpTargetRc, rc);
         }
         probe
     }

@@ -3,7 +3,7 @@
 
 use super::Prober;
 use crate::action::relation;
-use crate::{FenceReason, NodeId, ResourceId};
+use crate::{FenceReason, NodeId, ResourceId, Task};
 
 impl Prober<'_> {
     /// Keeps the unprobed resources of unreachable nodes from being started elsewhere. Needs the other probes scheduled.
@@ -42,9 +42,12 @@ impl Prober<'_> {
     /// its assigned node, which need not be where it runs.
     fn order_after_container(&mut self, launcher: ResourceId, unprobed: &[ResourceId]) {
         for &id in unprobed {
-            for (first, then) in
-                [("monitor", "start"), ("monitor", "promote"), ("stop", "start"), ("stop", "promote")]
-            {
+            for (first, then) in &[
+                (Task::Monitor, Task::Start),
+                (Task::Monitor, Task::Promote),
+                (Task::Stop, Task::Start),
+                (Task::Stop, Task::Promote),
+            ] {
                 self.actions.order(self.cluster, self.status, launcher, first, id, then, relation::ORDERED);
             }
         }
@@ -55,7 +58,7 @@ impl Prober<'_> {
         let reason = FenceReason::ThoughtActive(self.cluster.resource(resource).id.clone());
         self.factory().fence_node(node, reason, false);
         let fencing = self.factory().fence_action(node, None, true, None, false);
-        for probe in self.actions.required_actions(connection, &["monitor"]) {
+        for probe in self.actions.required_actions(connection, &[Task::Monitor]) {
             self.actions.order_actions(probe, fencing, relation::ORDERED);
         }
     }

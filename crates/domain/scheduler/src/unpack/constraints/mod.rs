@@ -10,7 +10,7 @@ pub(crate) mod ticket;
 use crate::plan::colocate::ColocationBuilder;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
-use crate::{Cluster, ConfigIssue, ResourceId};
+use crate::{Cluster, ConfigIssue, RelationKind, ResourceId, Task};
 
 pub(crate) struct ConstraintReader<'a> {
     cluster: &'a mut Cluster,
@@ -92,7 +92,14 @@ impl<'a> ConstraintReader<'a> {
         Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
     }
 
-    fn order(&mut self, first: ResourceId, first_task: &str, then: ResourceId, then_task: &str, flags: u32) {
+    fn order(
+        &mut self,
+        first: ResourceId,
+        first_task: &Task,
+        then: ResourceId,
+        then_task: &Task,
+        flags: RelationKind,
+    ) {
         self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
     }
 }

@@ -6,7 +6,7 @@ use super::sets::Set;
 use crate::action::relation;
 use crate::notation::{flag, integer, is_true, parse_score};
 use crate::plan::actions::orderings::Side;
-use crate::{ConfigIssue, ResourceId, Variant};
+use crate::{ConfigIssue, RelationKind, ResourceId, Task, Variant};
 use model::Score;
 use xml::Element;
 
@@ -24,16 +24,16 @@ enum Symmetry {
     Inverse,
 }
 
-fn invert(action: &str) -> Option<&'static str> {
+fn invert(action: &Task) -> Option<&'static Task> {
     Some(match action {
-        "start" => "stop",
-        "stop" => "start",
-        "promote" => "demote",
-        "demote" => "promote",
-        "promoted" => "demoted",
-        "demoted" => "promoted",
-        "running" => "stopped",
-        "stopped" => "running",
+        Task::Start => &Task::Stop,
+        Task::Stop => &Task::Start,
+        Task::Promote => &Task::Demote,
+        Task::Demote => &Task::Promote,
+        Task::Promoted => &Task::Demoted,
+        Task::Demoted => &Task::Promoted,
+        Task::Running => &Task::Stopped,
+        Task::Stopped => &Task::Running,
         _ => return None,
     })
 }
@@ -63,14 +63,14 @@ fn symmetry(xml: &Element, parent: Kind, parent_symmetrical: Option<&str>) -> Sy
     }
 }
 
-fn flags_for(kind: Kind, first: &str, symmetry: Symmetry) -> u32 {
+fn flags_for(kind: Kind, first: &Task, symmetry: Symmetry) -> RelationKind {
     match (kind, symmetry) {
         (Kind::Optional, _) => relation::ORDERED,
         (Kind::Serialize, _) => relation::SERIALIZE,
         (Kind::Mandatory, Symmetry::Asymmetric) => relation::ORDERED | relation::ASYMMETRIC,
         (Kind::Mandatory, Symmetry::Inverse) => relation::ORDERED | relation::THEN_IMPLIES_FIRST,
         (Kind::Mandatory, Symmetry::Symmetric) => {
-            let up = matches!(first, "start" | "promote" | "migrate_from");
+            let up = matches!(first, Task::Start | Task::Promote | Task::MigrateFrom);
             let blocks = if up { relation::UNRUNNABLE_FIRST_BLOCKS } else { relation::NONE };
             relation::ORDERED | relation::FIRST_IMPLIES_THEN | blocks
         }
@@ -115,8 +115,8 @@ impl ConstraintReader<'_> {
         };
         let Some(first) = self.constrained(id, first) else { return };
         let Some(then) = self.constrained(id, then) else { return };
-        let first_action = xml.attr("first-action").unwrap_or("start");
-        let then_action = xml.attr("then-action").unwrap_or(first_action);
+        let first_action = &xml.attr("first-action").map_or(Task::Start, Task::from);
+        let then_action = &xml.attr("then-action").map_or_else(|| first_action.clone(), Task::from);
         self.check_kind(xml, id);
         let kind = kind(xml);
         let symmetry = symmetry(xml, kind, None);
@@ -172,7 +172,7 @@ impl ConstraintReader<'_> {
     }
 
     /// What undoes an action. Of one that nothing undoes it is said, for every place that needs it.
-    fn inverse(&mut self, action: &str) -> Option<&'static str> {
+    fn inverse(&mut self, action: &Task) -> Option<&'static Task> {
         let inverse = invert(action);
         if inverse.is_none() {
             let issue = format!("Unknown action '{action}' specified in order constraint");
@@ -198,10 +198,10 @@ impl ConstraintReader<'_> {
         &mut self,
         id: &str,
         first: ResourceId,
-        first_action: &str,
+        first_action: &Task,
         then: ResourceId,
-        then_action: &str,
-        (flags, minimum): (u32, usize),
+        then_action: &Task,
+        (flags, minimum): (RelationKind, usize),
     ) {
         let gate = self.actions.pseudo_action(&format!("clone-one-or-more:{id}"));
         self.actions[gate].required_before = minimum;
@@ -228,7 +228,7 @@ impl ConstraintReader<'_> {
         if members.len() < 2 {
             return;
         }
-        let action = set.xml.attr("action").unwrap_or("start");
+        let action = &set.xml.attr("action").map_or(Task::Start, Task::from);
         let local = if set.xml.attr("kind").is_some() { kind(&set.xml) } else { parent };
         let sequential = set.xml.attr("sequential").is_none_or(|value| is_true(Some(value)));
         let symmetry = symmetry(&set.xml, parent, parent_symmetrical);
@@ -260,11 +260,11 @@ impl ConstraintReader<'_> {
     fn order_sets(&mut self, set: &Set, next: &Set, kind: Kind, symmetry: Symmetry) {
         let inverse = symmetry == Symmetry::Inverse;
         let mut action = |set: &Set| {
-            let action = set.xml.attr("action").unwrap_or("start").to_owned();
-            if inverse { self.inverse(&action).map(str::to_owned) } else { Some(action) }
+            let action = set.xml.attr("action").map_or(Task::Start, Task::from);
+            if inverse { self.inverse(&action).cloned() } else { Some(action) }
         };
         let (Some(first_action), Some(then_action)) = (action(set), action(next)) else { return };
-        let down = matches!(first_action.as_str(), "stop" | "demote");
+        let down = matches!(first_action, Task::Stop | Task::Demote);
         let require_all = flag(&set.xml, "require-all").unwrap_or(true) || down;
         let flags = flags_for(kind, &first_action, symmetry);
         if !require_all {
@@ -290,7 +290,14 @@ impl ConstraintReader<'_> {
     }
 
     /// Any one of a set is enough for the next.
-    fn order_any_before(&mut self, set: &Set, first_action: &str, next: &Set, then_action: &str, flags: u32) {
+    fn order_any_before(
+        &mut self,
+        set: &Set,
+        first_action: &Task,
+        next: &Set,
+        then_action: &Task,
+        flags: RelationKind,
+    ) {
         let gate = self.actions.pseudo_action(&format!("one-or-more:{}", set.id));
         self.actions[gate].required_before = 1;
         for first in set.members() {

@@ -6,7 +6,7 @@ use super::outcome::Failure;
 use crate::cluster::MultiplyActive;
 use crate::notation::{merge_sort, number, whole_seconds};
 use crate::resolve::operation::OnFail;
-use crate::{Cause, FenceReason, NodeId, NodeKind, ResourceId, Variant};
+use crate::{Cause, FenceReason, NodeId, NodeKind, ResourceId, Task, Variant};
 use model::{Role, Score, TransitionMagic};
 use std::cmp::Ordering;
 use xml::Element;
@@ -134,7 +134,7 @@ impl StatusReader<'_> {
         let Some(since) = number(entry, "shutdown-lock").filter(|&since| since != 0) else { return };
         let limit_ms = self.cluster.options.shutdown_lock_limit_ms;
         if limit_ms > 0 && self.cluster.now.secs > since.saturating_add(whole_seconds(limit_ms)) {
-            self.factory().resource_action(resource, "lrm_delete", 0, Some(node), false);
+            self.factory().resource_action(resource, &Task::LrmDelete, 0, Some(node), false);
         } else {
             let state = self.status.resource_mut(resource);
             state.lock_node = Some(node);
@@ -158,7 +158,7 @@ impl StatusReader<'_> {
             if interval == 0 || op.attr("op-status") == Some("-1") {
                 continue;
             }
-            let task = op.attr("operation").unwrap_or_default();
+            let task = &Task::of_history(op);
             self.factory().resource_action(resource, task, interval, Some(node), true);
         }
     }
@@ -207,7 +207,7 @@ impl StatusReader<'_> {
                 self.cluster.by_history.remove(&old);
             }
         } else if !self.actions.resource(resource).actions.is_empty() {
-            let key = self.cluster.key(resource, "stop");
+            let key = self.cluster.key(resource, &Task::Stop);
             for stop in self.actions.find_actions(resource, &key, Some(node)) {
                 self.actions[stop].optional = true;
             }
@@ -279,7 +279,7 @@ impl StatusReader<'_> {
             OnFail::Ignore => {}
             OnFail::Demote => {
                 self.status.resource_mut(resource).failed = true;
-                self.factory().resource_action(resource, "demote", 0, Some(node), false);
+                self.factory().resource_action(resource, &Task::Demote, 0, Some(node), false);
             }
             OnFail::Fence => {
                 let reason = FenceReason::ResourceFailed(self.cluster.resource(resource).id.clone());

@@ -8,7 +8,7 @@ use crate::plan::actions::CheckKind;
 use crate::plan::failcount::{FailCountScope, expected_rc};
 use crate::resolve::digest::DigestVerdict;
 use crate::resolve::operation::OnFail;
-use crate::{Cause, ConfigIssue, FailedOperation, FailureKind, NodeId, ResourceId, Variant};
+use crate::{Cause, ConfigIssue, FailedOperation, FailureKind, MetaKey, NodeId, ResourceId, Task, Variant};
 use model::{ExecStatus, OcfCode, Role, Score};
 use std::sync::Arc;
 use xml::Element;
@@ -29,7 +29,7 @@ pub(super) struct Outcome<'a> {
     pub resource: ResourceId,
     pub node: NodeId,
     pub xml: &'a Element,
-    pub task: &'a str,
+    pub task: &'static Task,
     pub interval_ms: u64,
     pub status: ExecStatus,
     pub rc: OcfCode,
@@ -41,11 +41,11 @@ pub(super) struct Outcome<'a> {
 
 impl<'a> Outcome<'a> {
     fn is_probe(&self) -> bool {
-        self.interval_ms == 0 && self.task == "monitor"
+        self.interval_ms == 0 && *self.task == Task::Monitor
     }
 
     fn cause(&self, kind: FailureKind) -> Cause {
-        Cause::Failure { of: self.resource, task: Arc::from(self.task), rc: self.rc.value(), kind }
+        Cause::Failure { of: self.resource, task: self.task.clone(), rc: self.rc.value(), kind }
     }
 
     /// What it returned, with the agent's reason if it gave one.
@@ -67,8 +67,17 @@ impl<'a> Outcome<'a> {
     }
 }
 
-const STATE_TASKS: [&str; 8] =
-    ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+/// The tasks whose results affect a resource's state.
+const STATE_TASKS: &[Task] = &[
+    Task::Monitor,
+    Task::Start,
+    Task::Stop,
+    Task::Promote,
+    Task::Demote,
+    Task::MigrateTo,
+    Task::MigrateFrom,
+    Task::AsyncMonitor,
+];
 
 impl StatusReader<'_> {
     pub(super) fn unpack_operation(
@@ -120,7 +129,8 @@ impl StatusReader<'_> {
                     state.stop_if_failed = true;
                 }
                 let (strategy, role) = self.failure_strategy(&outcome);
-                let stops_with_container = strategy == OnFail::RestartContainer && outcome.task == "stop";
+                let stops_with_container =
+                    strategy == OnFail::RestartContainer && *outcome.task == Task::Stop;
                 if strategy == OnFail::Ignore || stops_with_container {
                     self.update_role(&outcome, outcome.expected, failure);
                     self.status.resource_mut(resource).failure_ignored = true;
@@ -184,7 +194,8 @@ impl StatusReader<'_> {
         xml: &'a Element,
     ) -> Option<Outcome<'a>> {
         let id = xml.id()?;
-        let task = xml.attr("operation").filter(|task| STATE_TASKS.contains(task))?;
+        let name = xml.attr("operation")?;
+        let task = STATE_TASKS.iter().find(|task| task.as_str() == name)?;
         let status = number(xml, "op-status").and_then(|status| i32::try_from(status).ok());
         let status = status.filter(|status| (-1..=11).contains(status) && *status != 1);
         let rc = number(xml, "rc-code").filter(|rc| (0..=255).contains(rc));
@@ -200,7 +211,7 @@ impl StatusReader<'_> {
         };
         let (status, rc) = (ExecStatus::from_value(status), OcfCode::new(rc));
         let interval_ms = number(xml, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
-        let is_probe = interval_ms == 0 && task == "monitor";
+        let is_probe = interval_ms == 0 && *task == Task::Monitor;
         // The recorded results count here, whatever they are taken to mean later.
         let impossible = matches!(rc, OcfCode::NOT_INSTALLED | OcfCode::INVALID_PARAM)
             || status == ExecStatus::NotInstalled;
@@ -267,7 +278,7 @@ impl StatusReader<'_> {
         } else if expired && is_last_failure && self.cluster.resource(resource).reconnect_ms > 0 {
             clear = true;
         }
-        if !expired && is_last_failure && matches!(outcome.task, "start" | "monitor") {
+        if !expired && is_last_failure && matches!(outcome.task, Task::Start | Task::Monitor) {
             if self.resolver().has_open_address(resource) {
                 self.actions.defer_check(resource, node, outcome.xml, CheckKind::Failed);
             } else {
@@ -303,7 +314,7 @@ impl StatusReader<'_> {
         self.cluster.resource(outcome.resource).reconnect_ms > 0
             && self.cluster.options.fencing_enabled
             && outcome.interval_ms != 0
-            && outcome.task == "monitor"
+            && *outcome.task == Task::Monitor
             && remote.is_some_and(|node| !self.status.node(node).remote_fenced)
     }
 
@@ -419,7 +430,7 @@ impl StatusReader<'_> {
 
     /// A failed stop can only be mended by fencing.
     fn block_if_unrecoverable(&mut self, outcome: &Outcome<'_>) {
-        if outcome.task == "stop" && !self.status.can_fence(self.cluster, self.placement, outcome.node) {
+        if *outcome.task == Task::Stop && !self.status.can_fence(self.cluster, self.placement, outcome.node) {
             let issue = format!(
                 "No further recovery can be attempted for {} because stop on {} failed ({}) at {} | rc={} id={}",
                 self.cluster.resource(outcome.resource).id,
@@ -452,30 +463,30 @@ impl StatusReader<'_> {
             makes_up = true;
         } else {
             match outcome.task {
-                "monitor" => {
+                Task::Monitor => {
                     let key = history_key(outcome.xml);
                     makes_up = failure.last.as_ref().is_some_and(|last| history_key(last) == key);
                     if self.status.resource(resource).role < Role::Started {
                         self.set_active_role(resource);
                     }
                 }
-                "start" | "migrate_from" => {
+                Task::Start | Task::MigrateFrom => {
                     self.status.resource_mut(resource).role = Role::Started;
                     makes_up = true;
                 }
-                "stop" => {
+                Task::Stop => {
                     self.status.resource_mut(resource).role = Role::Stopped;
                     makes_up = true;
                 }
-                "promote" => {
+                Task::Promote => {
                     self.status.resource_mut(resource).role = Role::Promoted;
                     makes_up = true;
                 }
-                "demote" => {
+                Task::Demote => {
                     makes_up = failure.on_fail == OnFail::Demote;
                     self.status.resource_mut(resource).role = Role::Unpromoted;
                 }
-                "migrate_to" => self.migrate_to_succeeded(outcome),
+                Task::MigrateTo => self.migrate_to_succeeded(outcome),
                 _ if self.status.resource(resource).role < Role::Started => self.set_active_role(resource),
                 _ => {}
             }
@@ -498,12 +509,16 @@ impl StatusReader<'_> {
     fn failure_strategy(&mut self, outcome: &Outcome<'_>) -> (OnFail, Role) {
         let (resource, task, interval) = (outcome.resource, outcome.task, outcome.interval_ms);
         let meta = self.resolver().operation_terms(resource, Some(outcome.node), task, interval, false).meta;
-        let on_fail =
-            self.resolver().on_fail(resource, task, interval, meta.get("on-fail").map(|value| &**value));
+        let on_fail = self.resolver().on_fail(
+            resource,
+            task,
+            interval,
+            meta.get(MetaKey::OnFail.name()).map(|value| &**value),
+        );
         let role = match (on_fail, task) {
             (OnFail::Stop, _) => Role::Stopped,
             (OnFail::ResetRemote, _) if self.cluster.resource(resource).reconnect_ms != 0 => Role::Stopped,
-            (_, "promote") => Role::Unpromoted,
+            (_, Task::Promote) => Role::Unpromoted,
             _ => Role::Started,
         };
         (on_fail, role)
@@ -529,7 +544,7 @@ impl StatusReader<'_> {
         }
         failure.on_fail = failure.on_fail.max(strategy);
         match outcome.task {
-            "stop" => {
+            Task::Stop => {
                 let cause = || outcome.cause(FailureKind::Stop);
                 self.placement.add_location(
                     self.cluster,
@@ -540,10 +555,10 @@ impl StatusReader<'_> {
                     cause,
                 );
             }
-            "migrate_to" => self.migrate_to_failed(outcome),
-            "migrate_from" => self.migrate_from_failed(outcome),
-            "promote" => self.status.resource_mut(resource).role = Role::Promoted,
-            "demote" => {
+            Task::MigrateTo => self.migrate_to_failed(outcome),
+            Task::MigrateFrom => self.migrate_from_failed(outcome),
+            Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,
+            Task::Demote => {
                 let state = self.status.resource_mut(resource);
                 if strategy == OnFail::Block {
                     state.role = Role::Promoted;
@@ -623,13 +638,13 @@ impl StatusReader<'_> {
         }
         let resource = outcome.resource;
         match outcome.task {
-            "start" => {
+            Task::Start => {
                 self.status.resource_mut(resource).start_pending = true;
                 self.set_active_role(resource);
             }
-            "promote" => self.status.resource_mut(resource).role = Role::Promoted,
-            "monitor" if outcome.is_probe() => self.doubt_leaver(resource, outcome.node),
-            "migrate_to" if self.status.node(outcome.node).unclean => {
+            Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,
+            Task::Monitor if outcome.is_probe() => self.doubt_leaver(resource, outcome.node),
+            Task::MigrateTo if self.status.node(outcome.node).unclean => {
                 let target =
                     outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
                 if target.is_some() {
@@ -640,7 +655,7 @@ impl StatusReader<'_> {
         }
         let state = self.status.resource_mut(resource);
         if state.pending_action.is_none() && !outcome.is_probe() {
-            state.pending_action = Some(Arc::from(outcome.task));
+            state.pending_action = Some(Arc::from(outcome.task.as_str()));
             state.pending_node = Some(outcome.node);
         }
     }
