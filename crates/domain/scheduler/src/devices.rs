@@ -12,6 +12,7 @@ use crate::plan::{ConfigCache, Placement, Plan, Report, Status};
 use crate::resolve::Resolver;
 use crate::stage::scores::NodeScorer;
 use crate::{Cluster, NodeId, Parameters, ResourceId, Variant};
+use model::options::{cluster as option, fencing, meta};
 use model::{Role, Score, WallTime};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -68,7 +69,7 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
         collector.collect_devices(resource, local, &mut found);
     }
     found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
-    found.acls_are_enabled = model::parse_bool(cluster.option("enable-acl")) == Some(true);
+    found.acls_are_enabled = option::ENABLE_ACL.get(&cluster.options);
     found.attributes = cluster.nodes.iter().map(|n| (n.name.clone(), n.attributes.clone())).collect();
     let says_not_when = |section: &str| {
         let section = cluster.section(section);
@@ -83,8 +84,10 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
 
 /// Returns the nodes that a device's parameters name as its targets, in lower case; `None` if the parameters do not limit them.
 pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option<BTreeSet<String>> {
-    let (list, map) = (parameter("pcmk_host_list"), parameter("pcmk_host_map"));
-    if parameter("pcmk_host_check").is_some_and(|check| check != "static-list") || list.or(map).is_none() {
+    let (list, map) = (parameter(fencing::PCMK_HOST_LIST.name()), parameter(fencing::PCMK_HOST_MAP.name()));
+    if parameter(fencing::PCMK_HOST_CHECK.name()).is_some_and(|check| check != "static-list")
+        || list.or(map).is_none()
+    {
         return None;
     }
     let words = |text: Option<&'a str>| {
@@ -137,7 +140,7 @@ impl<'a> DeviceCollector<'a> {
         let parameters = (*self.resolver().parameters(id, Some(local))).clone();
         let resource = self.cluster.resource(id);
         let agent = resource.agent.as_ref().map(|agent| agent.name.clone()).unwrap_or_default();
-        let provides = resource.meta.get("provides").cloned();
+        let provides = resource.meta.get(meta::PROVIDES.name()).cloned();
         found.usable.push(FenceDevice { id: name, agent, provides, parameters });
     }
 

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The parameters that every fence device may have, whatever its agent: the fencer itself acts on them.
+//! Fence device parameters that the fencer interprets, whatever the agent.
 
-use super::{Kind, OptionInfo, Reader};
+use super::{Key, Kind, OptionInfo, Reader, Text};
+use crate::Interval;
 
-/// What a device can be told about one of its actions: another command for it, how long it may take, how often it is tried.
+/// The parameters that exist for each fence action.
+#[derive(Clone, Copy, Debug)]
+pub struct ActionKeys {
+    /// The agent command to run instead.
+    pub action: Key<Text>,
+    pub timeout: Key<Text>,
+    pub retries: Key<i64>,
+}
+
 macro_rules! of_action {
     ($action:literal) => {
-        [
-            OptionInfo::new(
+        ActionKeys {
+            action: Key::new(
                 Reader::Fencer,
                 concat!("pcmk_", $action, "_action"),
                 Kind::String,
@@ -21,7 +30,7 @@ macro_rules! of_action {
                 $action,
                 "' action."
             )),
-            OptionInfo::new(
+            timeout: Key::new(
                 Reader::Fencer,
                 concat!("pcmk_", $action, "_timeout"),
                 Kind::Timeout,
@@ -39,7 +48,7 @@ macro_rules! of_action {
                 $action,
                 "' actions."
             )),
-            OptionInfo::new(
+            retries: Key::new(
                 Reader::Fencer,
                 concat!("pcmk_", $action, "_retries"),
                 Kind::Integer,
@@ -58,114 +67,129 @@ macro_rules! of_action {
                 $action,
                 "' action before giving up."
             )),
-        ]
+        }
     };
 }
 
-const REBOOT: [OptionInfo; 3] = of_action!("reboot");
-const OFF: [OptionInfo; 3] = of_action!("off");
-const ON: [OptionInfo; 3] = of_action!("on");
-const LIST: [OptionInfo; 3] = of_action!("list");
-const MONITOR: [OptionInfo; 3] = of_action!("monitor");
-const STATUS: [OptionInfo; 3] = of_action!("status");
+pub const REBOOT: ActionKeys = of_action!("reboot");
+pub const OFF: ActionKeys = of_action!("off");
+pub const ON: ActionKeys = of_action!("on");
+pub const LIST: ActionKeys = of_action!("list");
+pub const MONITOR: ActionKeys = of_action!("monitor");
+pub const STATUS: ActionKeys = of_action!("status");
 
-/// All of them.
+/// The options that `--list-options` prints, in order.
 pub const FENCING_PARAMETERS: &[OptionInfo] = &[
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_host_argument",
-        Kind::String,
-        "Name of agent parameter that should be set to the fencing target",
-    )
-    .advanced()
-    .long(
-        "If the fencing agent metadata advertises support for the \"port\" or \"plug\" parameter, that \
-         will be used as the default, otherwise \"none\" will be used, which tells the cluster not to \
-         supply any additional parameters.",
-    ),
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_host_map",
-        Kind::String,
-        "A mapping of node names to port numbers for devices that do not support node names.",
-    )
-    .long(
-        "For example, \"node1:1;node2:2,3\" would tell the cluster to use port 1 for node1 and ports 2 \
-         and 3 for node2.",
-    ),
-    OptionInfo::new(Reader::Fencer, "pcmk_host_list", Kind::String, "Nodes targeted by this device").long(
-        "Comma-separated list of nodes that can be targeted by this device (for example, \
-         \"node1,node2,node3\"). If pcmk_host_check is \"static-list\", either this or pcmk_host_map \
-         must be set.",
-    ),
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_host_check",
-        Kind::Select(&["dynamic-list", "static-list", "status", "none"]),
-        "How to determine which nodes can be targeted by the device",
-    )
-    .long(
-        "Use \"dynamic-list\" to query the device via the 'list' command; \"static-list\" to check the \
-         pcmk_host_list attribute; \"status\" to query the device via the 'status' command; or \"none\" \
-         to assume every device can fence every node. The default value is \"static-list\" if \
-         pcmk_host_map or pcmk_host_list is set; otherwise \"dynamic-list\" if the device supports the \
-         list operation; otherwise \"status\" if the device supports the status operation; otherwise \
-         \"none\"",
-    ),
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_delay_max",
-        Kind::Duration,
-        "Enable a delay of no more than the time specified before executing fencing actions.",
-    )
-    .default("0s")
-    .long(
-        "Enable a delay of no more than the time specified before executing fencing actions. Pacemaker \
-         derives the overall delay by taking the value of pcmk_delay_base and adding a random delay \
-         value such that the sum is kept below this maximum.",
-    ),
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_delay_base",
-        Kind::String,
-        "Enable a base delay for fencing actions and specify base delay value.",
-    )
-    .default("0s")
-    .long(
-        "This enables a static delay for fencing actions, which can help avoid \"death matches\" where \
-         two nodes try to fence each other at the same time. If pcmk_delay_max is also used, a random \
-         delay will be added such that the total delay is kept below that value. This can be set to a \
-         single time value to apply to any node targeted by this device (useful if a separate device is \
-         configured for each target), or to a node map (for example, \"node1:1s;node2:5\") to set a \
-         different value for each target.",
-    ),
-    OptionInfo::new(
-        Reader::Fencer,
-        "pcmk_action_limit",
-        Kind::Integer,
-        "The maximum number of actions can be performed in parallel on this device",
-    )
-    .default("1")
-    .long(
-        "If the concurrent-fencing cluster property is \"true\", this specifies the maximum number of \
-         actions that can be performed in parallel on this device. A value of -1 means unlimited.",
-    ),
-    REBOOT[0],
-    REBOOT[1],
-    REBOOT[2],
-    OFF[0],
-    OFF[1],
-    OFF[2],
-    ON[0],
-    ON[1],
-    ON[2],
-    LIST[0],
-    LIST[1],
-    LIST[2],
-    MONITOR[0],
-    MONITOR[1],
-    MONITOR[2],
-    STATUS[0],
-    STATUS[1],
-    STATUS[2],
+    PCMK_HOST_ARGUMENT.info,
+    PCMK_HOST_MAP.info,
+    PCMK_HOST_LIST.info,
+    PCMK_HOST_CHECK.info,
+    PCMK_DELAY_MAX.info,
+    PCMK_DELAY_BASE.info,
+    PCMK_ACTION_LIMIT.info,
+    REBOOT.action.info,
+    REBOOT.timeout.info,
+    REBOOT.retries.info,
+    OFF.action.info,
+    OFF.timeout.info,
+    OFF.retries.info,
+    ON.action.info,
+    ON.timeout.info,
+    ON.retries.info,
+    LIST.action.info,
+    LIST.timeout.info,
+    LIST.retries.info,
+    MONITOR.action.info,
+    MONITOR.timeout.info,
+    MONITOR.retries.info,
+    STATUS.action.info,
+    STATUS.timeout.info,
+    STATUS.retries.info,
 ];
+
+pub const PCMK_HOST_ARGUMENT: Key<Text> = Key::new(
+    Reader::Fencer,
+    "pcmk_host_argument",
+    Kind::String,
+    "Name of agent parameter that should be set to the fencing target",
+)
+.advanced()
+.long(
+    "If the fencing agent metadata advertises support for the \"port\" or \"plug\" parameter, that \
+     will be used as the default, otherwise \"none\" will be used, which tells the cluster not to \
+     supply any additional parameters.",
+);
+
+pub const PCMK_HOST_MAP: Key<Text> = Key::new(
+    Reader::Fencer,
+    "pcmk_host_map",
+    Kind::String,
+    "A mapping of node names to port numbers for devices that do not support node names.",
+)
+.long(
+    "For example, \"node1:1;node2:2,3\" would tell the cluster to use port 1 for node1 and ports 2 \
+     and 3 for node2.",
+);
+
+pub const PCMK_HOST_LIST: Key<Text> =
+    Key::new(Reader::Fencer, "pcmk_host_list", Kind::String, "Nodes targeted by this device").long(
+        "Comma-separated list of nodes that can be targeted by this device (for example, \
+     \"node1,node2,node3\"). If pcmk_host_check is \"static-list\", either this or pcmk_host_map \
+     must be set.",
+    );
+
+pub const PCMK_HOST_CHECK: Key<Text> = Key::new(
+    Reader::Fencer,
+    "pcmk_host_check",
+    Kind::Select(&["dynamic-list", "static-list", "status", "none"]),
+    "How to determine which nodes can be targeted by the device",
+)
+.long(
+    "Use \"dynamic-list\" to query the device via the 'list' command; \"static-list\" to check the \
+     pcmk_host_list attribute; \"status\" to query the device via the 'status' command; or \"none\" \
+     to assume every device can fence every node. The default value is \"static-list\" if \
+     pcmk_host_map or pcmk_host_list is set; otherwise \"dynamic-list\" if the device supports the \
+     list operation; otherwise \"status\" if the device supports the status operation; otherwise \
+     \"none\"",
+);
+
+pub const PCMK_DELAY_MAX: Key<Interval> = Key::new(
+    Reader::Fencer,
+    "pcmk_delay_max",
+    Kind::Duration,
+    "Enable a delay of no more than the time specified before executing fencing actions.",
+)
+.default("0s")
+.long(
+    "Enable a delay of no more than the time specified before executing fencing actions. Pacemaker \
+     derives the overall delay by taking the value of pcmk_delay_base and adding a random delay \
+     value such that the sum is kept below this maximum.",
+);
+
+pub const PCMK_DELAY_BASE: Key<Text> = Key::new(
+    Reader::Fencer,
+    "pcmk_delay_base",
+    Kind::String,
+    "Enable a base delay for fencing actions and specify base delay value.",
+)
+.default("0s")
+.long(
+    "This enables a static delay for fencing actions, which can help avoid \"death matches\" where \
+     two nodes try to fence each other at the same time. If pcmk_delay_max is also used, a random \
+     delay will be added such that the total delay is kept below that value. This can be set to a \
+     single time value to apply to any node targeted by this device (useful if a separate device is \
+     configured for each target), or to a node map (for example, \"node1:1s;node2:5\") to set a \
+     different value for each target.",
+);
+
+pub const PCMK_ACTION_LIMIT: Key<i64> = Key::new(
+    Reader::Fencer,
+    "pcmk_action_limit",
+    Kind::Integer,
+    "The maximum number of actions can be performed in parallel on this device",
+)
+.default("1")
+.long(
+    "If the concurrent-fencing cluster property is \"true\", this specifies the maximum number of \
+     actions that can be performed in parallel on this device. A value of -1 means unlimited.",
+);

@@ -1,48 +1,52 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a cluster, its resources and its fence devices can be told, as facts about the words: type, default, allowed values, who listens, and
-//! what users read about it.
+//! Cluster options, resource meta-attributes and fence device parameters.
 //!
-//! Decides: which options there are, in the order in which users are shown them. Leaves to others: what a value does (each
-//! reader's own business) and the forms in which options are listed. The descriptions are Pacemaker's, which front-ends
-//! compare and translate.
+//! Each is defined once, as a typed [`Key`] with its name, legacy name, default and description. The tables that
+//! `--list-options` prints are lists of these keys. The listed descriptions are Pacemaker's, because front-ends compare
+//! and translate them.
+//!
+//! ```
+//! use model::options::cluster::{DC_DEADTIME, FENCING_ENABLED};
+//! use std::collections::BTreeMap;
+//!
+//! let values = BTreeMap::from([("stonith-enabled", "no"), ("dc-deadtime", "soon")]);
+//! assert!(!FENCING_ENABLED.get(&values)); // set by its legacy name
+//! assert_eq!(DC_DEADTIME.get(&values).as_ms(), 20_000); // invalid, so the default applies
+//! ```
 
-mod cluster;
-mod fencing;
-mod primitive;
+pub mod cluster;
+pub mod fencing;
+mod key;
+pub mod meta;
 
 pub use cluster::CLUSTER_OPTIONS;
 pub use fencing::FENCING_PARAMETERS;
-pub use primitive::PRIMITIVE_META_ATTRIBUTES;
+pub use key::{Key, Source, Text, Value};
+pub use meta::PRIMITIVE_META_ATTRIBUTES;
 
-/// What values an option takes.
+/// The type of an option's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Any words Pacemaker knows for true and false.
     Boolean,
-    /// A span of time, at least nothing.
+    /// A non-negative duration.
     Duration,
-    /// A whole number.
     Integer,
-    /// A whole number, at least nothing.
     NonnegativeInteger,
-    /// A share of something, with `%`.
+    /// A number followed by `%`.
     Percentage,
-    /// Of a network protocol.
     Port,
-    /// A whole number, or infinity, of either sign.
+    /// An integer or `±INFINITY`.
     Score,
-    /// One of these.
+    /// One of the listed values.
     Select(&'static [&'static str]),
-    /// Any text.
     String,
-    /// A span of time, or less than nothing for "work it out".
+    /// A duration; a negative one asks for a computed value.
     Timeout,
-    /// Of software.
     Version,
 }
 
 impl Kind {
-    /// Its name.
+    /// Returns the name used in option listings.
     pub const fn as_str(self) -> &'static str {
         match self {
             Kind::Boolean => "boolean",
@@ -59,7 +63,7 @@ impl Kind {
         }
     }
 
-    /// The allowed values, where there are only so many.
+    /// Returns the allowed values of a `Select`, and none for other kinds.
     pub const fn values(self) -> &'static [&'static str] {
         match self {
             Kind::Select(values) => values,
@@ -68,101 +72,44 @@ impl Kind {
     }
 }
 
-/// Who acts on an option.
+/// The daemon that acts on an option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
     /// The CIB manager.
     Manager,
-    /// The controller.
     Controller,
-    /// The fencer.
     Fencer,
-    /// The scheduler.
     Scheduler,
 }
 
-/// For whom an option is.
+/// The section of a listing in which an option appears.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
-    /// Everybody.
     All,
-    /// Who knows exactly why.
     Advanced,
-    /// Nobody any more.
     Deprecated,
 }
 
-/// One option.
+/// An option's untyped description, as listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OptionInfo {
-    /// Its name.
     pub name: &'static str,
-    /// Its name of old, which still works.
+    /// A legacy name that is still accepted.
     pub alias: Option<&'static str>,
-    /// What values it takes.
     pub kind: Kind,
-    /// What holds if it is not set, if that can be said.
+    /// `None` if there is no default, or if it depends on other settings.
     pub default: Option<&'static str>,
-    /// Who acts on it.
     pub reader: Reader,
-    /// For whom it is.
     pub audience: Audience,
-    /// Pacemaker sets it.
+    /// Set by the cluster, not by the administrator.
     pub generated: bool,
-    /// What it does, in one line.
+    /// One-line description.
     pub short: &'static str,
-    /// What it does, in full, if there is more to say.
+    /// Full description.
     pub long: Option<&'static str>,
 }
 
-impl OptionInfo {
-    /// An option for everybody without a default.
-    const fn new(reader: Reader, name: &'static str, kind: Kind, short: &'static str) -> OptionInfo {
-        OptionInfo {
-            name,
-            alias: None,
-            kind,
-            default: None,
-            reader,
-            audience: Audience::All,
-            generated: false,
-            short,
-            long: None,
-        }
-    }
-
-    const fn alias(mut self, name: &'static str) -> OptionInfo {
-        self.alias = Some(name);
-        self
-    }
-
-    const fn default(mut self, value: &'static str) -> OptionInfo {
-        self.default = Some(value);
-        self
-    }
-
-    const fn long(mut self, text: &'static str) -> OptionInfo {
-        self.long = Some(text);
-        self
-    }
-
-    const fn advanced(mut self) -> OptionInfo {
-        self.audience = Audience::Advanced;
-        self
-    }
-
-    const fn deprecated(mut self) -> OptionInfo {
-        self.audience = Audience::Deprecated;
-        self
-    }
-
-    const fn generated(mut self) -> OptionInfo {
-        self.generated = true;
-        self
-    }
-}
-
-/// The cluster option of a name, today's or one of old.
+/// Finds a cluster option by its current or legacy name.
 pub fn cluster_option(name: &str) -> Option<&'static OptionInfo> {
     CLUSTER_OPTIONS.iter().find(|option| option.name == name || option.alias == Some(name))
 }

@@ -3,6 +3,7 @@
 
 use crate::notation::{RuleNews, flag, interval_ms, op_key, rule_input, unpack_blocks};
 use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
+use model::options::meta;
 use rules::{Input, Values};
 use xml::Element;
 
@@ -14,7 +15,7 @@ impl Cluster {
 
     /// Where a resource's node attributes are looked up: `host` means that of a container's host.
     pub(crate) fn attribute_source(&self, id: ResourceId) -> Option<&str> {
-        self.resource(id).meta.get("container-attribute-target").map(|value| &**value)
+        meta::CONTAINER_ATTRIBUTE_TARGET.configured(&self.resource(id).meta)
     }
 
     /// The configured operation of a name and interval.

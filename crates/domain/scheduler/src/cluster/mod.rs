@@ -19,6 +19,7 @@ pub use resource::{
 use crate::notation::interval_ms;
 use crate::plan::Plan;
 use crate::unpack::constraints::ticket::TicketTerms;
+use model::options::cluster as option;
 use model::{Role, Score, WallTime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -193,11 +194,6 @@ impl Cluster {
         self.node_ids().filter(|&node| !self.node(node).unborn).collect()
     }
 
-    /// The value of a cluster property, or its default.
-    pub(crate) fn option(&self, name: &str) -> &str {
-        self.options.value(name).unwrap_or_default()
-    }
-
     /// A section of the configuration, shared.
     pub(crate) fn section(&self, name: &str) -> Option<Element> {
         self.cib.descend(&["configuration", name]).cloned()
@@ -205,7 +201,7 @@ impl Cluster {
 
     /// Returns `fencing-watchdog-timeout` if it enables watchdog fencing, as a negative value also does.
     pub fn watchdog_timeout(&self) -> Option<&str> {
-        let value = self.option("fencing-watchdog-timeout");
+        let value = option::FENCING_WATCHDOG_TIMEOUT.text(&self.options);
         (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
     }
 

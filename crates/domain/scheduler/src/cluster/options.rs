@@ -4,6 +4,7 @@
 //! Decides: defaults and how values are read (Pacemaker Explained, "Cluster-Wide Configuration"). Given: the CIB's
 //! `crm_config`. Leaves to others: what they lead to.
 
+use model::options::{Source, cluster as option};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -84,32 +85,51 @@ pub struct ClusterOptions {
 
 impl Default for ClusterOptions {
     fn default() -> ClusterOptions {
-        ClusterOptions {
-            values: BTreeMap::new(),
-            quorum_policy: QuorumPolicy::Stop,
-            symmetric: true,
-            maintenance_mode: false,
-            fencing_enabled: true,
-            fencing_action: Arc::from("reboot"),
-            concurrent_fencing: true,
-            startup_fencing: true,
-            stop_all: false,
-            stop_removed: true,
-            cancel_removed: true,
-            startup_probes: true,
-            start_failure_fatal: true,
-            shutdown_lock: false,
-            shutdown_lock_limit_ms: 0,
-            priority_fencing_delay_ms: 0,
-            node_pending_timeout_ms: 0,
-            have_watchdog: false,
-            placement: PlacementStrategy::Default,
-            cluster_name: None,
-        }
+        ClusterOptions::new(BTreeMap::new())
+    }
+}
+
+impl Source for ClusterOptions {
+    fn value(&self, name: &str) -> Option<&str> {
+        self.values.value(name)
     }
 }
 
 impl ClusterOptions {
+    /// Interprets validated values. The caller sets `quorum_policy`, which also depends on the cluster's state.
+    pub(crate) fn new(values: BTreeMap<Arc<str>, Arc<str>>) -> ClusterOptions {
+        let fencing_enabled = option::FENCING_ENABLED.get(&values);
+        let shutdown_lock = option::SHUTDOWN_LOCK.get(&values);
+        let lock_limit = option::SHUTDOWN_LOCK_LIMIT.get(&values);
+        ClusterOptions {
+            quorum_policy: QuorumPolicy::default(),
+            symmetric: option::SYMMETRIC_CLUSTER.get(&values),
+            maintenance_mode: option::MAINTENANCE_MODE.get(&values),
+            concurrent_fencing: option::CONCURRENT_FENCING.get(&values),
+            stop_all: option::STOP_ALL_RESOURCES.get(&values),
+            stop_removed: option::STOP_REMOVED_RESOURCES.get(&values),
+            cancel_removed: option::CANCEL_REMOVED_ACTIONS.get(&values),
+            startup_probes: option::ENABLE_STARTUP_PROBES.get(&values),
+            start_failure_fatal: option::START_FAILURE_IS_FATAL.get(&values),
+            have_watchdog: option::HAVE_WATCHDOG.get(&values),
+            fencing_enabled,
+            fencing_action: Arc::from(option::FENCING_ACTION.text(&values)),
+            startup_fencing: fencing_enabled && option::STARTUP_FENCING.get(&values),
+            shutdown_lock,
+            shutdown_lock_limit_ms: if shutdown_lock { lock_limit.as_ms() } else { 0 },
+            priority_fencing_delay_ms: option::PRIORITY_FENCING_DELAY.get(&values).as_ms(),
+            node_pending_timeout_ms: option::NODE_PENDING_TIMEOUT.get(&values).as_ms(),
+            placement: match option::PLACEMENT_STRATEGY.text(&values) {
+                "utilization" => PlacementStrategy::Utilization,
+                "minimal" => PlacementStrategy::Minimal,
+                "balanced" => PlacementStrategy::Balanced,
+                _ => PlacementStrategy::Default,
+            },
+            cluster_name: values.get(option::CLUSTER_NAME.name()).cloned(),
+            values,
+        }
+    }
+
     /// A property as configured.
     pub fn value(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(|value| &**value)

@@ -3,12 +3,12 @@
 
 use super::placement::NodeTable;
 use super::{Placement, Report};
-use crate::notation::is_true;
 use crate::{
     Cluster, ConfigIssue, NodeId, NodeKind, NodeState, QuorumPolicy, Replica, ResourceId, ResourceState,
     Variant,
 };
 use model::Role;
+use model::options::{cluster as option, meta};
 
 /// The state of each node and resource as scheduling revises it: next roles, unclean nodes, blocked resources.
 ///
@@ -179,7 +179,7 @@ impl Status {
         log_invalid: bool,
     ) -> Option<Role> {
         let resource = cluster.resource(id);
-        let value = resource.meta.get("target-role")?.clone();
+        let value = resource.meta.get(meta::TARGET_ROLE.name())?.clone();
         if value.eq_ignore_ascii_case("started") || value.eq_ignore_ascii_case("default") {
             return None;
         }
@@ -293,7 +293,7 @@ impl Status {
         placement: &Placement,
         connection: Option<ResourceId>,
     ) -> bool {
-        if is_true(cluster.options.value("fence-remote-without-quorum")) {
+        if option::FENCE_REMOTE_WITHOUT_QUORUM.get(&cluster.options) {
             return false;
         }
         let allowed = connection.map(|id| placement.resource(id).allowed.iter().zip(&self.nodes));

@@ -4,6 +4,7 @@
 use super::Resolver;
 use crate::notation::{number, op_key};
 use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
+use model::options::meta;
 use model::{CompatLevel, FeatureSet};
 use std::sync::Arc;
 use xml::{Element, Escaping, Name, digest_v1_sorted};
@@ -78,7 +79,7 @@ fn is_provenance(name: &str) -> bool {
 
 /// Parameters of fence devices that are the fencer's, not the agent's.
 fn is_fencer_parameter(name: &str) -> bool {
-    if matches!(name, "provides" | "stonith-timeout") {
+    if name == meta::PROVIDES.name() || name == "stonith-timeout" {
         return true;
     }
     let Some(rest) = name.strip_prefix("pcmk_") else { return false };

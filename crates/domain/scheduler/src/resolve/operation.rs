@@ -6,6 +6,7 @@ use crate::notation::{
     RuleNews, flag, interval_ms, parse_moment, rule_input, timeout_ms, unpack_blocks, whole_seconds,
 };
 use crate::{ConfigIssue, MetaKey, NodeId, NodeKind, Parameters, ResourceId, Task};
+use model::options::fencing;
 use model::{Interval, Role};
 use rules::Input;
 use std::sync::Arc;
@@ -96,7 +97,7 @@ impl Resolver<'_> {
             .is_some_and(|a| a.class.eq_ignore_ascii_case("stonith"));
         if fences && (*task == Task::Start || is_probe) {
             let parameters = self.parameters(resource, node);
-            if let Some(timeout) = parameters.get("pcmk_monitor_timeout") {
+            if let Some(timeout) = parameters.get(fencing::MONITOR.timeout.name()) {
                 meta.insert(Arc::from(MetaKey::Timeout.name()), timeout.clone());
             }
         }

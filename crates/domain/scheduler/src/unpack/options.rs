@@ -1,102 +1,84 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! HEAD
 
-use crate::notation::{
-    RuleNews, integer, interval_ms, is_true, number, parse_bool, parse_score, rule_input, unpack_blocks_after,
-};
+use crate::notation::{RuleNews, integer, number, parse_bool, parse_score, rule_input, unpack_blocks_after};
 use crate::plan::Report;
-use crate::{Cluster, ConfigIssue, Parameters, PlacementStrategy, QuorumPolicy};
+use crate::{Cluster, ClusterOptions, ConfigIssue, Parameters, QuorumPolicy};
 use model::lenient::{exact_integer, exact_interval};
+use model::options::{Kind, OptionInfo, cluster as option, meta};
 use std::sync::Arc;
 use xml::Element;
 
-#[derive(Clone, Copy)]
-enum Kind {
-    Boolean,
-    Span,
-    Integer,
-    Positive,
-    Percentage,
-    Score,
-    OneOf(&'static [&'static str]),
-    Text,
-}
-
-/// Name, older name, what it may be, default.
-type Known = (&'static str, &'static str, Kind, &'static str);
-
-const KNOWN: &[Known] = &[
-    (
-        "no-quorum-policy",
-        "",
-        Kind::OneOf(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]),
-        "stop",
-    ),
-    ("shutdown-lock", "", Kind::Boolean, "false"),
-    ("shutdown-lock-limit", "", Kind::Span, "0"),
-    ("symmetric-cluster", "", Kind::Boolean, "true"),
-    ("maintenance-mode", "", Kind::Boolean, "false"),
-    ("start-failure-is-fatal", "", Kind::Boolean, "true"),
-    ("enable-startup-probes", "", Kind::Boolean, "true"),
-    ("fence-remote-without-quorum", "", Kind::Boolean, "false"),
-    ("fencing-enabled", "stonith-enabled", Kind::Boolean, "true"),
-    ("fencing-action", "stonith-action", Kind::OneOf(&["reboot", "off"]), "reboot"),
-    ("fencing-timeout", "stonith-timeout", Kind::Span, "60s"),
-    ("have-watchdog", "", Kind::Boolean, "false"),
-    ("concurrent-fencing", "", Kind::Boolean, "true"),
-    ("startup-fencing", "", Kind::Boolean, "true"),
-    ("priority-fencing-delay", "", Kind::Span, "0"),
-    ("node-pending-timeout", "", Kind::Span, "0"),
-    ("cluster-delay", "", Kind::Span, "60s"),
-    ("batch-limit", "", Kind::Integer, "0"),
-    ("migration-limit", "", Kind::Integer, "-1"),
-    ("stop-all-resources", "", Kind::Boolean, "false"),
-    ("stop-removed-resources", "stop-orphan-resources", Kind::Boolean, "true"),
-    ("cancel-removed-actions", "stop-orphan-actions", Kind::Boolean, "true"),
-    (
-        "node-health-strategy",
-        "",
-        Kind::OneOf(&["none", "migrate-on-red", "only-green", "progressive", "custom"]),
-        "none",
-    ),
-    ("node-health-base", "", Kind::Score, "0"),
-    ("node-health-green", "", Kind::Score, "0"),
-    ("node-health-yellow", "", Kind::Score, "0"),
-    ("node-health-red", "", Kind::Score, "-INFINITY"),
-    ("placement-strategy", "", Kind::OneOf(&["default", "utilization", "minimal", "balanced"]), "default"),
-    ("cluster-name", "", Kind::Text, ""),
-    // What follows is nothing to the scheduler, but it is where people ask whether their configuration is right.
-    ("dc-deadtime", "", Kind::Span, ""),
-    ("cluster-recheck-interval", "", Kind::Span, ""),
-    ("election-timeout", "", Kind::Span, ""),
-    ("shutdown-escalation", "", Kind::Span, ""),
-    ("join-integration-timeout", "", Kind::Span, ""),
-    ("join-finalization-timeout", "", Kind::Span, ""),
-    ("transition-delay", "", Kind::Span, ""),
-    ("enable-acl", "", Kind::Boolean, ""),
-    ("fencing-reaction", "fence-reaction", Kind::Text, ""),
-    ("fencing-watchdog-timeout", "stonith-watchdog-timeout", Kind::Text, ""),
-    ("fencing-max-attempts", "stonith-max-attempts", Kind::Positive, ""),
-    ("load-threshold", "", Kind::Percentage, ""),
-    ("node-action-limit", "", Kind::Integer, ""),
-    ("pe-error-series-max", "", Kind::Integer, ""),
-    ("pe-warn-series-max", "", Kind::Integer, ""),
-    ("pe-input-series-max", "", Kind::Integer, ""),
+/// The options that the scheduler uses, in the order in which problems are reported. Defaults are filled in.
+const USED: &[OptionInfo] = &[
+    option::NO_QUORUM_POLICY.info,
+    option::SHUTDOWN_LOCK.info,
+    option::SHUTDOWN_LOCK_LIMIT.info,
+    option::SYMMETRIC_CLUSTER.info,
+    option::MAINTENANCE_MODE.info,
+    option::START_FAILURE_IS_FATAL.info,
+    option::ENABLE_STARTUP_PROBES.info,
+    option::FENCE_REMOTE_WITHOUT_QUORUM.info,
+    option::FENCING_ENABLED.info,
+    option::FENCING_ACTION.info,
+    option::FENCING_TIMEOUT.info,
+    option::HAVE_WATCHDOG.info,
+    option::CONCURRENT_FENCING.info,
+    option::STARTUP_FENCING.info,
+    option::PRIORITY_FENCING_DELAY.info,
+    option::NODE_PENDING_TIMEOUT.info,
+    option::CLUSTER_DELAY.info,
+    option::BATCH_LIMIT.info,
+    option::MIGRATION_LIMIT.info,
+    option::STOP_ALL_RESOURCES.info,
+    option::STOP_REMOVED_RESOURCES.info,
+    option::CANCEL_REMOVED_ACTIONS.info,
+    option::NODE_HEALTH_STRATEGY.info,
+    option::NODE_HEALTH_BASE.info,
+    option::NODE_HEALTH_GREEN.info,
+    option::NODE_HEALTH_YELLOW.info,
+    option::NODE_HEALTH_RED.info,
+    option::PLACEMENT_STRATEGY.info,
+    option::CLUSTER_NAME.info,
 ];
 
-fn is_valid(kind: Kind, value: &str) -> bool {
+/// Options that the scheduler only validates, so that `crm_verify` reports them. Unset ones stay unset.
+const VALIDATED: &[OptionInfo] = &[
+    option::DC_DEADTIME.info,
+    option::CLUSTER_RECHECK_INTERVAL.info,
+    option::ELECTION_TIMEOUT.info,
+    option::SHUTDOWN_ESCALATION.info,
+    option::JOIN_INTEGRATION_TIMEOUT.info,
+    option::JOIN_FINALIZATION_TIMEOUT.info,
+    option::TRANSITION_DELAY.info,
+    option::ENABLE_ACL.info,
+    option::FENCING_REACTION.info,
+    option::FENCING_WATCHDOG_TIMEOUT.info,
+    option::FENCING_MAX_ATTEMPTS.info,
+    option::LOAD_THRESHOLD.info,
+    option::NODE_ACTION_LIMIT.info,
+    option::PE_ERROR_SERIES_MAX.info,
+    option::PE_WARN_SERIES_MAX.info,
+    option::PE_INPUT_SERIES_MAX.info,
+];
+
+fn is_valid(info: &OptionInfo, value: &str) -> bool {
     let endless = matches!(value, "INFINITY" | "+INFINITY");
-    match kind {
+    match info.kind {
+        // These two are validated differently from their listed types.
+        _ if info.name == option::FENCING_REACTION.name() => true,
+        _ if info.name == option::FENCING_MAX_ATTEMPTS.name() => {
+            endless || exact_integer(value).is_some_and(|number| number > 0)
+        }
         Kind::Boolean => parse_bool(value).is_some(),
-        Kind::Span => exact_interval(value).is_some(),
+        Kind::Duration => exact_interval(value).is_some(),
         Kind::Integer => matches!(value, "-INFINITY") || endless || exact_integer(value).is_some(),
-        Kind::Positive => endless || exact_integer(value).is_some_and(|number| number > 0),
         Kind::Percentage => {
             value.strip_suffix('%').is_some_and(|share| integer(share).is_some_and(|n| n >= 0))
         }
         Kind::Score => parse_score(value).is_some(),
-        Kind::OneOf(words) => words.contains(&value),
-        Kind::Text => true,
+        Kind::Select(words) => words.contains(&value),
+        Kind::NonnegativeInteger | Kind::Port | Kind::String | Kind::Timeout | Kind::Version => true,
     }
 }
 
@@ -123,7 +105,9 @@ impl<'a> OptionReader<'a> {
             self.report.recheck_at(self.cluster, when);
         }
         self.report.note_rule_issues(news.issues);
-        for &(name, older, kind, default) in KNOWN {
+        let used = USED.iter().map(|info| (info, info.default));
+        for (info, default) in used.chain(VALIDATED.iter().map(|info| (info, None))) {
+            let (name, older) = (info.name, info.alias.unwrap_or_default());
             let legacy = values.get(older).filter(|_| !values.contains_key(name)).cloned();
             if legacy.is_some() {
                 self.report.note_issue(ConfigIssue::deprecated(format!(
@@ -132,20 +116,20 @@ impl<'a> OptionReader<'a> {
                 )));
             }
             let configured = values.get(name).cloned().or(legacy);
-            let valid = configured.clone().filter(|value| is_valid(kind, value));
+            let valid = configured.clone().filter(|value| is_valid(info, value));
             if let (Some(value), None) = (&configured, &valid) {
                 let issue =
                     format!("Using default value for cluster option '{name}' because '{value}' is invalid");
                 self.report.note_issue(ConfigIssue::error(issue));
             }
-            if let Some(value) = valid.or_else(|| (!default.is_empty()).then(|| Arc::from(default))) {
+            if let Some(value) = valid.or_else(|| default.map(Arc::from)) {
                 values.insert(Arc::from(name), value);
             } else {
                 values.remove(name);
             }
         }
-        self.cluster.options.values = values;
-        self.read_flags();
+        self.cluster.options = ClusterOptions::new(values);
+        self.cluster.have_fencing = self.cluster.options.have_watchdog;
         if !self.cluster.options.startup_fencing {
             let remark = ConfigIssue::remark("Blind faith: not fencing unseen nodes");
             self.report.note_once_as(remark.logged_by("unpack_config"));
@@ -153,37 +137,6 @@ impl<'a> OptionReader<'a> {
         self.note_deprecated_options();
         self.read_quorum_policy();
         self.cluster.unfencing = self.uses_unfencing();
-    }
-
-    fn read_flags(&mut self) {
-        let truth = |name: &str| is_true(self.cluster.options.value(name));
-        let span = |name: &str| interval_ms(self.cluster.options.value(name));
-        let mut options = self.cluster.options.clone();
-        options.symmetric = truth("symmetric-cluster");
-        options.maintenance_mode = truth("maintenance-mode");
-        options.fencing_enabled = truth("fencing-enabled");
-        options.fencing_action = Arc::from(self.cluster.option("fencing-action"));
-        options.concurrent_fencing = truth("concurrent-fencing");
-        options.startup_fencing = options.fencing_enabled && truth("startup-fencing");
-        options.stop_all = truth("stop-all-resources");
-        options.stop_removed = truth("stop-removed-resources");
-        options.cancel_removed = truth("cancel-removed-actions");
-        options.startup_probes = truth("enable-startup-probes");
-        options.start_failure_fatal = truth("start-failure-is-fatal");
-        options.shutdown_lock = truth("shutdown-lock");
-        options.shutdown_lock_limit_ms = if options.shutdown_lock { span("shutdown-lock-limit") } else { 0 };
-        options.priority_fencing_delay_ms = span("priority-fencing-delay");
-        options.node_pending_timeout_ms = span("node-pending-timeout");
-        options.have_watchdog = truth("have-watchdog");
-        options.cluster_name = self.cluster.options.values.get("cluster-name").cloned();
-        options.placement = match self.cluster.option("placement-strategy") {
-            "utilization" => PlacementStrategy::Utilization,
-            "minimal" => PlacementStrategy::Minimal,
-            "balanced" => PlacementStrategy::Balanced,
-            _ => PlacementStrategy::Default,
-        };
-        self.cluster.have_fencing = options.have_watchdog;
-        self.cluster.options = options;
     }
 
     fn note_deprecated_options(&mut self) {
@@ -195,23 +148,23 @@ impl<'a> OptionReader<'a> {
         };
         if !self.cluster.options.startup_probes {
             self.report.note_once(
-                removed("enable-startup-probes")
+                removed(option::ENABLE_STARTUP_PROBES.name())
                     + " Use a location constraint with resource-discovery=never instead to disable probes where desired.",
             );
         }
         if !self.cluster.options.concurrent_fencing {
-            self.report.note_once(removed("concurrent-fencing"));
+            self.report.note_once(removed(option::CONCURRENT_FENCING.name()));
         }
         if !self.cluster.options.stop_removed {
-            self.report.note_once(removed("stop-removed-resources"));
+            self.report.note_once(removed(option::STOP_REMOVED_RESOURCES.name()));
         }
         if !self.cluster.options.cancel_removed {
-            self.report.note_once(removed("cancel-removed-actions"));
+            self.report.note_once(removed(option::CANCEL_REMOVED_ACTIONS.name()));
         }
     }
 
     fn read_quorum_policy(&mut self) {
-        self.cluster.options.quorum_policy = match self.cluster.option("no-quorum-policy") {
+        self.cluster.options.quorum_policy = match option::NO_QUORUM_POLICY.text(&self.cluster.options) {
             "ignore" => QuorumPolicy::Ignore,
             "freeze" => QuorumPolicy::Freeze,
             "demote" => QuorumPolicy::Demote,
@@ -233,7 +186,9 @@ impl<'a> OptionReader<'a> {
     fn uses_unfencing(&self) -> bool {
         let asks = |pair: &Element| {
             pair.name() == "nvpair"
-                && matches!(pair.attr("name"), Some("provides" | "requires"))
+                && pair
+                    .attr("name")
+                    .is_some_and(|name| name == meta::PROVIDES.name() || name == meta::REQUIRES.name())
                 && pair.attr("value") == Some("unfencing")
         };
         let resources = self.cluster.section("resources");

@@ -7,6 +7,7 @@ use crate::{
     ActionId, ConfigIssue, FenceReason, MetaKey, NodeId, NodeKind, NodeState, Reason, RelationKind,
     ResourceId, ScoreLine, Task,
 };
+use model::options::meta;
 use std::sync::Arc;
 
 impl ActionFactory<'_> {
@@ -184,7 +185,8 @@ impl ActionFactory<'_> {
         let mut optional = optional;
         for device in devices.into_iter().rev() {
             let resource = self.cluster.resource(device);
-            let provides = resource.meta.get("provides").is_some_and(|v| v.eq_ignore_ascii_case("unfencing"));
+            let provides =
+                resource.meta.get(meta::PROVIDES.name()).is_some_and(|v| v.eq_ignore_ascii_case("unfencing"));
             if !self.status.resource(device).fence_device
                 || !(self.status.resource(device).needs_unfencing || provides)
             {

@@ -2,8 +2,8 @@
 //! HEAD
 
 use super::ActionPlanner;
-use crate::notation::is_true;
 use crate::{Action, ActionId, Loss, NodeId, Reason, ResourceId, Task, Variant};
+use model::options::meta;
 use model::{Role, Score};
 use std::sync::Arc;
 
@@ -22,8 +22,8 @@ impl ActionPlanner<'_> {
         for &member in &self.cluster.resource(group).children {
             self.create_actions(member);
         }
-        let promotable = self.cluster.resource(group).meta.get("promotable");
-        let roles = if is_true(promotable.map(|value| &**value)) {
+        let promotable = meta::PROMOTABLE.get(&self.cluster.resource(group).meta);
+        let roles = if promotable {
             [Task::Demote, Task::Demoted, Task::Promote, Task::Promoted].as_slice()
         } else {
             &[]

@@ -4,6 +4,7 @@
 use super::GraphBuilder;
 use crate::{Action, ActionId, MetaKey, NodeId, ResourceId, Task, Variant};
 use model::FeatureSet;
+use model::options::meta;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -123,7 +124,7 @@ impl GraphBuilder<'_> {
         let meta = &self.cluster.resource(id).meta;
         let known = [
             ("clone", "CRM_meta_clone"),
-            ("remote-node", "CRM_meta_remote_node"),
+            (meta::REMOTE_NODE.name(), "CRM_meta_remote_node"),
             ("external-ip", "pcmk_external_ip"),
         ];
         for (name, attribute) in known {

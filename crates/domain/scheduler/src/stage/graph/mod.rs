@@ -13,6 +13,7 @@ use crate::{
 };
 use attributes::Words;
 use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
+use model::options::cluster as option;
 use std::sync::Arc;
 
 /// The graph so far, and what its parts share.
@@ -68,17 +69,17 @@ impl<'a> GraphBuilder<'a> {
     }
 
     fn graph_options(&self, options: &Options) -> GraphOptions {
-        let limit = self.cluster.option("migration-limit");
+        let limit = option::MIGRATION_LIMIT.text(&self.cluster.options);
         let limited = integer(limit).is_some_and(|limit| limit > 0);
         GraphOptions {
             transition_id: options.transition_id,
-            cluster_delay: self.cluster.option("cluster-delay").to_owned(),
+            cluster_delay: option::CLUSTER_DELAY.text(&self.cluster.options).to_owned(),
             stonith_name: !options.names_fencing_timeout(),
-            fencing_timeout: self.cluster.option("fencing-timeout").to_owned(),
+            fencing_timeout: option::FENCING_TIMEOUT.text(&self.cluster.options).to_owned(),
             failed_stop_offset: "INFINITY".to_owned(),
             failed_start_offset: if self.cluster.options.start_failure_fatal { "INFINITY" } else { "1" }
                 .to_owned(),
-            batch_limit: self.cluster.option("batch-limit").to_owned(),
+            batch_limit: option::BATCH_LIMIT.text(&self.cluster.options).to_owned(),
             migration_limit: limited.then(|| limit.to_owned()),
             recheck_by: self.report.recheck_by.filter(|&when| when > 0),
         }

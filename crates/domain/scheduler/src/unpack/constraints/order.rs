@@ -8,6 +8,7 @@ use crate::notation::{flag, integer, is_true, parse_score};
 use crate::plan::actions::orderings::Side;
 use crate::{ConfigIssue, RelationKind, ResourceId, Task, Variant};
 use model::Score;
+use model::options::meta;
 use xml::Element;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -122,7 +123,7 @@ impl ConstraintReader<'_> {
         let symmetry = symmetry(xml, kind, None);
         if flag(xml, "require-all").is_some()
             && self.cluster.resource(first).variant == Variant::Clone
-            && !self.cluster.resource(first).meta.contains_key("clone-min")
+            && !self.cluster.resource(first).meta.contains_key(meta::CLONE_MIN.name())
         {
             self.report.note_once(
                 "Support for require-all in ordering constraints is deprecated and will be removed in a future release (use \
@@ -187,7 +188,7 @@ impl ConstraintReader<'_> {
         if resource.variant != Variant::Clone {
             return 0;
         }
-        match resource.meta.get("clone-min") {
+        match resource.meta.get(meta::CLONE_MIN.name()) {
             Some(minimum) => integer(minimum).and_then(|n| usize::try_from(n).ok()).unwrap_or(0),
             None => usize::from(flag(xml, "require-all") == Some(false)),
         }

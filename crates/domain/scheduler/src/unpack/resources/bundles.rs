@@ -7,6 +7,7 @@ use crate::notation::{integer, parse_bool};
 use crate::plan::placement::{Allowed, NodeTable};
 use crate::{Cause, ConfigIssue, Discovery, InstanceTerms, NodeId, NodeKind, Replica, ResourceId};
 use model::Score;
+use model::options::meta;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::{Element, Node};
@@ -21,7 +22,7 @@ const LOG_DIR: &str = "/var/log/pacemaker/bundles";
 const EXECUTOR: &str = "/usr/sbin/pacemaker-remoted";
 
 /// The port that is connected to if no other is configured.
-const PORT: &str = "3121";
+const PORT: &str = meta::REMOTE_PORT.default_text();
 
 /// How much what is in a container wants to be there.
 const INNER_SCORE: i32 = 500;
@@ -159,12 +160,12 @@ impl<'a> Terms<'a> {
         let promoted_max = self.promoted_max.to_string();
         let promotable = self.promoted_max > 0;
         let meta = [
-            ("ordered", Some("true")),
-            ("clone-max", Some(&*replicas)),
-            ("clone-node-max", Some(&*per_host)),
-            ("globally-unique", Some(if self.per_host > 1 { "true" } else { "false" })),
-            ("promotable", promotable.then_some("true")),
-            ("promoted-max", promotable.then_some(&*promoted_max)),
+            (meta::CLONE_ORDERED.name(), Some("true")),
+            (meta::CLONE_MAX.name(), Some(&*replicas)),
+            (meta::CLONE_NODE_MAX.name(), Some(&*per_host)),
+            (meta::GLOBALLY_UNIQUE.name(), Some(if self.per_host > 1 { "true" } else { "false" })),
+            (meta::PROMOTABLE.name(), promotable.then_some("true")),
+            (meta::PROMOTED_MAX.name(), promotable.then_some(&*promoted_max)),
         ];
         let mut clone = Element::new("clone").with_attr("id", format!("{}-{suffix}", self.prefix));
         clone.push(block("meta_attributes", &format!("{}-clone-meta", self.prefix), &meta));
@@ -407,11 +408,11 @@ impl ResourceReader<'_> {
             if self.cluster.resource(child).notify {
                 self.cluster.resource_mut(clone).notify = true;
             }
-            target = self.cluster.resource(child).meta.get("container-attribute-target").cloned();
+            target = self.cluster.resource(child).meta.get(meta::CONTAINER_ATTRIBUTE_TARGET.name()).cloned();
         }
         if let Some(target) = target {
             for id in [bundle, clone] {
-                let name = Arc::from("container-attribute-target");
+                let name = Arc::from(meta::CONTAINER_ATTRIBUTE_TARGET.name());
                 self.cluster.resource_mut(id).meta.insert(name, target.clone());
             }
         }

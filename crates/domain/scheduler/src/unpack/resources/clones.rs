@@ -2,8 +2,9 @@
 //! HEAD
 
 use super::ResourceReader;
-use crate::notation::{base_name, integer, is_true};
+use crate::notation::{base_name, is_true};
 use crate::{ConfigIssue, InstanceTerms, NodeId, NodeKind, Parameters, ResourceId, Variant};
+use model::options::{Key, meta};
 use std::sync::Arc;
 use xml::Element;
 
@@ -11,17 +12,16 @@ use xml::Element;
 const INSTANCES_MAX: usize = 10_000;
 
 /// A number of a clone's meta-attributes: what is nonsense counts as zero.
-fn count(meta: &Parameters, names: [&str; 2], default: usize) -> usize {
-    let value = names.iter().find_map(|name| meta.get(*name));
-    value.map_or(default, |value| integer(value).and_then(|n| usize::try_from(n).ok()).unwrap_or(0))
+fn count(values: &Parameters, key: &Key<i64>) -> usize {
+    usize::try_from(key.get_or_zero(values)).unwrap_or(0)
 }
 
 /// Whether instances are all different: as configured, else if there may be several on a node.
 pub(super) fn is_unique(meta: &Parameters) -> bool {
-    match meta.get("globally-unique") {
+    match meta.get(meta::GLOBALLY_UNIQUE.name()) {
         Some(value) => is_true(Some(value)),
         // (What is too many to be a number says nothing.)
-        None => (2..=i32::MAX as usize).contains(&count(meta, ["clone-node-max"; 2], 1)),
+        None => (2..=i32::MAX as usize).contains(&count(meta, &meta::CLONE_NODE_MAX)),
     }
 }
 
@@ -53,8 +53,8 @@ impl ResourceReader<'_> {
         let resource = self.cluster.resource_mut(clone);
         resource.instances = terms;
         // A little reluctance to move, so that instances do not change places for nothing.
-        resource.meta.entry(Arc::from("resource-stickiness")).or_insert_with(|| Arc::from("1"));
-        resource.meta.insert(Arc::from("globally-unique"), truth(unique));
+        resource.meta.entry(Arc::from(meta::RESOURCE_STICKINESS.name())).or_insert_with(|| Arc::from("1"));
+        resource.meta.insert(Arc::from(meta::GLOBALLY_UNIQUE.name()), truth(unique));
         // Even if none shall run there is one to attach the history to.
         while self.make_instance(clone).is_some() {
             let resource = self.cluster.resource(clone);
@@ -69,15 +69,19 @@ impl ResourceReader<'_> {
         let resource = self.cluster.resource(clone);
         let (meta, name) = (&resource.meta, resource.id.clone());
         let promotable = resource.promotable;
-        let promoted = |names, promotable: bool| if promotable { count(meta, names, 1) } else { 0 };
+        let promoted = |key| if promotable { count(meta, key) } else { 0 };
         let mut terms = InstanceTerms {
-            max: count(meta, ["clone-max"; 2], self.cluster.born_nodes().len().max(1)),
-            per_node: count(meta, ["clone-node-max"; 2], 1),
-            promoted_max: promoted(["promoted-max", "master-max"], promotable),
-            promoted_per_node: promoted(["promoted-node-max", "master-node-max"], promotable),
-            ordered: is_true(meta.get("ordered").map(|value| &**value)),
+            max: match meta::CLONE_MAX.configured(meta) {
+                Some(_) => count(meta, &meta::CLONE_MAX),
+                None => self.cluster.born_nodes().len().max(1),
+            },
+            per_node: count(meta, &meta::CLONE_NODE_MAX),
+            promoted_max: promoted(&meta::PROMOTED_MAX),
+            promoted_per_node: promoted(&meta::PROMOTED_NODE_MAX),
+            ordered: meta::CLONE_ORDERED.get(meta),
         };
-        let legacy = [("master-max", "promoted-max"), ("master-node-max", "promoted-node-max")];
+        let legacy = [meta::PROMOTED_MAX, meta::PROMOTED_NODE_MAX]
+            .map(|key| (key.info.alias.unwrap_or_default(), key.name()));
         let old: Vec<String> = legacy
             .iter()
             .filter(|(old, new)| promotable && meta.contains_key(*old) && !meta.contains_key(*new))
@@ -117,7 +121,10 @@ impl ResourceReader<'_> {
         if number >= max {
             self.mark_removed(instance);
         }
-        self.cluster.resource_mut(instance).meta.insert(Arc::from("clone-max"), Arc::from(max.to_string()));
+        self.cluster
+            .resource_mut(instance)
+            .meta
+            .insert(Arc::from(meta::CLONE_MAX.name()), Arc::from(max.to_string()));
         Some(instance)
     }
 
@@ -164,7 +171,7 @@ impl ResourceReader<'_> {
     fn clear_unique(&mut self, id: ResourceId) {
         let resource = self.cluster.resource_mut(id);
         self.status.resource_mut(id).unique = false;
-        resource.meta.insert(Arc::from("globally-unique"), truth(false));
+        resource.meta.insert(Arc::from(meta::GLOBALLY_UNIQUE.name()), truth(false));
         for child in resource.children.clone() {
             self.clear_unique(child);
         }

@@ -3,6 +3,7 @@
 
 use super::ResourceReader;
 use crate::{ConfigIssue, NodeId, NodeKind, ResourceId};
+use model::options::meta;
 use std::sync::Arc;
 use xml::Element;
 
@@ -51,9 +52,9 @@ impl Connection<'_> {
         let mut primitive = primitive.with_attr("provider", "pacemaker").with_attr("type", "remote");
         let meta = [
             ("internal_rsc", Some("true")),
-            ("container", Some(self.container)),
-            ("allow-migrate", self.allow_migrate),
-            ("is-managed", self.managed),
+            (meta::CONTAINER.name(), Some(self.container)),
+            (meta::ALLOW_MIGRATE.name(), self.allow_migrate),
+            (meta::IS_MANAGED.name(), self.managed),
         ];
         primitive.push(block("meta_attributes", &format!("{}-meta_attributes", self.name), &meta));
         if self.address.is_some() || self.port.is_some() {
@@ -74,17 +75,21 @@ impl Connection<'_> {
 
 /// The connection to the guest node that a primitive makes, if it makes one.
 pub(crate) fn guest_connection(xml: &Element) -> Option<Element> {
-    let mut guest = Connection { container: xml.id()?, start_timeout: Some("60s"), ..Connection::default() };
+    let mut guest = Connection {
+        container: xml.id()?,
+        start_timeout: Some(meta::REMOTE_CONNECT_TIMEOUT.default_text()),
+        ..Connection::default()
+    };
     let blocks = xml.elements_named("meta_attributes");
     for nvpair in blocks.flat_map(Element::elements) {
         let value = nvpair.attr("value");
         match nvpair.attr("name") {
-            Some("remote-node") => guest.name = value.unwrap_or_default(),
-            Some("remote-addr") => guest.address = value,
-            Some("remote-port") => guest.port = value,
-            Some("remote-connect-timeout") => guest.start_timeout = value,
-            Some("remote-allow-migrate") => guest.allow_migrate = value,
-            Some("is-managed") => guest.managed = value,
+            Some(name) if name == meta::REMOTE_NODE.name() => guest.name = value.unwrap_or_default(),
+            Some(name) if name == meta::REMOTE_ADDR.name() => guest.address = value,
+            Some(name) if name == meta::REMOTE_PORT.name() => guest.port = value,
+            Some(name) if name == meta::REMOTE_CONNECT_TIMEOUT.name() => guest.start_timeout = value,
+            Some(name) if name == meta::REMOTE_ALLOW_MIGRATE.name() => guest.allow_migrate = value,
+            Some(name) if name == meta::IS_MANAGED.name() => guest.managed = value,
             _ => {}
         }
     }
@@ -108,7 +113,9 @@ impl ResourceReader<'_> {
             }
             return;
         }
-        let Some(container) = resource.meta.get("container").filter(|c| **c != resource.id).cloned() else {
+        let Some(container) =
+            resource.meta.get(meta::CONTAINER.name()).filter(|c| **c != resource.id).cloned()
+        else {
             return;
         };
         let name = resource.id.clone();

@@ -6,9 +6,7 @@ mod clones;
 pub(crate) mod connections;
 
 use crate::cluster::MultiplyActive;
-use crate::notation::{
-    RuleNews, interval_ms, is_true, parse_bool, parse_score, resolve, rule_input, unpack_blocks,
-};
+use crate::notation::{RuleNews, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
 use crate::plan::actions::ResourceActions;
 use crate::plan::cache::ResourceCache;
 use crate::plan::placement::{Allowed, NodeTable, ResourcePlacement};
@@ -21,6 +19,7 @@ use crate::{
 use bundles::replicas_max;
 use clones::is_unique;
 use connections::is_connection;
+use model::options::meta;
 use model::{Role, Score};
 use rules::Input;
 use std::collections::BTreeSet;
@@ -39,7 +38,7 @@ fn doubtful_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
         )
     };
     let value_of = |option: &str| meta.get(option).map(|value| &**value);
-    if let Some(value) = value_of("priority").filter(|value| parse_score(value).is_none()) {
+    if let Some(value) = value_of(meta::PRIORITY.name()).filter(|value| parse_score(value).is_none()) {
         warn(
             "unpack_priority",
             format!(
@@ -48,22 +47,24 @@ fn doubtful_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
             ),
         );
     }
-    for (option, function) in [("is-managed", "pe__unpack_resource"), ("target-role", "get_target_role")] {
+    for (option, function) in
+        [(meta::IS_MANAGED.name(), "pe__unpack_resource"), (meta::TARGET_ROLE.name(), "get_target_role")]
+    {
         if value_of(option).is_some_and(is_default) {
             warn(function, explicit_default(option));
         }
     }
-    if let Some(value) = value_of("multiple-active") {
-        let known = ["stop_only", "block", "stop_unexpected", "stop_start"];
+    if let Some(value) = value_of(meta::MULTIPLE_ACTIVE.name()) {
+        let known = meta::MULTIPLE_ACTIVE.info.kind.values();
         if !known.iter().any(|known| value.eq_ignore_ascii_case(known)) {
             let issue =
                 format!("{value} is not a valid value for multiple-active, using default of \"stop_start\"");
             warn("pe__unpack_resource", issue);
         }
     }
-    match value_of("resource-stickiness") {
+    match value_of(meta::RESOURCE_STICKINESS.name()) {
         Some(value) if is_default(value) => {
-            warn("unpack_stickiness", explicit_default("resource-stickiness"))
+            warn("unpack_stickiness", explicit_default(meta::RESOURCE_STICKINESS.name()))
         }
         Some(value) if parse_score(value).is_none() => warn(
             "unpack_stickiness",
@@ -74,9 +75,9 @@ fn doubtful_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
         ),
         _ => {}
     }
-    match value_of("migration-threshold") {
+    match value_of(meta::MIGRATION_THRESHOLD.name()) {
         Some(value) if is_default(value) => {
-            warn("unpack_migration_threshold", explicit_default("migration-threshold"));
+            warn("unpack_migration_threshold", explicit_default(meta::MIGRATION_THRESHOLD.name()));
         }
         Some(value) if parse_score(value).is_none_or(|score| score.value() < 0) => {
             let why = if parse_score(value).is_none() { "Bad input value provided" } else { "OK" };
@@ -259,13 +260,13 @@ impl<'a> ResourceReader<'a> {
     }
 
     fn unpack_members(&mut self, group: ResourceId, xml: &Element) -> bool {
-        let truth = |meta: &Parameters, name: &str| {
-            meta.get(name).and_then(|value| parse_bool(value)).unwrap_or(true)
-        };
         let resource = self.cluster.resource_mut(group);
-        resource.ordered = truth(&resource.meta, "ordered");
-        resource.colocated = truth(&resource.meta, "collocated");
-        for (option, is_set) in [("ordered", resource.ordered), ("collocated", resource.colocated)] {
+        resource.ordered = meta::GROUP_ORDERED.get(&resource.meta);
+        resource.colocated = meta::GROUP_COLLOCATED.get(&resource.meta);
+        for (option, is_set) in [
+            (meta::GROUP_ORDERED.name(), resource.ordered),
+            (meta::GROUP_COLLOCATED.name(), resource.colocated),
+        ] {
             if !is_set {
                 self.report.note_once(format!(
                     "Support for the '{option}' group meta-attribute is deprecated and will be removed in a future release \
@@ -371,42 +372,44 @@ impl<'a> ResourceReader<'a> {
 
     fn read_state(&mut self, id: ResourceId) {
         let resource = self.cluster.resource(id);
-        let meta = |name: &str| resource.meta.get(name).map(|value| &**value);
+        let values = &resource.meta;
         let mut state = self.status.resource(id).clone();
-        let score = |name: &str| meta(name).and_then(parse_score);
-        state.managed = !self.cluster.options.maintenance_mode;
-        state.priority = score("priority").unwrap_or_default().value();
-        state.critical = meta("critical").is_none_or(|value| is_true(Some(value)));
+
+        state.priority = meta::PRIORITY.get(values).value();
+        state.critical = meta::CRITICAL.get_or_zero(values);
         let is_remote = resource.remote_connection;
-        let is_guest = meta("container").is_some();
+        let is_guest = meta::CONTAINER.configured(values).is_some();
         // A connection can go elsewhere while what is behind it runs on; unless told otherwise, it does.
-        let floats = is_remote && !is_guest && meta("allow-migrate").is_none();
-        state.migratable = is_true(meta("allow-migrate")) || floats;
-        if let Some(value) = meta("is-managed").filter(|value| !value.eq_ignore_ascii_case("default")) {
-            state.managed = is_true(Some(value));
-        }
-        if is_true(meta("maintenance")) || self.cluster.options.maintenance_mode {
+        let floats = is_remote && !is_guest && meta::ALLOW_MIGRATE.configured(values).is_none();
+        state.migratable = meta::ALLOW_MIGRATE.get(values) || floats;
+        state.managed = match meta::IS_MANAGED.text(values) {
+            text if text.eq_ignore_ascii_case("default") => meta::IS_MANAGED.default_value(),
+            text => is_true(Some(text)),
+        };
+        if meta::MAINTENANCE.get(values) || self.cluster.options.maintenance_mode {
             state.managed = false;
             state.maintenance = true;
         }
-        let multiply_active = match meta("multiple-active").map(str::to_ascii_lowercase).as_deref() {
-            Some("stop_only") => MultiplyActive::StopOnly,
-            Some("block") => MultiplyActive::Block,
-            Some("stop_unexpected") => MultiplyActive::StopUnexpected,
-            _ => MultiplyActive::Restart,
-        };
-        state.stickiness = score("resource-stickiness").unwrap_or_default();
-        let threshold = score("migration-threshold").filter(|threshold| threshold.value() >= 0);
-        state.migration_threshold = threshold.unwrap_or(Score::INFINITY).value();
-        state.failure_timeout_ms = interval_ms(meta("failure-timeout"));
-        let notify = is_true(meta("notify"));
-        let interleave = is_true(meta("interleave"));
+        let multiply_active =
+            match meta::MULTIPLE_ACTIVE.configured(values).map(str::to_ascii_lowercase).as_deref() {
+                Some("stop_only") => MultiplyActive::StopOnly,
+                Some("block") => MultiplyActive::Block,
+                Some("stop_unexpected") => MultiplyActive::StopUnexpected,
+                _ => MultiplyActive::Restart,
+            };
+        state.stickiness = meta::RESOURCE_STICKINESS.get(values);
+        let threshold = meta::MIGRATION_THRESHOLD.parsed(values).filter(|threshold| threshold.value() >= 0);
+        state.migration_threshold =
+            threshold.unwrap_or_else(|| meta::MIGRATION_THRESHOLD.default_value()).value();
+        state.failure_timeout_ms = meta::FAILURE_TIMEOUT.get(values).as_ms();
+        let notify = meta::NOTIFY.get(values);
+        let interleave = meta::INTERLEAVE.get(values);
         let in_clone = self.cluster.resource(self.cluster.top_of(id)).variant == Variant::Clone;
         state.unique = !in_clone || is_unique(&resource.meta);
-        let promotable = in_clone && is_true(meta("promotable"));
+        let promotable = in_clone && meta::PROMOTABLE.get(values);
         let class = resource.xml.attr("class").unwrap_or_default();
         state.fence_device = class.eq_ignore_ascii_case("stonith");
-        let requires = meta("requires").map(str::to_owned);
+        let requires = meta::REQUIRES.configured(values).map(str::to_owned);
         let name = resource.id.clone();
         let issues = doubtful_meta(&resource.meta, &name);
         self.cluster.have_fencing |= state.fence_device;
@@ -490,7 +493,8 @@ impl<'a> ResourceReader<'a> {
 
     fn allow_default_nodes(&mut self, id: ResourceId) {
         let config = self.cluster.resource(id);
-        let guest = config.remote_connection && self.cluster.resource(id).meta.contains_key("container");
+        let guest =
+            config.remote_connection && self.cluster.resource(id).meta.contains_key(meta::CONTAINER.name());
         let symmetric = self.cluster.options.symmetric;
         // A connection goes where its container is, wherever that may be.
         let allow = symmetric || guest;

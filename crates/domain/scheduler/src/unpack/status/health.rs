@@ -2,17 +2,18 @@
 //! HEAD
 
 use super::StatusReader;
-use crate::notation::{is_true, parse_score};
+use crate::notation::parse_score;
 use crate::{Discovery, Location};
+use model::options::{cluster as option, meta};
 use model::{Role, Score};
 
 impl StatusReader<'_> {
     fn health_score(&self, value: &str) -> Option<Score> {
-        let option = |name: &str| parse_score(self.cluster.option(name)).unwrap_or_default();
-        let [red, yellow, green] = match self.cluster.option("node-health-strategy") {
+        let [red, yellow, green] = match option::NODE_HEALTH_STRATEGY.text(&self.cluster.options) {
             "migrate-on-red" => [Score::MINUS_INFINITY, Score::ZERO, Score::ZERO],
             "only-green" => [Score::MINUS_INFINITY, Score::MINUS_INFINITY, Score::ZERO],
-            _ => ["red", "yellow", "green"].map(|colour| option(&format!("node-health-{colour}"))),
+            _ => [option::NODE_HEALTH_RED, option::NODE_HEALTH_YELLOW, option::NODE_HEALTH_GREEN]
+                .map(|key| key.get(&self.cluster.options)),
         };
         match value.to_ascii_lowercase().as_str() {
             "red" => Some(red),
@@ -24,12 +25,12 @@ impl StatusReader<'_> {
 
     /// Turns node health into location constraints.
     pub(crate) fn apply_node_health(&mut self) {
-        let strategy = self.cluster.option("node-health-strategy").to_owned();
+        let strategy = option::NODE_HEALTH_STRATEGY.text(&self.cluster.options).to_owned();
         if strategy == "none" {
             return;
         }
         let base = if strategy == "progressive" {
-            parse_score(self.cluster.option("node-health-base")).unwrap_or_default()
+            option::NODE_HEALTH_BASE.get(&self.cluster.options)
         } else {
             Score::ZERO
         };
@@ -43,8 +44,8 @@ impl StatusReader<'_> {
                 continue;
             }
             for resource in self.cluster.top.clone() {
-                let allow = self.cluster.resource(resource).meta.get("allow-unhealthy-nodes");
-                if health < Score::ZERO && is_true(allow.map(|v| &**v)) {
+                let values = &self.cluster.resource(resource).meta;
+                if health < Score::ZERO && meta::ALLOW_UNHEALTHY_NODES.get(values) {
                     continue;
                 }
                 self.cluster.locations.push(Location {

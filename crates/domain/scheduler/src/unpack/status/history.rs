@@ -131,7 +131,9 @@ impl StatusReader<'_> {
     }
 
     fn unpack_shutdown_lock(&mut self, entry: &Element, resource: ResourceId, node: NodeId) {
-        let Some(since) = number(entry, "shutdown-lock").filter(|&since| since != 0) else { return };
+        let Some(since) = number(entry, "shutdown-lock").filter(|&since| since != 0) else {
+            return;
+        };
         let limit_ms = self.cluster.options.shutdown_lock_limit_ms;
         if limit_ms > 0 && self.cluster.now.secs > since.saturating_add(whole_seconds(limit_ms)) {
             self.factory().resource_action(resource, &Task::LrmDelete, 0, Some(node), false);

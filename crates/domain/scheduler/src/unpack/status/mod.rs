@@ -16,6 +16,7 @@ use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
 use model::Score;
+use model::options::meta;
 use model::status::{UNPROBED, online_since};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -305,7 +306,7 @@ impl<'a> StatusReader<'a> {
             if state.removed && state.role <= model::Role::Stopped {
                 continue;
             }
-            let target = resource.meta.get("target-role").and_then(|role| role.parse().ok());
+            let target = resource.meta.get(meta::TARGET_ROLE.name()).and_then(|role| role.parse().ok());
             self.cluster.disabled_count += usize::from(target == Some(model::Role::Stopped));
             self.cluster.blocked_count += usize::from(state.blocked);
         }

@@ -3,6 +3,7 @@
 
 use super::Validator;
 use crate::ConfigIssue;
+use model::options::meta;
 use xml::Element;
 
 /// Where pairs can be said to be what they are without being said.
@@ -76,7 +77,7 @@ impl Validator<'_> {
 
 /// The roles that an element names.
 fn roles_in(element: &Element) -> impl Iterator<Item = &str> {
-    let of_rules = element.attr("name") == Some("target-role");
+    let of_rules = element.attr("name") == Some(meta::TARGET_ROLE.name());
     let value = if of_rules { element.attr("value") } else { None };
     ["role", "rsc-role", "with-rsc-role"].into_iter().filter_map(|name| element.attr(name)).chain(value)
 }
