@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The fence devices of a configuration, as the fencer of one node is to know them.
+//! Determines the fence devices that a node may use, and their parameters.
 //!
-//! Decides: which of them the node may use, and what their agents are told there. Given: the configuration, the moment.
-//! Leaves to others: whom they can fence, and doing it.
-//!
-//! It is the scheduler that says so, since there must not be two opinions of what a rule, a score or a reference means:
-//! with the wrong one, another machine loses its power. But nothing is planned here, and what has nothing to do with
-//! fence devices is not even read.
+//! The fencer relies on the scheduler for this, because a second interpretation of rules, scores or references could
+//! power off the wrong machine. Only the relevant part of the configuration is unpacked, and nothing is assigned.
 
 use crate::plan::{ConfigCache, Placement, Plan, Report, Status};
 use crate::resolve::Resolver;
@@ -18,42 +14,41 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
 
-/// Some conditions on the time do not tell when they change; then this is how soon to look again, in seconds. It is how
-/// often a cluster is planned at least, unless configured otherwise.
-const LOOK_AGAIN_S: i64 = 15 * 60;
+/// The recheck interval for `date_spec` rules, which do not report their next change. Equals the default
+/// `cluster-recheck-interval`.
+const DATE_SPEC_RECHECK_S: i64 = 15 * 60;
 
-/// What a node has to know of fence devices.
+/// The fencing configuration as seen by one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FenceDevices {
-    /// Those it may use.
+    /// Devices that the node may use.
     pub usable: Vec<FenceDevice>,
-    /// Ids of the others, and why it may not: the end of a sentence.
+    /// IDs of the other devices, each with a clause that gives the reason.
     pub ignored: Vec<(Arc<str>, String)>,
-    /// Attributes of nodes by their names, permanent ones only.
+    /// Permanent node attributes, by node name.
     pub attributes: Vec<(Arc<str>, Parameters)>,
     /// `fencing-watchdog-timeout`, if nodes are to be fenced by their watchdogs.
     pub watchdog_timeout: Option<String>,
     /// `enable-acl`.
     pub acls_are_enabled: bool,
-    /// When all this may be otherwise for the time alone, in seconds since the epoch.
+    /// The next time at which a rule may change this result, in seconds since the epoch.
     pub recheck_by: Option<i64>,
 }
 
-/// A fence device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FenceDevice {
-    /// Its id; without an instance's number, as there is one device however many nodes may use it.
+    /// The resource ID. The instances of an anonymous clone are one device, without an instance number.
     pub id: Arc<str>,
     /// `fence_…`.
     pub agent: Arc<str>,
-    /// Its meta-attribute `provides`.
+    /// The `provides` meta-attribute.
     pub provides: Option<Arc<str>>,
-    /// Its parameters on the node.
+    /// Instance attributes, evaluated for the node.
     pub parameters: Parameters,
 }
 
-/// Reads the fence devices for a node from a `<cib>` or its `<configuration>`. A node that is not configured yet counts as
-/// if it were.
+/// Reads the fence devices for a node from a `<cib>` or its `<configuration>`. A node that is not configured yet
+/// counts as if it were.
 pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     let configuration = if cib.name() == "configuration" { Some(cib) } else { cib.child("configuration") };
     let Some(configuration) = configuration else { return FenceDevices::default() };
@@ -61,7 +56,7 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     let (cluster, _) = crate::unpack(&excerpt, now);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::new(&cluster);
     NodeScorer::new(&cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
-        .apply_criteria();
+        .apply_node_scores();
     let Some(local) = cluster.node_named(node) else { return FenceDevices::default() };
     let mut found = FenceDevices::default();
     let mut collector = DeviceCollector::new(&cluster, &status, &placement, &mut cache, &mut report);
@@ -71,18 +66,19 @@ pub fn fence_devices(cib: &Element, now: WallTime, node: &str) -> FenceDevices {
     found.watchdog_timeout = cluster.watchdog_timeout().map(str::to_owned);
     found.acls_are_enabled = option::ENABLE_ACL.get(&cluster.options);
     found.attributes = cluster.nodes.iter().map(|n| (n.name.clone(), n.attributes.clone())).collect();
-    let says_not_when = |section: &str| {
+    let has_date_spec = |section: &str| {
         let section = cluster.section(section);
         section.is_some_and(|section| section.descendants().any(|element| element.name() == "date_spec"))
     };
-    if ["resources", "constraints", "rsc_defaults"].into_iter().any(says_not_when) {
-        report.recheck_at(&cluster, now.secs + LOOK_AGAIN_S);
+    if ["resources", "constraints", "rsc_defaults"].into_iter().any(has_date_spec) {
+        report.recheck_at(&cluster, now.secs + DATE_SPEC_RECHECK_S);
     }
     found.recheck_by = report.recheck_by;
     found
 }
 
-/// Returns the nodes that a device's parameters name as its targets, in lower case; `None` if the parameters do not limit them.
+/// Returns the nodes that a device's parameters name as its targets, in lower case; `None` if the parameters do not
+/// limit them.
 pub fn static_targets<'a>(parameter: impl Fn(&str) -> Option<&'a str>) -> Option<BTreeSet<String>> {
     let (list, map) = (parameter(fencing::PCMK_HOST_LIST.name()), parameter(fencing::PCMK_HOST_MAP.name()));
     if parameter(fencing::PCMK_HOST_CHECK.name()).is_some_and(|check| check != "static-list")
@@ -128,7 +124,7 @@ impl<'a> DeviceCollector<'a> {
         if !self.status.resource(id).fence_device {
             return;
         }
-        // An instance as good as any other is known without its number.
+        // Anonymous instances are registered without their number.
         let name = match resource.id.rsplit_once(':') {
             Some((base, _)) if !self.status.resource(id).unique => Arc::from(base),
             _ => resource.id.clone(),
@@ -173,7 +169,8 @@ impl<'a> DeviceCollector<'a> {
     }
 }
 
-/// A CIB of nothing but what bears on fence devices. All else is put aside: sets of values may still be referred to there.
+/// Builds a CIB with only the parts that affect fence devices. The rest moves to an unused section, where `id-ref`
+/// can still find it.
 fn excerpt(configuration: &Element, node: &str) -> Element {
     let empty = Element::new("resources");
     let resources = configuration.child("resources").unwrap_or(&empty);
@@ -201,7 +198,7 @@ fn excerpt(configuration: &Element, node: &str) -> Element {
                 copy.set_children(kept.into_iter().cloned());
                 elsewhere.extend(left.into_iter().cloned());
             }
-            // Levels, alerts, permissions.
+            // Fencing topology, alerts and ACLs.
             _ => continue,
         }
         excerpt.push(copy);
@@ -221,8 +218,8 @@ fn is_device(element: &Element, resources: &Element) -> bool {
     element.name() == "primitive" && class.is_some_and(|class| class.eq_ignore_ascii_case("stonith"))
 }
 
-/// Ids of resources that are not read. A list that names what does not exist counts up to there or not at all, so they have
-/// to be taken out of lists.
+/// IDs of the omitted resources. References to them must be removed, because an unknown ID truncates or invalidates a
+/// set.
 struct Ids<'c>(BTreeSet<&'c str>);
 
 impl<'c> Ids<'c> {
@@ -341,7 +338,7 @@ value="false"/></cluster_property_set></crm_config><resources><primitive id="f" 
     }
 
     #[test]
-    fn what_changes_with_the_time_is_looked_at_again() {
+    fn date_rules_set_a_recheck_time() {
         let rule = |condition: &str| {
             let rule = format!("<rule id='u' score='-INFINITY'>{condition}</rule>");
             found(&format!("<rsc_location id='l' rsc='plain'>{rule}</rsc_location>"), "n1").recheck_by

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What tools ask of a cluster that was read, beyond what its fields say.
-//!
-//! Decides: nothing new; it gives away what the stages look at, too. Given: a cluster before any plan. Leaves to others:
-//! what is shown of it, and how.
+//! Public queries on a snapshot, for tools and status displays. They report the state before scheduling.
 
-use crate::notation::RuleNews;
+use crate::parse::RuleEffects;
 use crate::plan::Plan;
 use crate::plan::placement::colocations::ColocationId;
 use crate::resolve::Resolver;
@@ -17,41 +14,39 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
 
-/// A colocation, as it is shown.
+/// A colocation, for display.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Companionship<'c> {
-    /// The constraint's (or its set's) id.
+pub struct ColocationInfo<'c> {
+    /// The ID of the constraint or its resource set.
     pub id: &'c str,
-    /// The one that follows.
     pub dependent: ResourceId,
-    /// The one that is followed.
     pub primary: ResourceId,
-    /// How much; never zero.
+    /// Never zero.
     pub score: Score,
-    /// Matters only in this role of the dependent, if not unknown.
+    /// The dependent's role that the colocation is limited to; `Unknown` means any.
     pub dependent_role: Role,
-    /// Matters only in this role of the primary, if not unknown.
+    /// The primary's role that the colocation is limited to; `Unknown` means any.
     pub primary_role: Role,
-    /// Nodes are the same if this attribute is the same.
+    /// The node attribute whose values must match.
     pub attribute: &'c str,
 }
 
-/// Properties of a resource that only those who watch the cluster's inner life want to know.
+/// Internal flags of a resource, for tools that display them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Traits {
-    /// It is (in) a clone whose instances may be promoted.
+    /// A promotable clone, or part of one.
     pub promotable: bool,
-    /// Its instances are told of what is done with the others.
+    /// Instances receive clone notifications.
     pub notify: bool,
-    /// It is still to be placed.
+    /// Not yet assigned to a node.
     pub unassigned: bool,
-    /// It is a connection to a remote or guest node.
+    /// Connects a remote or guest node.
     pub remote_connection: bool,
-    /// It is a bundle's connection.
+    /// A bundle's connection.
     pub nested: bool,
-    /// It is a bundle's container.
+    /// A bundle's container.
     pub container: bool,
-    /// It is only probed where a constraint says so.
+    /// Probed only on nodes with `resource-discovery=exclusive`.
     pub exclusive_probes: bool,
 }
 
@@ -78,7 +73,7 @@ impl Cluster {
             std::mem::take(&mut self.initial);
         NodeScorer::new(&self, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
             .apply_tickets();
-        self.ticket_terms.clear();
+        self.ticket_constraints.clear();
         self.seal(Plan { status, placement, actions, cache, report })
     }
 
@@ -118,17 +113,16 @@ impl Cluster {
         query(&mut Resolver::new(self, &status, &placement, &mut cache, &mut report))
     }
 
-    /// The outermost resource that one is in: itself, or the group or clone that holds it. A bundle does not count.
+    /// Returns the outermost enclosing group or clone, or the resource itself. Does not ascend into a bundle.
     pub fn outermost(&self, id: ResourceId) -> ResourceId {
         self.top_of(id)
     }
 
-    /// Whether a resource is a bundle or is in one.
+    /// Returns whether a resource is a bundle or part of one.
     pub fn is_of_bundle(&self, id: ResourceId) -> bool {
         self.is_bundled(id)
     }
 
-    /// Inner properties of a resource.
     pub fn traits(&self, id: ResourceId) -> Traits {
         Traits {
             promotable: self.resource(id).promotable,
@@ -141,29 +135,29 @@ impl Cluster {
         }
     }
 
-    /// The role of a resource, or the highest of what is in it.
+    /// Returns the current role; for a group or clone, the highest role among its children.
     pub fn role_of(&self, id: ResourceId) -> Role {
         self.initial.status.current_role(self, id)
     }
 
-    /// The node a resource counts as running on, if it runs.
+    /// Returns the node that counts as the resource's current one; `None` if it is inactive.
     pub fn node_of(&self, id: ResourceId) -> Option<NodeId> {
         self.active_node(id).0
     }
 
-    /// On how many nodes a resource is active.
+    /// Returns the number of nodes on which a resource is active.
     pub fn active_count(&self, id: ResourceId) -> usize {
         self.active_node(id).1
     }
 
-    /// The node a resource counts as running on, and on how many it runs as far as that could do harm: what need not be
-    /// fenced does no harm where it is lost.
-    pub fn node_and_risks(&self, id: ResourceId) -> (Option<NodeId>, usize) {
+    /// Returns the current node and the number of active nodes. Unclean and offline nodes count only if the resource
+    /// requires fencing.
+    pub fn node_and_active_count(&self, id: ResourceId) -> (Option<NodeId>, usize) {
         let (node, all, clean) = self.active_node(id);
         (node, if self.initial.status.resource(id).needs_fencing { all } else { clean })
     }
 
-    /// Of a bundle, only its containers count.
+    /// For a bundle, considers only the containers.
     fn active_node(&self, id: ResourceId) -> (Option<NodeId>, usize, usize) {
         let resource = self.resource(id);
         if resource.variant != Variant::Bundle {
@@ -188,7 +182,7 @@ impl Cluster {
         (first_clean.copied(), distinct.len(), distinct.iter().filter(is_clean).count())
     }
 
-    /// Where a resource, or anything in it, is active; in the order found, each once.
+    /// Returns the distinct nodes on which a resource or its descendants are active, in history order.
     pub fn locations_of(&self, id: ResourceId) -> Vec<NodeId> {
         let mut nodes = Vec::new();
         self.gather_locations(id, &mut nodes);
@@ -208,7 +202,7 @@ impl Cluster {
         resource.children.iter().for_each(|&child| self.gather_locations(child, nodes));
     }
 
-    /// The nodes a resource may be on as far as its configuration goes, with what it thinks of them.
+    /// Iterates over a resource's allowed nodes and their scores before scheduling.
     pub fn nodes_considered(&self, id: ResourceId) -> impl Iterator<Item = (NodeId, Score)> {
         let table = self.initial.placement.resource(id).allowed.iter().enumerate();
         table.filter_map(|(index, allowed)| {
@@ -217,19 +211,19 @@ impl Cluster {
         })
     }
 
-    /// Colocations of a resource with others, the most important first.
-    pub fn companions_followed(&self, id: ResourceId) -> impl Iterator<Item = Companionship<'_>> {
-        self.initial.placement.resource(id).this_with.iter().map(|&id| self.companionship(id))
+    /// Iterates over the colocations in which the resource is the dependent, highest priority first.
+    pub fn colocations_as_dependent(&self, id: ResourceId) -> impl Iterator<Item = ColocationInfo<'_>> {
+        self.initial.placement.resource(id).this_with.iter().map(|&id| self.colocation_info(id))
     }
 
-    /// Colocations of others with a resource, the most important first.
-    pub fn companions_following(&self, id: ResourceId) -> impl Iterator<Item = Companionship<'_>> {
-        self.initial.placement.resource(id).with_this.iter().map(|&id| self.companionship(id))
+    /// Iterates over the colocations in which the resource is the primary, highest priority first.
+    pub fn colocations_as_primary(&self, id: ResourceId) -> impl Iterator<Item = ColocationInfo<'_>> {
+        self.initial.placement.resource(id).with_this.iter().map(|&id| self.colocation_info(id))
     }
 
-    fn companionship(&self, id: ColocationId) -> Companionship<'_> {
+    fn colocation_info(&self, id: ColocationId) -> ColocationInfo<'_> {
         let colocation = self.initial.placement.colocation(id);
-        Companionship {
+        ColocationInfo {
             id: &colocation.id,
             dependent: colocation.dependent,
             primary: colocation.primary,
@@ -240,31 +234,31 @@ impl Cluster {
         }
     }
 
-    /// The parameters that a resource's agent gets on a node; without one, as far as they are the same on all.
+    /// Evaluates a resource's parameters. Without a node, rules see no node attributes.
     pub fn parameters_on(&self, id: ResourceId, node: Option<NodeId>) -> Parameters {
-        self.read_parameters(id, node, &mut RuleNews::default())
+        self.read_parameters(id, node, &mut RuleEffects::default())
     }
 
-    /// What a tag (or a template) stands for: ids of nodes or resources, in order; none if there is no such tag.
+    /// Returns the IDs that a tag or template expands to, in order; `None` if it does not exist.
     pub fn ids_tagged(&self, tag: &str) -> Option<&[Arc<str>]> {
         self.tags.get(tag).map(Vec::as_slice)
     }
 
-    /// Whether it is (in) a clone whose instances may be promoted.
+    /// Returns whether a resource is a promotable clone or part of one.
     pub fn is_promotable(&self, id: ResourceId) -> bool {
         self.resource(self.top_of(id)).promotable
     }
 
-    /// How often a resource has failed on a node, expired or not, and when last in seconds since the epoch (zero if
-    /// unknown).
+    /// Returns the fail count, including expired failures, and the time of the last failure in seconds since the
+    /// epoch (zero if unknown).
     pub fn failures_on(&self, resource: ResourceId, node: NodeId) -> (i32, i64) {
         let (count, last) = self.initial.status.recorded_failures(self, resource, node);
         (count, if count > 0 { last } else { 0 })
     }
 }
 
-/// The operations of a resource's history on a node (an `lrm_resource`), oldest first; or only those that tell how the
-/// resource is now, of which there are none if it was stopped last.
+/// Returns the operations of an `lrm_resource`, oldest first. With `only_active`, returns those since the last start,
+/// and none if the resource was stopped afterwards.
 pub fn operations_of(entry: &Element, only_active: bool) -> Vec<Element> {
     let mut operations = sorted_operations(entry);
     if !only_active {
@@ -278,7 +272,7 @@ pub fn operations_of(entry: &Element, only_active: bool) -> Vec<Element> {
     operations
 }
 
-/// Which of two operations of a history came later, as far as can be told.
+/// Compares two history entries chronologically; `Equal` if undecidable. This is not a total order.
 pub fn order_of_operations(a: &Element, b: &Element) -> Ordering {
     compare_operations(a, b)
 }

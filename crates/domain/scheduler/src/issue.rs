@@ -1,50 +1,45 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is wrong with a configuration or a cluster, said so that whoever runs it can mend it.
-//!
-//! Decides: the words and their severity. Given: what a stage found. Leaves to others: showing them.
+//! Warnings and errors about the configuration or the cluster's state.
 
 use std::fmt;
 
-/// How bad it is. Errors in the configuration make the schedule an error (and `pe-error` inputs), warnings `pe-warn`.
+/// The severity of an issue. Errors cause the input to be saved as `pe-error`, warnings as `pe-warn`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
-    /// Is so, and may be meant so.
+    /// Noteworthy, but possibly intended.
     Notice,
-    /// Works, but probably not as meant.
+    /// Works, but probably not as intended.
     Warning,
     /// Part of the configuration is ignored.
     Error,
-    /// What somebody waits for does not happen.
+    /// A requested operation, such as a shutdown, cannot proceed.
     Critical,
 }
 
-/// What is to be mended.
+/// The subject of an issue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum About {
-    /// The configuration.
     Configuration,
-    /// The configuration, before a later release: what it says works, and will not for ever.
+    /// Configuration that a future release will no longer support.
     Deprecation,
-    /// The cluster: nodes are unclean, operations failed. The configuration may be as good as it gets.
+    /// The cluster's state, such as unclean nodes or failed operations. The configuration may be correct.
     State,
-    /// Nothing: it is only told because it decides what becomes of nodes and resources.
+    /// An event that affects scheduling and needs no fix.
     Event,
 }
 
-/// One thing that is wrong.
+/// A problem found in the configuration or status.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct ConfigIssue {
-    /// How bad.
     pub severity: Severity,
-    /// Where.
     pub about: About,
-    /// What is wrong, where, and what happens instead.
+    /// The problem, its location, and the fallback applied.
     pub message: String,
-    /// The function of Pacemaker's that logs it, by which scripts know it; `None` where that is not kept.
+    /// The Pacemaker function that logs this message, which scripts match on; `None` if not recorded.
     pub function: Option<&'static str>,
-    /// Once in the life of a process is enough, however often it is found.
+    /// Should be logged only once per process.
     pub once: bool,
-    /// It is in what only planning looks at (constraints): who just wants to know the state need not be told.
+    /// Concerns constraints only, so status displays may omit it.
     pub planning: bool,
 }
 
@@ -53,52 +48,52 @@ impl ConfigIssue {
         ConfigIssue { severity, about, message, function: None, once: false, planning: false }
     }
 
-    /// Part of the configuration is ignored.
+    /// Reports configuration that is ignored.
     pub fn error(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Error, About::Configuration, message.into())
     }
 
-    /// Works, but probably not as meant.
+    /// Reports configuration that probably does not work as intended.
     pub fn warning(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Warning, About::Configuration, message.into())
     }
 
-    /// Works as meant, and will not in a later release.
+    /// Reports configuration that a future release will not support.
     pub fn deprecated(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Warning, About::Deprecation, message.into())
     }
 
-    /// Something in the cluster cannot be helped by the scheduler.
+    /// Reports a state that the scheduler cannot recover from.
     pub(crate) fn state_error(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Error, About::State, message.into())
     }
 
-    /// Something happened in the cluster that decides where resources may be.
+    /// Reports an event that restricts placement.
     pub(crate) fn event(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Error, About::Event, message.into())
     }
 
-    /// What was asked of the cluster cannot be done, and whoever asked waits.
-    pub(crate) fn standstill(message: impl Into<String>) -> ConfigIssue {
+    /// Reports a request that cannot be completed.
+    pub(crate) fn critical(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Critical, About::Event, message.into())
     }
 
-    /// Worth knowing, and nothing to be mended.
-    pub(crate) fn remark(message: impl Into<String>) -> ConfigIssue {
+    /// Warns of a condition that needs no fix.
+    pub(crate) fn event_warning(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Warning, About::Event, message.into())
     }
 
-    /// Why something is not done that people might expect.
+    /// Explains why an expected action is not scheduled.
     pub(crate) fn notice(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Notice, About::Event, message.into())
     }
 
-    /// Something in the cluster is not as it should be.
+    /// Reports an abnormal state.
     pub(crate) fn state_warning(message: impl Into<String>) -> ConfigIssue {
         ConfigIssue::new(Severity::Warning, About::State, message.into())
     }
 
-    /// Itself with the function that logs it in Pacemaker.
+    /// Sets the name of the Pacemaker function that logs this message.
     #[must_use]
     pub const fn logged_by(mut self, function: &'static str) -> ConfigIssue {
         self.function = Some(function);

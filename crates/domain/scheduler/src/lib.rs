@@ -1,19 +1,45 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The scheduler: a CIB in; where everything should run, what has to be done for it, and why, out.
+//! Computes where resources should run, and the transition that gets them there.
 //!
-//! Decides: placement, actions, their order, fencing. Given: a CIB, the time, options. Leaves to others: getting the
-//! CIB, carrying the graph out, showing any of it. No I/O, no clock, no randomness: same input, same bytes.
+//! [`unpack()`] turns a CIB into an immutable [`Cluster`] snapshot. [`schedule()`] turns the snapshot into a
+//! [`Schedule`]: the placement, the ordered actions and the transition graph. The crate uses no I/O, clock or
+//! randomness, so the same input always gives the same output.
 //!
-//! Two steps. [`unpack()`] reads the CIB into a [`Cluster`]: nodes and resources in arenas, their configuration and the
-//! state their history tells. [`schedule()`] plans over it and returns a [`Schedule`]. A `Cluster` never changes, so it
-//! can be shown, scheduled with other options, or compared, at no cost.
+//! ```
+//! use scheduler::{Options, Task};
+//!
+//! let cib = xml::parse(
+//!     r#"<cib have-quorum="1">
+//!       <configuration>
+//!         <crm_config><cluster_property_set id="options">
+//!           <nvpair id="fencing" name="fencing-enabled" value="false"/>
+//!         </cluster_property_set></crm_config>
+//!         <nodes><node id="1" uname="alice"/></nodes>
+//!         <resources><primitive id="web" class="systemd" type="nginx"/></resources>
+//!       </configuration>
+//!       <status><node_state id="1" uname="alice" in_ccm="true" crmd="online" join="member"/></status>
+//!     </cib>"#,
+//! )
+//! .unwrap();
+//! let (cluster, _issues) = scheduler::unpack(&cib, model::WallTime::from_secs(1_700_000_000));
+//! let schedule = scheduler::schedule(&cluster, &Options::default());
+//!
+//! let web = cluster.resource_named("web").unwrap();
+//! assert_eq!(schedule.placements[web.index()].assigned, cluster.node_named("alice"));
+//!
+//! // The resource has no history, so it is probed as well as started.
+//! let actions = schedule.actions.iter().filter(|action| action.in_graph);
+//! assert!(actions.map(|action| &action.task).eq(&[Task::Monitor, Task::Start]));
+//! ```
+//!
+//! To read the source, start at `stage::run`. `cluster` holds the snapshot, and `plan` the state that stages change.
 
 mod action;
 mod cluster;
 mod devices;
 mod inspect;
 mod issue;
-mod notation;
+mod parse;
 mod plan;
 mod resolve;
 mod schedule;
@@ -27,12 +53,12 @@ pub use action::{
     Action, ActionId, ActionMeta, FenceReason, Loss, MetaKey, Reason, Relation, RelationKind, Task, relation,
 };
 pub use cluster::{
-    Agent, Cluster, ClusterOptions, Discovery, FailedOperation, InstanceTerms, Location, Node, NodeId,
+    Agent, Cluster, ClusterOptions, Discovery, FailedOperation, InstanceLimits, Location, Node, NodeId,
     NodeKind, NodeState, Parameters, PlacementStrategy, QuorumPolicy, Replica, Resource, ResourceId,
     ResourceState, Ticket, Variant,
 };
 pub use devices::{FenceDevice, FenceDevices, fence_devices, static_targets};
-pub use inspect::{Companionship, Traits, operations_of, order_of_operations};
+pub use inspect::{ColocationInfo, Traits, operations_of, order_of_operations};
 pub use issue::{About, ConfigIssue, Severity};
 pub use plan::placement::ledger::{
     Candidate, Cause, Choice, ChoiceBy, ConfiguredOrdering, ConfiguredSide, FailureKind, Reasons, Term, sum,
@@ -41,30 +67,30 @@ pub use resolve::digest::{Digest, Digests};
 pub use schedule::{Options, ResourcePlan, Schedule};
 pub use score::{ScoreLine, UTILIZATION_BY};
 pub use stage::Stage;
-pub use summary::{NodeChange, Passage, ResourceChange, Summary};
+pub use summary::{Movement, NodeChange, ResourceChange, Summary};
 pub use unpack::status::watchdog::WATCHDOG_PROBLEM;
 pub use unsafe_actions::UnsafeAction;
 
 use model::WallTime;
 use xml::Element;
 
-/// Reads a CIB. What is wrong in it is left out or defaulted, and reported; nothing stops the reading.
+/// Unpacks a CIB into a snapshot. Never fails: invalid configuration is skipped or defaulted, and reported.
 pub fn unpack(cib: &Element, now: WallTime) -> (Cluster, Vec<ConfigIssue>) {
     unpack::unpack(cib, now, false)
 }
 
-/// Reads a CIB so that whoever plans over it keeps account of every score: [`Schedule::reasons`]. Decides nothing else
-/// than [`unpack()`], and takes longer.
+/// Like [`unpack()`], but schedules of the result also record [`Schedule::reasons`]. Slower; the decisions are the
+/// same.
 pub fn unpack_with_reasons(cib: &Element, now: WallTime) -> (Cluster, Vec<ConfigIssue>) {
     unpack::unpack(cib, now, true)
 }
 
-/// Plans everything that leads from what is to what should be.
+/// Computes the placement and the transition that reaches it.
 pub fn schedule(cluster: &Cluster, options: &Options) -> Schedule {
     stage::run(cluster, options, &mut |_| ())
 }
 
-/// The same; `begins` is told of each stage when it begins, so that whoever has a clock can say how long each takes.
+/// Like [`schedule()`], calling `begins` at the start of each stage so that the caller can time it.
 pub fn schedule_watched(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(Stage)) -> Schedule {
     stage::run(cluster, options, begins)
 }

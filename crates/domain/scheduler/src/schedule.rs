@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The plan: what a schedule consists of.
-//!
-//! Decides: the shape, and how it is drawn. Given: what the stages made. Leaves to others: showing it, carrying it out.
+//! The options and result of scheduling, and the result's dot output.
 
 use crate::action::relation;
 use crate::stage::graph::drawn_key;
@@ -12,16 +10,15 @@ use crate::{
 use graph::{Dot, TransitionGraph};
 use model::{CompatLevel, FeatureSet};
 
-/// How to schedule.
+/// Options for [`crate::schedule()`].
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The feature set that is written into the graph, and of which its words are.
+    /// The feature set written into the graph, which also selects its attribute names.
     pub feature_set: FeatureSet,
-    /// The transition's number.
     pub transition_id: i32,
-    /// Secret parameters may have been blanked in the CIB: what differs in these only has not changed.
+    /// Private parameters may have been blanked in the CIB, so differences in them do not count.
     pub sanitized: bool,
-    /// What nodes have and resources take of it is recorded among the scores.
+    /// Adds capacity and utilization lines to [`Schedule::scores`].
     pub record_utilization: bool,
 }
 
@@ -36,13 +33,12 @@ impl Default for Options {
     }
 }
 
-/// Since 3.0.2, graphs say `fencing-timeout`; controllers of before look for `stonith-timeout`. Nothing else that a
-/// controller since 2.1.5 reads has changed.
+/// Graphs use `fencing-timeout` since Pacemaker 3.0.2; older controllers expect `stonith-timeout`. Nothing else that
+/// controllers read has changed since 2.1.5.
 const FENCING_TIMEOUT_SINCE: FeatureSet = FeatureSet::new(3, 20, 2);
 
 impl Options {
-    /// For a graph that a controller carries out of which the feature set may be known: it is never told to be newer than it
-    /// is, nor than a scheduler of this compatibility level could be.
+    /// Returns options whose feature set is the compatibility level's or, if known and lower, the controller's.
     pub fn for_controller(compat: CompatLevel, controller: Option<FeatureSet>) -> Options {
         let own = compat.feature_set();
         Options {
@@ -56,49 +52,48 @@ impl Options {
     }
 }
 
-/// What came of it for one resource.
+/// The result of scheduling for one resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResourcePlan {
-    /// Where it should run.
+    /// The node that the resource should run on.
     pub assigned: Option<NodeId>,
-    /// Where it counts as running now; the source, in the middle of a migration.
+    /// The current node; the source during a partial migration.
     pub current: Option<NodeId>,
-    /// What is in it, in the order in which it was planned.
+    /// Children in scheduling order.
     pub children: Vec<ResourceId>,
-    /// How it is now seen: a copy of [`crate::Resource::state`], changed by the planning (next role, managed, …).
+    /// [`crate::Resource::state`] as revised by scheduling.
     pub state: ResourceState,
     /// The resource's actions, newest first.
     pub actions: Vec<ActionId>,
 }
 
-/// A plan with all its reasons.
+/// The result of [`crate::schedule()`].
 #[derive(Clone, Debug, Default)]
 pub struct Schedule {
-    /// What the controller gets.
+    /// The transition that the controller executes.
     pub graph: TransitionGraph,
-    /// Every action that was considered, in the order of creation; [`ActionId`]s are places in it.
+    /// Every action considered, in order of creation. Indexed by [`ActionId`].
     pub actions: Vec<Action>,
-    /// What came of it per resource; places are those of [`Cluster::resources`].
+    /// Indexed like [`Cluster::resources`].
     pub placements: Vec<ResourcePlan>,
-    /// The resources that are in no other, in the order in which they were planned.
+    /// Top-level resources in assignment order.
     pub top: Vec<ResourceId>,
-    /// How nodes were seen in the end; places are those of [`Cluster::nodes`].
+    /// Final node states, indexed like [`Cluster::nodes`].
     pub nodes: Vec<NodeState>,
     /// Scores in the order they were decided.
     pub scores: Vec<ScoreLine>,
-    /// What of the configuration could not be followed while planning, beyond what reading it found.
+    /// Issues found during scheduling, in addition to those from unpacking.
     pub issues: Vec<ConfigIssue>,
-    /// Why all this, if the CIB was read for that ([`crate::unpack_with_reasons`]).
+    /// `None` unless the snapshot came from [`crate::unpack_with_reasons`].
     pub reasons: Option<Reasons>,
 }
 
 impl Schedule {
-    /// An action.
     pub fn action(&self, id: ActionId) -> &Action {
         &self.actions[id.index()]
     }
 
-    /// The dot form. `all` draws what is optional too, `verbose` adds the actions' numbers.
+    /// Renders the actions for Graphviz. `all` includes optional actions, and `verbose` adds action IDs.
     pub fn to_dot(&self, cluster: &Cluster, all: bool, verbose: bool) -> Dot {
         let mut dot = Dot::new();
         let mut drawn = vec![false; self.actions.len()];
@@ -138,7 +133,7 @@ impl Schedule {
     }
 }
 
-/// How an action is called in drawings.
+/// Returns an action's label in the dot output.
 fn action_name(cluster: &Cluster, action: &Action, verbose: bool) -> String {
     let host = match action.node {
         Some(node) => Some(&*cluster.node(node).name),

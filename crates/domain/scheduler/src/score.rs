@@ -1,79 +1,62 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Scores as they are shown by `crm_simulate -s`.
-//!
-//! Decides: their text. Given: what a stage recorded. Leaves to others: when to show them.
+//! Score and utilization lines as `crm_simulate -s` and `-U` print them.
 
 use model::{Interval, Score};
 use std::fmt;
 use std::sync::Arc;
 
-/// One score of one resource on one node, and who decided it.
+/// One line of score or utilization output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScoreLine {
-    /// How much a resource wants a node.
+    /// A resource's score on a node.
     Allocation {
-        /// Who recorded it: `pcmk__primitive_assign`, `pcmk__group_assign`, …
+        /// The Pacemaker function that prints the line, such as `pcmk__primitive_assign`.
         by: &'static str,
-        /// Whose.
         resource: Arc<str>,
-        /// Where.
         node: Arc<str>,
-        /// How much.
         score: Score,
     },
-    /// How much an instance wants to be promoted.
+    /// An instance's promotion priority.
     Promotion {
-        /// Whose.
         resource: Arc<str>,
-        /// Where it shall run, if anywhere.
+        /// The assigned node, if any.
         node: Option<Arc<str>>,
-        /// How much.
         score: Score,
     },
-    /// What a node has left (`crm_simulate -U`).
+    /// A node's remaining capacity (`crm_simulate -U`).
     Capacity {
-        /// What is said before the node's name: `Original`, `Remaining`, …
+        /// The line's prefix: `Original` or `Remaining`.
         comment: Arc<str>,
-        /// Where.
         node: Arc<str>,
         /// Names and amounts.
         capacity: Vec<(Arc<str>, Arc<str>)>,
     },
-    /// What a resource takes of the node it was placed on (`crm_simulate -U`).
+    /// A resource's utilization of its assigned node (`crm_simulate -U`).
     Utilization {
-        /// Whose.
         resource: Arc<str>,
-        /// Where.
         node: Arc<str>,
         /// Names and amounts.
         amounts: Vec<(Arc<str>, Arc<str>)>,
     },
-    /// An operation was run with other parameters than are configured now, but no more differs than secrets can that were
-    /// blanked in this CIB.
+    /// An operation's digest differs only in private parameters, which were blanked in this CIB.
     SecretsDiffer {
-        /// The operation: its name as it is looked for, and how often it runs.
         task: Box<str>,
-        /// See `task`.
         interval: Interval,
-        /// Whose.
         resource: Arc<str>,
-        /// Where.
         node: Arc<str>,
-        /// Its transition magic, by which it is found in the history.
+        /// The transition magic that identifies the history entry.
         magic: Box<str>,
     },
-    /// A node was unfenced with a device that was defined otherwise than it is now.
+    /// A device's definition has changed since the node was unfenced.
     DeviceDiffers {
-        /// The device.
         device: Arc<str>,
-        /// The node.
         node: Arc<str>,
-        /// What the node would have to remember of it for it to count as the same; none if no more differs than secrets can.
+        /// The digest entry that would match; `None` if only private parameters differ.
         summary: Option<Box<str>>,
     },
 }
 
-/// Who places resources, as utilization is shown.
+/// The Pacemaker function name that prefixes utilization lines.
 pub const UTILIZATION_BY: &str = "pcmk__assign_resource";
 
 fn write_amounts(f: &mut fmt::Formatter<'_>, amounts: &[(Arc<str>, Arc<str>)]) -> fmt::Result {

@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The transition summary: what is going to happen to each node and resource that something happens to.
-//!
-//! Decides: the word (Start, Move, Recover, …) and the layout. Given: a schedule. Leaves to others: why it is so, and where
-//! it is shown (`crm_simulate`, the log of `pacemaker-schedulerd`).
+//! The transition summary that `crm_simulate` prints and `pacemaker-schedulerd` logs.
 
 use crate::{Action, Cluster, MetaKey, NodeId, ResourceId, ResourcePlan, Schedule, Task, Variant};
 use model::Role;
 use std::fmt;
 
-/// What is going to happen.
+/// The changes that a transition makes.
 #[derive(Clone, Debug, Default)]
 pub struct Summary<'a> {
-    /// To nodes.
     pub nodes: Vec<NodeChange>,
-    /// To resources, in their order.
+    /// In scheduling order.
     pub resources: Vec<ResourceChange<'a>>,
 }
 
 impl<'a> Summary<'a> {
-    /// Of a schedule of this cluster.
     pub fn new(cluster: &'a Cluster, schedule: &'a Schedule) -> Summary<'a> {
         let nodes =
             schedule.actions.iter().rev().filter_map(|action| NodeChange::new(cluster, action)).collect();
@@ -29,9 +24,9 @@ impl<'a> Summary<'a> {
         Summary { nodes, resources }
     }
 
-    /// A line for each resource, in columns.
+    /// Formats one line per resource change, in aligned columns.
     pub fn resource_lines(&self) -> Vec<String> {
-        // A name that does not fit makes room for two more than itself: that is what readers are used to.
+        // As in Pacemaker, a name that does not fit widens the column to its length plus two.
         let grow = |width: usize, name: &str| if name.len() > width { name.len() + 2 } else { width };
         let name_width = self.resources.iter().fold(5, |width, change| grow(width, change.name));
         let places: Vec<String> = self.resources.iter().map(|change| change.place.to_string()).collect();
@@ -45,14 +40,13 @@ impl<'a> Summary<'a> {
     }
 }
 
-/// What happens to a node.
+/// The fencing or shutdown of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeChange {
     /// `Fence (reboot)`, `Shutdown`, …
     pub task: String,
-    /// Its name, with what it runs in if it is a guest.
+    /// The node's name, followed by the launcher for a guest node.
     pub node: String,
-    /// Why.
     pub reason: Option<String>,
 }
 
@@ -70,7 +64,7 @@ impl NodeChange {
             _ => return None,
         };
         let mut node = action.node.map_or("", |node| &*cluster.node(node).name).to_owned();
-        // Whatever happens to a guest is done to what it runs in.
+        // A guest is fenced through its launcher.
         if let Some(launcher) = action.node.and_then(|node| cluster.launcher_of(node)) {
             node.push_str(&format!(" (resource: {})", cluster.resource(launcher).id));
         }
@@ -85,18 +79,16 @@ impl fmt::Display for NodeChange {
     }
 }
 
-/// What happens to a resource.
+/// A change of a resource's node or role.
 #[derive(Clone, Debug)]
 pub struct ResourceChange<'a> {
     /// `Start`, `Move`, `Recover`, …
     pub word: &'static str,
     /// The resource's id.
     pub name: &'a str,
-    /// Where.
-    pub place: Passage<'a>,
-    /// Why, if that is known.
+    pub place: Movement<'a>,
     pub reason: Option<String>,
-    /// It ought to happen, and cannot.
+    /// The change is required but unrunnable.
     pub blocked: bool,
 }
 
@@ -111,24 +103,22 @@ impl ResourceChange<'_> {
     }
 }
 
-/// From where to where, with roles where they matter.
+/// The nodes and roles before and after a change.
 #[derive(Clone, Debug)]
-pub struct Passage<'a> {
-    /// The node it leaves, or stays on.
+pub struct Movement<'a> {
+    /// The current node.
     pub from: Option<&'a str>,
-    /// The node it comes to.
+    /// The destination node.
     pub to: Option<&'a str>,
-    /// What it is now.
     pub role: Role,
-    /// What it will be.
     pub next_role: Role,
-    /// Either role is more than being started.
+    /// The roles are shown, because the resource is promotable.
     pub need_role: bool,
 }
 
-impl fmt::Display for Passage<'_> {
+impl fmt::Display for Movement<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Passage { role, next_role: next, need_role, .. } = *self;
+        let Movement { role, next_role: next, need_role, .. } = *self;
         let same_role = role == next;
         match (self.from, self.to) {
             (None, None) => Ok(()),
@@ -146,14 +136,14 @@ impl fmt::Display for Passage<'_> {
     }
 }
 
-/// A line in the making.
+/// A change before its names are resolved.
 struct Line<'a> {
     word: &'static str,
     from: Option<NodeId>,
     to: Option<NodeId>,
     /// The action that makes the change.
     action: &'a Action,
-    /// The action whose reason is given, if another one's.
+    /// The action whose reason is shown, if not `action`.
     reason_of: Option<&'a Action>,
 }
 
@@ -180,7 +170,7 @@ fn add_changes<'a>(
         }
         return;
     }
-    let plan = Plan::new(cluster, schedule, id, placement);
+    let plan = PrimitivePlan::new(cluster, schedule, id, placement);
     let gone = plan.current.is_none() && placement.state.removed;
     let idle = plan.current.is_none() && plan.next.is_none();
     if gone || idle || !placement.state.managed {
@@ -195,8 +185,8 @@ fn add_changes<'a>(
     }));
 }
 
-/// What is planned for a primitive.
-struct Plan<'a> {
+/// The planned actions of one primitive.
+struct PrimitivePlan<'a> {
     cluster: &'a Cluster,
     schedule: &'a Schedule,
     id: ResourceId,
@@ -206,24 +196,24 @@ struct Plan<'a> {
     role: Role,
 }
 
-impl<'a> Plan<'a> {
+impl<'a> PrimitivePlan<'a> {
     fn new(
         cluster: &'a Cluster,
         schedule: &'a Schedule,
         id: ResourceId,
         placement: &'a ResourcePlan,
-    ) -> Plan<'a> {
+    ) -> PrimitivePlan<'a> {
         let state = &placement.state;
         let current = placement.current;
         let role = match state.role {
-            // It is active somewhere: recovery has changed what it counts as.
+            // The resource is active; recovery reset its role.
             Role::Stopped if current.is_some() => Role::Started,
             role => role,
         };
-        Plan { cluster, schedule, id, placement, current, next: placement.assigned, role }
+        PrimitivePlan { cluster, schedule, id, placement, current, next: placement.assigned, role }
     }
 
-    /// The oldest action of a kind, on a node if one is given.
+    /// Finds the oldest action with this task, on `node` if given.
     fn action(&self, task: &Task, node: Option<NodeId>) -> Option<&'a Action> {
         let key = format!("{}_{task}_0", self.cluster.resource(self.id).id);
         let actions = self.placement.actions.iter().rev();
@@ -315,10 +305,10 @@ impl<'a> Plan<'a> {
         Some(Line { word: "Stop", from: Some(node), to: None, action: stop, reason_of })
     }
 
-    fn place(&self, line: &Line<'_>) -> Passage<'a> {
+    fn place(&self, line: &Line<'_>) -> Movement<'a> {
         let (role, next_role) = (self.role, self.placement.state.next_role);
         let need_role = role > Role::Started || next_role > Role::Unpromoted;
         let name = |node: NodeId| &*self.cluster.node(node).name;
-        Passage { from: line.from.map(name), to: line.to.map(name), role, next_role, need_role }
+        Movement { from: line.from.map(name), to: line.to.map(name), role, next_role, need_role }
     }
 }

@@ -1,29 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a plan keeps the one promise that matters most: nothing is started or promoted where nobody has made sure that it has
-//! ended elsewhere.
-//!
-//! Decides: what in a graph comes before an action. Given: a plan, and the cluster it is for. Shares nothing with the stages that
-//! have made the plan, and changes nothing in it.
+//! Checks that a schedule starts or promotes nothing before it has been stopped, demoted or fenced elsewhere. The
+//! check shares no logic with the stages.
 
 use crate::{Action, ActionId, Cluster, NodeId, ResourceId, Schedule, Task};
 use model::Role;
 use std::collections::BTreeSet;
 
-/// Something that nothing in the graph holds back although another node may still do the same.
+/// A start or promotion that may run while another node still has the resource in that role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnsafeAction {
-    /// What is started, or promoted.
     pub resource: ResourceId,
-    /// It is promoted.
+    /// The action is a promotion rather than a start.
     pub promotes: bool,
-    /// Where it may still run, or be promoted.
-    pub doubtful: NodeId,
+    /// The node on which the resource may still be active or promoted.
+    pub suspect: NodeId,
 }
 
 impl UnsafeAction {
-    /// For people.
+    /// Formats a message for the log.
     pub fn text(&self, cluster: &Cluster) -> String {
-        let (resource, node) = (&cluster.resource(self.resource).id, &cluster.node(self.doubtful).name);
+        let (resource, node) = (&cluster.resource(self.resource).id, &cluster.node(self.suspect).name);
         if self.promotes {
             format!("{resource} is promoted while another instance may be promoted on {node}")
         } else {
@@ -33,7 +29,7 @@ impl UnsafeAction {
 }
 
 impl Schedule {
-    /// All of them; there should be none.
+    /// Returns all unsafe actions. Any result indicates a scheduler bug.
     pub fn unsafe_actions(&self, cluster: &Cluster) -> Vec<UnsafeAction> {
         let mut found = Vec::new();
         for (index, action) in self.actions.iter().enumerate().filter(|(_, action)| action.in_graph) {
@@ -42,12 +38,12 @@ impl Schedule {
             if cluster.resource(resource).agent.is_none() || !is_managed {
                 continue;
             }
-            let (promotes, doubtful) = match &action.task {
+            let (promotes, suspect) = match &action.task {
                 Task::Start => (false, self.runs_elsewhere(cluster, resource, ActionId::new(index))),
                 Task::Promote => (true, self.promoted_elsewhere(cluster, resource, ActionId::new(index))),
                 _ => continue,
             };
-            found.extend(doubtful.into_iter().map(|doubtful| UnsafeAction { resource, promotes, doubtful }));
+            found.extend(suspect.into_iter().map(|suspect| UnsafeAction { resource, promotes, suspect }));
         }
         found
     }
@@ -55,21 +51,21 @@ impl Schedule {
     fn runs_elsewhere(&self, cluster: &Cluster, resource: ResourceId, start: ActionId) -> BTreeSet<NodeId> {
         let here = self.action(start).node;
         let state = &cluster.resource(resource).state;
-        // Histories that contradict each other can leave it somewhere although it is known to be stopped there.
+        // Contradictory histories can list active nodes for a resource that is known to be stopped.
         if state.role == Role::Stopped {
             return BTreeSet::new();
         }
-        // What is said to run in the very container it is runs nowhere.
+        // Ignore a launcher recorded as active on its own guest node.
         let elsewhere = |node: NodeId| Some(node) != here && cluster.launcher_of(node) != Some(resource);
-        let mut doubtful = state.active_on.iter().copied().filter(|&node| elsewhere(node)).collect();
-        self.strike_ended(start, &mut doubtful, |action| {
+        let mut suspect = state.active_on.iter().copied().filter(|&node| elsewhere(node)).collect();
+        self.remove_ended(start, &mut suspect, |action| {
             action.resource == Some(resource) && action.task == Task::Stop
         });
-        doubtful.retain(|&node| !forgoes_fencing(cluster, resource, node));
-        doubtful
+        suspect.retain(|&node| !forgoes_fencing(cluster, resource, node));
+        suspect
     }
 
-    /// Where other instances are promoted, if they are as many as may be.
+    /// Returns the nodes on which other instances remain promoted, if they already reach `promoted-max`.
     fn promoted_elsewhere(
         &self,
         cluster: &Cluster,
@@ -83,18 +79,18 @@ impl Schedule {
         let is_promoted = |id: &&ResourceId| cluster.resource(**id).state.role == Role::Promoted;
         let promoted: Vec<ResourceId> = clone.children.iter().filter(is_promoted).copied().collect();
         let nodes = promoted.iter().flat_map(|&id| &cluster.resource(id).state.active_on).copied();
-        let mut doubtful = nodes.filter(|&node| Some(node) != here).collect();
-        self.strike_ended(promote, &mut doubtful, |action| {
+        let mut suspect = nodes.filter(|&node| Some(node) != here).collect();
+        self.remove_ended(promote, &mut suspect, |action| {
             matches!(action.task, Task::Demote | Task::Stop)
                 && action.resource.is_some_and(|id| promoted.contains(&id))
         });
-        doubtful.retain(|&node| !forgoes_fencing(cluster, resource, node));
-        if doubtful.len() < clone.instances.promoted_max.max(1) { BTreeSet::new() } else { doubtful }
+        suspect.retain(|&node| !forgoes_fencing(cluster, resource, node));
+        if suspect.len() < clone.instances.promoted_max.max(1) { BTreeSet::new() } else { suspect }
     }
 
-    /// Strikes out the nodes on which something has ended, or which are fenced, before an action. Goes back from it step by step,
-    /// and no further than it has to: what holds an action back is near it.
-    fn strike_ended(&self, action: ActionId, nodes: &mut BTreeSet<NodeId>, ends: impl Fn(&Action) -> bool) {
+    /// Removes the nodes that are fenced, or have an action matching `ends`, before `action`. Searches breadth-first
+    /// and stops early, since such actions are usually close.
+    fn remove_ended(&self, action: ActionId, nodes: &mut BTreeSet<NodeId>, ends: impl Fn(&Action) -> bool) {
         let (mut seen, mut open) = (BTreeSet::from([action]), vec![action]);
         while !open.is_empty() && !nodes.is_empty() {
             let mut next = Vec::new();
@@ -115,7 +111,8 @@ impl Schedule {
     }
 }
 
-/// Who says that a resource needs no fencing says that it may run while a lost node may still run it, too.
+/// Returns whether the configuration accepts the risk: a resource that requires no fencing may also be active on an
+/// unclean node.
 fn forgoes_fencing(cluster: &Cluster, resource: ResourceId, node: NodeId) -> bool {
     !cluster.resource(resource).state.needs_fencing && cluster.node(node).state.unclean
 }

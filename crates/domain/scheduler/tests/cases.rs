@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Small cases, each a folder with a `cib.xml` and what has to come of it in `expected`.
+//! Regression cases, each a folder with a `cib.xml` and the `expected` result.
 //!
-//! `BLESS=1 cargo test -p scheduler --test cases` writes what comes of them; read the difference before committing it.
+//! `BLESS=1 cargo test -p scheduler --test cases` rewrites the results; review the diff before committing.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
 mod damage;
@@ -98,7 +98,7 @@ fn same_input_same_bytes() {
     }
 }
 
-/// How often something is tried: by default so often that nobody has to wait; `SYSTOLE_ROUNDS` says how much more.
+/// Scales a small default number of rounds by `SYSTOLE_ROUNDS`.
 fn rounds(by_default: usize) -> usize {
     let factor = std::env::var("SYSTOLE_ROUNDS").ok().and_then(|text| text.parse().ok()).unwrap_or(1);
     by_default * factor
@@ -115,7 +115,7 @@ fn no_cib_makes_it_panic() {
                 damage(&mut damaged, &mut numbers);
             }
             if let Some(path) = std::env::var_os("SYSTOLE_LAST") {
-                // What a run did not come back from can then be looked at.
+                // Keeps the input of a run that hangs or crashes available for inspection.
                 std::fs::write(path, xml::write_indented(&damaged)).unwrap();
             }
             let (cluster, _, schedule) = plan(&damaged);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Real CIBs, each with something missing: whatever it is, there is no panic, and the rest is scheduled.
+//! Schedules the corpus CIBs, intact and with a random element removed.
 //!
-//! The CIBs are those of the corpus, found by `SYSTOLE_CORPUS` or beside the workspace at `../shared/corpus`. Where there is none
-//! the test says so and, under `CI=true`, fails. `SYSTOLE_ROUNDS` says how many times more is tried.
+//! The corpus is at `SYSTOLE_CORPUS` or `../shared/corpus`. If it is missing, the tests warn, or fail under
+//! `CI=true`. `SYSTOLE_ROUNDS` multiplies the number of rounds.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
 #[allow(dead_code)] // others damage more
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use xml::Element;
 
-/// The corpus' CIBs; `None` if they are not here, which has been said then.
+/// Returns the corpus files; `None`, after a warning, if they are missing.
 fn files() -> Option<Vec<PathBuf>> {
     let corpus = match std::env::var_os("SYSTOLE_CORPUS") {
         Some(folder) => PathBuf::from(folder),
@@ -33,7 +33,7 @@ fn files() -> Option<Vec<PathBuf>> {
     None
 }
 
-/// Takes away an element, any but the CIB itself; says which.
+/// Removes a random element other than the root, and returns its tag.
 fn remove_one(cib: &mut Element, numbers: &mut Numbers) -> String {
     let mut which = numbers.next(cib.descendants().count() - 1);
     let mut at = cib;
@@ -56,7 +56,7 @@ fn remove_one(cib: &mut Element, numbers: &mut Numbers) -> String {
     }
 }
 
-/// Plans as a scheduler does that is asked once more.
+/// Schedules a CIB and checks that the result is complete.
 fn plan(cib: &Element) {
     let now = cib.attr("execution-date").and_then(|date| date.parse().ok()).unwrap_or(1_700_000_000);
     let (cluster, _) = scheduler::unpack(cib, model::WallTime::from_secs(now));

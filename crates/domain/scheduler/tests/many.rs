@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A hundred thousand constraints of each kind: all are read, and there is a plan, soon.
-//!
-//! Without a bound a plan of some of these would take hours, or all memory. What is too entangled is named.
+//! Schedules 100,000 constraints of each kind within a time limit. Without the scheduler's work limits, some would
+//! take hours or exhaust memory.
 #![allow(clippy::unwrap_used)] // a test may
 
 use scheduler::{ConfigIssue, Options, Schedule};
@@ -10,7 +9,7 @@ use xml::Element;
 
 const CONSTRAINTS: usize = 100_000;
 const RESOURCES: usize = 2_000;
-/// Far more than any of it takes, even unoptimised on a busy machine.
+/// A generous time limit, even for a debug build on a busy machine.
 const LONG: Duration = Duration::from_secs(1_800);
 
 fn element(name: &'static str, attributes: &[(&'static str, &str)]) -> Element {
@@ -53,7 +52,7 @@ fn plan(constraint: impl Fn(&str, usize, usize) -> Element) -> (Vec<ConfigIssue>
     let (cluster, mut issues) = scheduler::unpack(&cib, model::WallTime::from_secs(1_000_000));
     let mut schedule = scheduler::schedule(&cluster, &Options::default());
     issues.append(&mut schedule.issues);
-    // That there is no fencing is remarked on, whatever the constraints are.
+    // The warning about disabled fencing is independent of the constraints.
     issues.retain(|issue| !issue.to_string().starts_with("Blind faith"));
     assert!(begin.elapsed() < LONG, "it took {:?}", begin.elapsed());
     (issues, schedule)

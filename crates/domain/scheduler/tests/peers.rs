@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Status sections as Pacemaker's nodes of earlier releases leave them.
+//! Status sections written by earlier Pacemaker releases.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use scheduler::Options;
@@ -53,7 +53,7 @@ fn a_deleted_or_empty_shutdown_attribute_is_no_request() {
 
 #[test]
 fn digests_with_the_escaping_before_2_1_8_restart_nothing() {
-    // Of `<parameters fake="it&apos;s"/>` and of `<parameters fake="it's"/>`.
+    // Digests of `<parameters fake="it&apos;s"/>` and `<parameters fake="it's"/>`.
     let (legacy, modern) = ("4e9bbf1c872f78a4ddd6a0f9c00a7766", "c1b4c5023554bec42ca6ffd39399bcef");
     assert_eq!(planned("it's", "", &recorded("3.16.1", legacy)), [""; 0]);
     assert_eq!(planned("it's", "", &recorded("3.16.1", modern)), [""; 0]);

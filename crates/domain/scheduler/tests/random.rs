@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What has to hold for CIBs nobody would write: no panic, the same bytes twice, graphs that can be walked to their end,
-//! and nothing started where it may still run elsewhere.
+//! Properties of random CIBs: no panic, deterministic output, graphs that complete, and no unsafe starts.
 //!
-//! `SYSTOLE_ROUNDS` says how many times more are tried.
+//! `SYSTOLE_ROUNDS` multiplies the number of cases.
 #![allow(clippy::unwrap_used, clippy::panic)] // a test may
 
 mod random_cib;
@@ -42,7 +41,7 @@ fn walk(schedule: &Schedule) -> (Ending, Vec<ActionId>) {
     (ending, done)
 }
 
-/// All that has to hold for one CIB.
+/// Checks all properties for one CIB.
 fn check(text: &str) -> Result<(), TestCaseError> {
     let (cluster, schedule) = plan(text);
     let (again, schedule_again) = plan(text);

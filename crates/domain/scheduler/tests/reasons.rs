@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The account of scores: it adds up to what is shown, knows the cause of every term, and changes nothing.
+//! Checks that the ledger sums to the printed scores, has a cause for every term, and changes no decision.
 #![allow(clippy::unwrap_used)] // a test may
 
 use scheduler::{Cause, Options, ScoreLine};

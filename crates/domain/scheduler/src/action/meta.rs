@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Meta-attributes of operations, and what a failure of one leads to.
-//!
-//! Decides: timeouts, delays, `on-fail`, with their defaults (Pacemaker Explained, "Resource Operations"). Given: an
-//! operation's configuration, `op_defaults`. Leaves to others: what is done about a failure.
+//! Meta-attributes of actions.
 
 use crate::Parameters;
 use std::sync::Arc;
@@ -71,7 +68,7 @@ impl AsRef<str> for MetaKey {
     }
 }
 
-/// An action's meta-attributes: those that all actions of the operation have, and its own, which count first.
+/// An action's meta-attributes: those shared by all actions of the operation, and its own overrides.
 #[derive(Clone, Debug, Default)]
 pub struct ActionMeta {
     common: Option<Arc<Parameters>>,
@@ -88,7 +85,6 @@ impl ActionMeta {
         self.own.binary_search_by(|(own, _)| own.as_str().cmp(name))
     }
 
-    /// The value of a name.
     pub fn get(&self, name: &str) -> Option<&Arc<str>> {
         match self.place(name) {
             Ok(at) => self.own.get(at).map(|(_, value)| value),
@@ -104,7 +100,7 @@ impl ActionMeta {
         }
     }
 
-    /// Takes what the other has and this has not.
+    /// Copies the attributes of `other` that are not set here.
     pub(crate) fn add_missing(&mut self, other: &ActionMeta) {
         for (name, value) in other.iter() {
             if self.get(name).is_none() {
@@ -113,17 +109,17 @@ impl ActionMeta {
         }
     }
 
-    /// What all actions of the operation have.
+    /// Returns the attributes shared by all actions of the operation.
     pub(crate) fn common(&self) -> Option<&Arc<Parameters>> {
         self.common.as_ref()
     }
 
-    /// What this one has of its own, sorted by name.
+    /// Iterates over the overrides, sorted by name.
     pub(crate) fn own(&self) -> impl Iterator<Item = (&str, &Arc<str>)> {
         self.own.iter().map(|(name, value)| (name.as_str(), value))
     }
 
-    /// All names with their values; first its own, then what is common, each sorted by name.
+    /// Iterates over the overrides and then the remaining shared attributes, each sorted by name.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &Arc<str>)> {
         let common = self.common.iter().flat_map(|common| common.iter());
         let common = common.map(|(name, value)| (&**name, value));
@@ -136,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn its_own_count_first() {
+    fn overrides_take_precedence() {
         let common = Parameters::from([("b", "1"), ("c", "2")].map(|(n, v)| (Arc::from(n), Arc::from(v))));
         let mut meta = ActionMeta::new(Arc::new(common));
         meta.insert("c", "3");

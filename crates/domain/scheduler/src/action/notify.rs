@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Clone notifications before and after instances start, stop, promote or demote (Pacemaker Administration, "Clone
+//! Notifications").
 
 use super::factory::ActionFactory;
 use super::relation;
@@ -7,56 +8,56 @@ use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, MetaKey, NodeId, ResourceId, Task};
 use model::{Role, Score};
 
-/// What is notified about.
+/// The event that a notification reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum About {
+enum Event {
     Start,
     Stop,
     Promote,
     Demote,
 }
 
-impl About {
+impl Event {
     const fn task(self) -> Task {
         match self {
-            About::Start => Task::Start,
-            About::Stop => Task::Stop,
-            About::Promote => Task::Promote,
-            About::Demote => Task::Demote,
+            Event::Start => Task::Start,
+            Event::Stop => Task::Stop,
+            Event::Promote => Task::Promote,
+            Event::Demote => Task::Demote,
         }
     }
 }
 
-/// The actions that stand for the notifications of all instances about one thing.
+/// The pre- and post-notification pseudo-actions for one event.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Notice {
-    about: About,
-    before: Option<Told>,
-    after: Option<Told>,
+pub(crate) struct Notification {
+    event: Event,
+    before: Option<Round>,
+    after: Option<Round>,
 }
 
-/// To tell, and all told.
+/// The pseudo-actions that begin and confirm one round of notifications.
 #[derive(Clone, Copy, Debug)]
-struct Told {
-    tell: ActionId,
-    told: ActionId,
+struct Round {
+    notify: ActionId,
+    confirm: ActionId,
 }
 
 /// A clone's notifications.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Notices {
-    start: Option<Notice>,
-    stop: Option<Notice>,
-    promote: Option<Notice>,
-    demote: Option<Notice>,
+pub(crate) struct Notifications {
+    start: Option<Notification>,
+    stop: Option<Notification>,
+    promote: Option<Notification>,
+    demote: Option<Notification>,
 }
 
 /// Resources, each with a node where one is known.
 type Entries = Vec<(ResourceId, Option<NodeId>)>;
 
-/// What all instances are and do.
+/// The instances of a clone, grouped by planned action and by current role.
 #[derive(Clone, Debug, Default)]
-struct News {
+struct NotifyData {
     starting: Entries,
     stopping: Entries,
     promoting: Entries,
@@ -65,14 +66,14 @@ struct News {
     unpromoted: Entries,
     promoted: Entries,
     inactive: Entries,
-    /// The names and values that agents are given.
-    words: Vec<(&'static str, String)>,
+    /// The `notify_*` meta-attributes passed to agents.
+    attributes: Vec<(&'static str, String)>,
 }
 
-fn join<'a>(words: impl Iterator<Item = &'a str>) -> String {
-    let words: Vec<&str> = words.collect();
-    // An empty list is a blank, so that there is something to be given to the agent.
-    if words.is_empty() { " ".to_owned() } else { words.join(" ") }
+fn join<'a>(items: impl Iterator<Item = &'a str>) -> String {
+    let items: Vec<&str> = items.collect();
+    // Agents receive an empty list as a single space.
+    if items.is_empty() { " ".to_owned() } else { items.join(" ") }
 }
 
 pub(crate) struct Notifier<'a> {
@@ -102,17 +103,17 @@ impl<'a> Notifier<'a> {
         start: [ActionId; 2],
         stop: [ActionId; 2],
     ) {
-        if self.actions.resource(clone).notices.start.is_none() {
-            let notice = self.notice(clone, About::Start, Some(start[0]), Some(start[1]));
-            self.actions.resource_mut(clone).notices.start = notice;
+        if self.actions.resource(clone).notifications.start.is_none() {
+            let notice = self.notice(clone, Event::Start, Some(start[0]), Some(start[1]));
+            self.actions.resource_mut(clone).notifications.start = notice;
         }
-        if self.actions.resource(clone).notices.stop.is_some() {
+        if self.actions.resource(clone).notifications.stop.is_some() {
             return;
         }
-        let notice = self.notice(clone, About::Stop, Some(stop[0]), Some(stop[1]));
-        self.actions.resource_mut(clone).notices.stop = notice;
-        let notices = self.actions.resource(clone).notices;
-        self.order_notices(notices.stop, notices.start);
+        let notice = self.notice(clone, Event::Stop, Some(stop[0]), Some(stop[1]));
+        self.actions.resource_mut(clone).notifications.stop = notice;
+        let notifications = self.actions.resource(clone).notifications;
+        self.order_notices(notifications.stop, notifications.start);
     }
 
     pub(crate) fn create_promotion_notice(
@@ -121,19 +122,19 @@ impl<'a> Notifier<'a> {
         promote: ActionId,
         promoted: ActionId,
     ) {
-        if self.actions.resource(clone).notices.promote.is_none() {
-            let notice = self.notice(clone, About::Promote, Some(promote), Some(promoted));
-            self.actions.resource_mut(clone).notices.promote = notice;
+        if self.actions.resource(clone).notifications.promote.is_none() {
+            let notice = self.notice(clone, Event::Promote, Some(promote), Some(promoted));
+            self.actions.resource_mut(clone).notifications.promote = notice;
         }
     }
 
     pub(crate) fn create_demotion_notice(&mut self, clone: ResourceId, demote: ActionId, demoted: ActionId) {
-        if self.actions.resource(clone).notices.demote.is_some() {
+        if self.actions.resource(clone).notifications.demote.is_some() {
             return;
         }
-        let notice = self.notice(clone, About::Demote, Some(demote), Some(demoted));
-        self.actions.resource_mut(clone).notices.demote = notice;
-        let Notices { start, stop, promote, demote } = self.actions.resource(clone).notices;
+        let notice = self.notice(clone, Event::Demote, Some(demote), Some(demoted));
+        self.actions.resource_mut(clone).notifications.demote = notice;
+        let Notifications { start, stop, promote, demote } = self.actions.resource(clone).notifications;
         for (first, then) in
             [(stop, promote), (start, promote), (demote, promote), (demote, start), (demote, stop)]
         {
@@ -141,61 +142,62 @@ impl<'a> Notifier<'a> {
         }
     }
 
-    /// All are told that one thing is done before any is told that another will be.
-    fn order_notices(&mut self, first: Option<Notice>, then: Option<Notice>) {
+    /// Orders one event's post-notifications before another's pre-notifications.
+    fn order_notices(&mut self, first: Option<Notification>, then: Option<Notification>) {
         let first = first.and_then(|notice| notice.after);
         let then = then.and_then(|notice| notice.before);
         if let (Some(first), Some(then)) = (first, then) {
-            self.actions.order_actions(first.told, then.tell, relation::ORDERED);
+            self.actions.order_actions(first.confirm, then.notify, relation::ORDERED);
         }
     }
 
     fn notice(
         &mut self,
         resource: ResourceId,
-        about: About,
+        event: Event,
         action: Option<ActionId>,
         complete: Option<ActionId>,
-    ) -> Option<Notice> {
+    ) -> Option<Notification> {
         if !self.cluster.resource(resource).notify {
             return None;
         }
-        let before = action.map(|action| self.notice_before(resource, about, action));
-        let after = complete.map(|complete| self.notice_after(resource, about, complete));
+        let before = action.map(|action| self.notice_before(resource, event, action));
+        let after = complete.map(|complete| self.notice_after(resource, event, complete));
         if let (Some(before), Some(after)) = (before, after) {
-            self.actions.order_actions(before.told, after.tell, relation::ORDERED);
+            self.actions.order_actions(before.confirm, after.notify, relation::ORDERED);
         }
-        Some(Notice { about, before, after })
+        Some(Notification { event, before, after })
     }
 
-    fn notice_before(&mut self, resource: ResourceId, about: About, action: ActionId) -> Told {
-        let tell = self.notice_action(resource, about, action, &Task::Notify, "pre", "pre");
-        let told = self.notice_action(resource, about, action, &Task::Notified, "confirmed-pre", "pre");
-        self.actions[tell].runnable = true;
-        self.actions[told].runnable = true;
-        self.actions.order_actions(tell, told, relation::ORDERED);
-        self.actions.order_actions(told, action, relation::ORDERED);
-        Told { tell, told }
+    fn notice_before(&mut self, resource: ResourceId, event: Event, action: ActionId) -> Round {
+        let notify = self.notice_action(resource, event, action, &Task::Notify, "pre", "pre");
+        let confirm = self.notice_action(resource, event, action, &Task::Notified, "confirmed-pre", "pre");
+        self.actions[notify].runnable = true;
+        self.actions[confirm].runnable = true;
+        self.actions.order_actions(notify, confirm, relation::ORDERED);
+        self.actions.order_actions(confirm, action, relation::ORDERED);
+        Round { notify, confirm }
     }
 
-    fn notice_after(&mut self, resource: ResourceId, about: About, complete: ActionId) -> Told {
-        let tell = self.notice_action(resource, about, complete, &Task::Notify, "post", "post");
-        let told = self.notice_action(resource, about, complete, &Task::Notified, "confirmed-post", "post");
+    fn notice_after(&mut self, resource: ResourceId, event: Event, complete: ActionId) -> Round {
+        let notify = self.notice_action(resource, event, complete, &Task::Notify, "post", "post");
+        let confirm =
+            self.notice_action(resource, event, complete, &Task::Notified, "confirmed-post", "post");
         let runnable = self.actions[complete].runnable;
-        for action in [tell, told] {
+        for action in [notify, confirm] {
             let action = &mut self.actions[action];
             action.priority = Score::INFINITY.value();
             action.runnable = runnable;
         }
-        self.actions.order_actions(complete, tell, relation::FIRST_IMPLIES_THEN);
-        self.actions.order_actions(tell, told, relation::FIRST_IMPLIES_THEN);
-        Told { tell, told }
+        self.actions.order_actions(complete, notify, relation::FIRST_IMPLIES_THEN);
+        self.actions.order_actions(notify, confirm, relation::FIRST_IMPLIES_THEN);
+        Round { notify, confirm }
     }
 
     fn notice_action(
         &mut self,
         resource: ResourceId,
-        about: About,
+        event: Event,
         action: ActionId,
         task: &Task,
         kind: &str,
@@ -209,51 +211,51 @@ impl<'a> Notifier<'a> {
         action.set_meta(MetaKey::NotifyKeyType, kind);
         action.set_meta(MetaKey::NotifyKeyOperation, of.as_str());
         action.set_meta(MetaKey::NotifyType, when);
-        action.set_meta(MetaKey::NotifyOperation, about.task().as_str());
+        action.set_meta(MetaKey::NotifyOperation, event.task().as_str());
         notice
     }
 
-    /// Makes the notifications of all instances, now that it is known what will be done.
+    /// Creates the notifications of all instances. Their other actions must be final.
     pub(crate) fn create_notifications(&mut self, clone: ResourceId) {
-        let Notices { start, stop, promote, demote } = self.actions.resource(clone).notices;
+        let Notifications { start, stop, promote, demote } = self.actions.resource(clone).notifications;
         for notice in [start, stop, promote, demote].into_iter().flatten() {
-            let mut news = News::default();
-            self.collect_news(clone, true, &mut news);
-            self.word_news(clone, &notice, &mut news);
-            self.tell_instances(clone, &notice, &news);
+            let mut data = NotifyData::default();
+            self.collect_data(clone, true, &mut data);
+            self.format_data(clone, &notice, &mut data);
+            self.notify_instances(clone, &notice, &data);
         }
     }
 
-    /// Tells the others of a stop that is implied by fencing, once the node is fenced.
+    /// Creates post-notifications for a stop that is implied by fencing.
     pub(crate) fn notify_after_fencing(&mut self, stop: ActionId, resource: ResourceId, fencing: ActionId) {
-        let Some(notice) = self.notice(resource, About::Stop, None, Some(fencing)) else { return };
-        let mut news = News::default();
-        self.collect_news(resource, false, &mut news);
+        let Some(notice) = self.notice(resource, Event::Stop, None, Some(fencing)) else { return };
+        let mut data = NotifyData::default();
+        self.collect_data(resource, false, &mut data);
         let node = self.actions[stop].node.map(|node| self.cluster.node(node).name.to_string());
-        news.words.push(("notify_stop_resource", self.cluster.resource(resource).id.to_string()));
-        news.words.push(("notify_stop_uname", node.unwrap_or_default()));
-        self.tell_instances(self.cluster.top_of(resource), &notice, &news);
+        data.attributes.push(("notify_stop_resource", self.cluster.resource(resource).id.to_string()));
+        data.attributes.push(("notify_stop_uname", node.unwrap_or_default()));
+        self.notify_instances(self.cluster.top_of(resource), &notice, &data);
     }
 
-    fn collect_news(&self, id: ResourceId, with_actions: bool, news: &mut News) {
+    fn collect_data(&self, id: ResourceId, with_actions: bool, data: &mut NotifyData) {
         let resource = self.cluster.resource(id);
         if !resource.children.is_empty() {
             for &child in &self.placement.resource(id).children {
-                self.collect_news(child, with_actions, news);
+                self.collect_data(child, with_actions, data);
             }
             return;
         }
         let entry = (id, self.status.resource(id).active_on.first().copied());
         match self.status.resource(id).role {
-            Role::Stopped => news.inactive.push(entry),
-            Role::Started => news.active.push(entry),
+            Role::Stopped => data.inactive.push(entry),
+            Role::Started => data.active.push(entry),
             Role::Unpromoted => {
-                news.unpromoted.push(entry);
-                news.active.push(entry);
+                data.unpromoted.push(entry);
+                data.active.push(entry);
             }
             Role::Promoted => {
-                news.promoted.push(entry);
-                news.active.push(entry);
+                data.promoted.push(entry);
+                data.active.push(entry);
             }
             Role::Unknown => {}
         }
@@ -265,16 +267,16 @@ impl<'a> Notifier<'a> {
                 continue;
             }
             match &action.task {
-                Task::Start => news.starting.push((id, Some(node))),
-                Task::Stop => news.stopping.push((id, Some(node))),
-                Task::Promote => news.promoting.push((id, Some(node))),
-                Task::Demote => news.demoting.push((id, Some(node))),
+                Task::Start => data.starting.push((id, Some(node))),
+                Task::Stop => data.stopping.push((id, Some(node))),
+                Task::Promote => data.promoting.push((id, Some(node))),
+                Task::Demote => data.demoting.push((id, Some(node))),
                 _ => {}
             }
         }
     }
 
-    /// The names of resources, and of the nodes with them: sorted, each resource once.
+    /// Returns sorted, space-separated lists of resource IDs and node names, with each resource once.
     fn names_of(&self, entries: &mut Entries, need_node: bool) -> (String, String) {
         let key = |&(id, node): &(ResourceId, Option<NodeId>)| {
             let node_id = node.map(|node| self.cluster.node(node).id.clone());
@@ -295,28 +297,28 @@ impl<'a> Notifier<'a> {
         (resources, join(nodes))
     }
 
-    fn word_news(&mut self, clone: ResourceId, notice: &Notice, news: &mut News) {
-        let needed = match notice.about {
-            About::Start => !news.starting.is_empty(),
-            About::Stop => !news.stopping.is_empty(),
-            About::Promote => !news.promoting.is_empty(),
-            About::Demote => !news.demoting.is_empty(),
+    fn format_data(&mut self, clone: ResourceId, notice: &Notification, data: &mut NotifyData) {
+        let needed = match notice.event {
+            Event::Start => !data.starting.is_empty(),
+            Event::Stop => !data.stopping.is_empty(),
+            Event::Promote => !data.promoting.is_empty(),
+            Event::Demote => !data.demoting.is_empty(),
         };
         let lists: [(&mut Entries, &[(&'static str, &'static str)]); 7] = [
-            (&mut news.stopping, &[("notify_stop_resource", "notify_stop_uname")]),
-            (&mut news.starting, &[("notify_start_resource", "notify_start_uname")]),
-            (&mut news.demoting, &[("notify_demote_resource", "notify_demote_uname")]),
-            (&mut news.promoting, &[("notify_promote_resource", "notify_promote_uname")]),
-            (&mut news.active, &[("notify_active_resource", "notify_active_uname")]),
+            (&mut data.stopping, &[("notify_stop_resource", "notify_stop_uname")]),
+            (&mut data.starting, &[("notify_start_resource", "notify_start_uname")]),
+            (&mut data.demoting, &[("notify_demote_resource", "notify_demote_uname")]),
+            (&mut data.promoting, &[("notify_promote_resource", "notify_promote_uname")]),
+            (&mut data.active, &[("notify_active_resource", "notify_active_uname")]),
             (
-                &mut news.unpromoted,
+                &mut data.unpromoted,
                 &[
                     ("notify_unpromoted_resource", "notify_unpromoted_uname"),
                     ("notify_slave_resource", "notify_slave_uname"),
                 ],
             ),
             (
-                &mut news.promoted,
+                &mut data.promoted,
                 &[
                     ("notify_promoted_resource", "notify_promoted_uname"),
                     ("notify_master_resource", "notify_master_uname"),
@@ -326,11 +328,11 @@ impl<'a> Notifier<'a> {
         for (entries, names) in lists {
             let (resources, nodes) = self.names_of(entries, true);
             for &(resource_name, node_name) in names {
-                news.words.push((resource_name, resources.clone()));
-                news.words.push((node_name, nodes.clone()));
+                data.attributes.push((resource_name, resources.clone()));
+                data.attributes.push((node_name, nodes.clone()));
             }
         }
-        news.words.push(("notify_inactive_resource", self.names_of(&mut news.inactive, false).0));
+        data.attributes.push(("notify_inactive_resource", self.names_of(&mut data.inactive, false).0));
         let known = self
             .placement
             .resource(clone)
@@ -338,55 +340,55 @@ impl<'a> Notifier<'a> {
             .iter()
             .zip(&self.cluster.nodes)
             .filter(|(allowed, _)| allowed.is_some());
-        news.words.push(("notify_available_uname", join(known.map(|(_, node)| &*node.name))));
-        news.words.push(("notify_all_uname", join(self.cluster.nodes.iter().map(|node| &*node.name))));
+        data.attributes.push(("notify_available_uname", join(known.map(|(_, node)| &*node.name))));
+        data.attributes.push(("notify_all_uname", join(self.cluster.nodes.iter().map(|node| &*node.name))));
         if self.cluster.attribute_source(clone) == Some("host") {
             let hosts = self
                 .cluster
                 .node_ids()
                 .map(|node| &*self.cluster.node(self.status.host_of(self.cluster, node)).name);
-            news.words.push(("notify_all_hosts", join(hosts)));
+            data.attributes.push(("notify_all_hosts", join(hosts)));
         }
-        for told in [notice.before, notice.after].into_iter().flatten().filter(|_| needed) {
-            self.actions[told.tell].optional = false;
-            self.actions[told.told].optional = false;
+        for round in [notice.before, notice.after].into_iter().flatten().filter(|_| needed) {
+            self.actions[round.notify].optional = false;
+            self.actions[round.confirm].optional = false;
         }
     }
 
-    fn add_words(&mut self, id: ActionId, news: &News) {
+    fn add_attributes(&mut self, id: ActionId, data: &NotifyData) {
         let action = &mut self.actions[id];
-        for (name, value) in &news.words {
+        for (name, value) in &data.attributes {
             action.meta.insert(*name, value.as_str());
         }
     }
 
-    fn tell_instances(&mut self, id: ResourceId, notice: &Notice, news: &News) {
+    fn notify_instances(&mut self, id: ResourceId, notice: &Notification, data: &NotifyData) {
         if !self.cluster.resource(id).children.is_empty() {
             for &child in &self.placement.resource(id).children {
-                self.tell_instances(child, notice, news);
+                self.notify_instances(child, notice, data);
             }
             return;
         }
         for index in 0..self.actions.resource(id).actions.len() {
             let action = self.actions.resource(id).actions[index];
             let known = &self.actions[action];
-            let is_told_of = matches!(known.task, Task::Start | Task::Stop | Task::Promote | Task::Demote);
-            if is_told_of && !known.optional && known.node.is_some() {
-                self.add_words(action, news);
+            let is_notified = matches!(known.task, Task::Start | Task::Stop | Task::Promote | Task::Demote);
+            if is_notified && !known.optional && known.node.is_some() {
+                self.add_attributes(action, data);
             }
         }
-        match notice.about {
-            About::Start if !news.starting.is_empty() => self.tell_of_rise(id, notice, news),
-            About::Promote if !news.promoting.is_empty() => self.tell_of_rise(id, notice, news),
-            About::Demote if !news.demoting.is_empty() => self.tell_of_fall(id, notice, news),
-            // A stop may be implied by fencing and is told of all the same.
-            About::Stop => self.tell_of_fall(id, notice, news),
+        match notice.event {
+            Event::Start if !data.starting.is_empty() => self.notify_start_or_promote(id, notice, data),
+            Event::Promote if !data.promoting.is_empty() => self.notify_start_or_promote(id, notice, data),
+            Event::Demote if !data.demoting.is_empty() => self.notify_stop_or_demote(id, notice, data),
+            // A stop implied by fencing is notified too.
+            Event::Stop => self.notify_stop_or_demote(id, notice, data),
             _ => {}
         }
     }
 
-    /// Of a stop or demotion all are told that are active.
-    fn tell_of_fall(&mut self, id: ResourceId, notice: &Notice, news: &News) {
+    /// Notifies an active instance of a stop or demotion.
+    fn notify_stop_or_demote(&mut self, id: ResourceId, notice: &Notification, data: &NotifyData) {
         if self.status.resource(id).role == Role::Stopped {
             return;
         }
@@ -396,16 +398,17 @@ impl<'a> Notifier<'a> {
             if implied && (self.status.node(node).unclean || self.status.node(node).remote_reset) {
                 continue;
             }
-            self.tell(id, node, notice.before, news);
+            self.notify(id, node, notice.before, data);
             let stays = stop.is_none_or(|stop| self.actions[stop].optional);
-            if notice.about == About::Demote || stays {
-                self.tell_after(id, node, notice, news);
+            if notice.event == Event::Demote || stays {
+                self.notify_after(id, node, notice, data);
             }
         }
     }
 
-    /// Of a start or promotion all are told that will be active; before it those that are already.
-    fn tell_of_rise(&mut self, id: ResourceId, notice: &Notice, news: &News) {
+    /// Notifies an instance that will be active of a start or promotion. An instance that is itself starting gets no
+    /// pre-start notification.
+    fn notify_start_or_promote(&mut self, id: ResourceId, notice: &Notification, data: &NotifyData) {
         if self.status.resource(id).next_role == Role::Stopped {
             return;
         }
@@ -415,34 +418,40 @@ impl<'a> Notifier<'a> {
         }
         let Some(node) = self.placement.resource(id).assigned else { return };
         let stays = start.is_none_or(|start| self.actions[start].optional);
-        if notice.about != About::Start || stays {
-            self.tell(id, node, notice.before, news);
+        if notice.event != Event::Start || stays {
+            self.notify(id, node, notice.before, data);
         }
-        self.tell_after(id, node, notice, news);
+        self.notify_after(id, node, notice, data);
     }
 
-    fn tell_after(&mut self, id: ResourceId, node: NodeId, notice: &Notice, news: &News) {
-        if let Some(notification) = self.tell(id, node, notice.after, news) {
+    fn notify_after(&mut self, id: ResourceId, node: NodeId, notice: &Notification, data: &NotifyData) {
+        if let Some(notification) = self.notify(id, node, notice.after, data) {
             self.actions[notification].priority = Score::INFINITY.value();
         }
-        let Some(told) = notice.after.map(|after| after.told) else { return };
-        // Recurring operations begin once all have been told.
+        let Some(confirm) = notice.after.map(|after| after.confirm) else { return };
+        // Recurring operations start after all notifications have completed.
         for index in (0..self.actions.resource(id).actions.len()).rev() {
             let action = self.actions.resource(id).actions[index];
             let known = &self.actions[action];
             let recurs = known.meta(MetaKey::Interval).is_some_and(|interval| interval != "0");
             if recurs && known.task != Task::Cancel {
-                self.actions.order_actions(told, action, relation::ORDERED);
+                self.actions.order_actions(confirm, action, relation::ORDERED);
             }
         }
     }
 
-    fn tell(&mut self, id: ResourceId, node: NodeId, told: Option<Told>, news: &News) -> Option<ActionId> {
-        let Told { tell, told } = told?;
-        if !self.status.node(node).online || !self.actions[tell].runnable {
+    fn notify(
+        &mut self,
+        id: ResourceId,
+        node: NodeId,
+        round: Option<Round>,
+        data: &NotifyData,
+    ) -> Option<ActionId> {
+        let Round { notify, confirm } = round?;
+        if !self.status.node(node).online || !self.actions[notify].runnable {
             return None;
         }
-        let of_all = &self.actions[tell];
+        let of_all = &self.actions[notify];
         let (optional, meta, task) = (of_all.optional, of_all.meta.clone(), of_all.task.clone());
         let part = |key: MetaKey| meta.get(key.name()).map(|value| &**value).unwrap_or_default();
         let key = format!(
@@ -452,16 +461,16 @@ impl<'a> Notifier<'a> {
             part(MetaKey::NotifyOperation)
         );
         let notification = self.factory().keyed_action(id, &key, &task, 0, Some(node), optional);
-        // What is set already, such as a timeout, is the notification's own.
+        // The notification's own attributes, such as its timeout, take precedence.
         let action = &mut self.actions[notification];
         action.meta.add_missing(&meta);
-        self.add_words(notification, news);
-        self.actions.order_actions(tell, notification, relation::ORDERED);
-        self.actions.order_actions(notification, told, relation::ORDERED);
+        self.add_attributes(notification, data);
+        self.actions.order_actions(notify, notification, relation::ORDERED);
+        self.actions.order_actions(notification, confirm, relation::ORDERED);
         Some(notification)
     }
 
-    /// Whether an action is on a node that is reached through a connection which cannot be made.
+    /// Returns whether the action's node depends on a connection whose start is unrunnable.
     fn is_connection_blocked(&self, action: ActionId) -> bool {
         let connection = self.actions[action].node.and_then(|node| self.cluster.node(node).connection);
         let start = connection.and_then(|id| self.actions.find_first_action(id, &Task::Start, None));

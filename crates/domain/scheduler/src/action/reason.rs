@@ -1,57 +1,52 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Why an action is to be done, or cannot be.
-//!
-//! Decides: the causes there are, and their words, which administrators know from `crm_simulate`'s "due to". Given: what
-//! a stage found. Leaves to others: showing them.
+//! Reasons for actions, with the wording that `crm_simulate` prints after "due to".
 
 use crate::Task;
 use std::fmt;
 use std::sync::Arc;
 
-/// A cause. Resources are named by their ids.
+/// The reason that an action is required or unrunnable. Resources are named by ID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// Why a node is fenced (or unfenced).
     Fencing(FenceReason),
     /// The partition has no quorum.
     NoQuorum,
     /// The partition has no quorum and `no-quorum-policy=freeze`.
     QuorumFreeze,
-    /// No node may run it.
+    /// No node can run the resource.
     NodeAvailability,
-    /// It runs more often than it should.
+    /// The resource is active on more than one node.
     MultiplyActive,
-    /// Its definition changed.
+    /// The resource's definition changed.
     DefinitionChange,
-    /// It has to be with a resource that cannot be where it would have to be.
+    /// The primary of a mandatory colocation cannot be started or promoted.
     Colocation {
-        /// That resource.
+        /// The primary.
         with: Arc<str>,
     },
-    /// Another action it is ordered with lost something, and so it did too.
+    /// An ordering with another action cleared one of this action's flags.
     Ordering {
-        /// What was lost.
         loss: Loss,
-        /// The other action's resource; none of fencing and the like.
+        /// The other action's resource; `None` for cluster actions.
         resource: Option<Arc<str>>,
         /// The other action's task.
         task: Task,
     },
 }
 
-/// What an action can lose through another.
+/// An action flag that an ordering cleared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Loss {
-    /// It need not have been done: now it must.
+    /// The action became required.
     Optional,
-    /// It could have been done: now it cannot.
+    /// The action became unrunnable.
     Runnable,
-    /// It could have been part of a migration: now it cannot.
+    /// The action can no longer be part of a live migration.
     Migratable,
 }
 
 impl Loss {
-    /// What is said of an action that lost it.
+    /// Returns the adjective that the transition summary uses.
     pub const fn as_str(self) -> &'static str {
         match self {
             Loss::Optional => "required",
@@ -61,62 +56,57 @@ impl Loss {
     }
 }
 
-/// Why a node is fenced or unfenced.
+/// The reason for fencing or unfencing a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FenceReason {
-    /// Nobody has seen it.
+    /// The cluster has never seen the node.
     NotSeen,
-    /// It was turned away.
+    /// The node's join request was rejected.
     Refused,
-    /// Somebody asked for it.
+    /// The `terminate` node attribute is set.
     Requested,
-    /// It took too long to join.
+    /// The node did not join within `node-pending-timeout`.
     PendingTooLong,
-    /// It is no longer a member.
+    /// The node left the membership.
     Lost,
-    /// Its controller is gone.
+    /// The node's controller is down.
     ProcessLost,
-    /// It went without leaving.
+    /// The node went down without a shutdown request.
     UnexpectedlyDown,
-    /// Its join state is none that is known.
+    /// The node's join state is unrecognized.
     UnknownState,
     /// `no-quorum-policy=fence`.
     NoQuorum,
-    /// It was unclean already.
+    /// The node was already unclean.
     Unclean,
-    /// A resource there has to be stopped, which cannot be done.
+    /// A stop on the node is unrunnable.
     StopUnrunnable,
-    /// A resource may still run there.
+    /// The named resource may still be active on the node.
     ThoughtActive(Arc<str>),
-    /// A resource may still run there, behind a connection that is to be made again.
+    /// The named resource may still be active on a remote node whose connection may yet be recovered.
     ActiveBehindConnection(Arc<str>),
-    /// The connection to it is lost for good.
+    /// The remote connection failed and cannot be recovered.
     ConnectionUnrecoverable,
-    /// The connection to it is lost for good, so that nothing can be found out about it.
+    /// The remote connection is unrecoverable, so the node cannot be probed.
     ConnectionLost,
-    /// Resources run there, and the connection to it is lost for good.
+    /// Resources are active behind an unrecoverable connection.
     ActiveUnreachable,
-    /// It is not known what runs there, and the connection to it is lost for good.
+    /// Resources are in an unknown state behind an unrecoverable connection.
     UnknownUnreachable,
-    /// Its container failed.
+    /// The guest node's container failed.
     ContainerFailed,
-    /// It is a guest that was unclean already.
+    /// The guest node was already unclean.
     GuestUnclean,
     /// A resource failed there with `on-fail=fence`, or could not be stopped.
     ResourceFailed(Arc<str>),
     /// A ticket with `loss-policy=fence` was lost.
     TicketLost,
-    /// Unfencing: another agent is configured.
+    /// Unfencing: the device's agent changed.
     DeviceDefinitionChanged,
-    /// Unfencing: the device's parameters changed; how that was found, if not by its start.
+    /// Unfencing: the device's parameters changed. Holds `reload` or `reschedule` unless the device restarts.
     DeviceParametersChanged(Option<&'static str>),
-    /// Unfencing: an action of a resource needs it.
-    RequiredBy {
-        /// The resource.
-        resource: Arc<str>,
-        /// The action.
-        task: Task,
-    },
+    /// Unfencing: a resource action requires it.
+    RequiredBy { resource: Arc<str>, task: Task },
 }
 
 impl From<FenceReason> for Reason {

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Kinds of orderings, as bits: one ordering may be of several kinds.
-//!
-//! Decides: their names. Leaves to others: what they do (`stage::order`), where they come from.
+//! The properties of an ordering between a `first` and a `then` action. The ordering stage applies them.
 
 use std::ops::{BitAnd, BitOr, BitOrAssign};
 
@@ -47,47 +45,47 @@ impl BitOrAssign for RelationKind {
     }
 }
 
-/// Never mattered, or turned out not to.
+/// No ordering, or a disabled one.
 pub const NONE: RelationKind = RelationKind(0);
-/// If both are done, first is done first.
+/// If both actions run, `first` runs before `then`.
 pub const ORDERED: RelationKind = RelationKind(1);
-/// Matters only if first cannot be part of a migration.
+/// Applies only if `first` is not migratable.
 pub const IF_FIRST_UNMIGRATABLE: RelationKind = RelationKind(1 << 1);
-/// If then is required, first is.
+/// If `then` is required, so is `first`.
 pub const THEN_IMPLIES_FIRST: RelationKind = RelationKind(1 << 4);
-/// If first is required, then is.
+/// If `first` is required, so is `then`.
 pub const FIRST_IMPLIES_THEN: RelationKind = RelationKind(1 << 5);
-/// If then is required and its resource is promoted, first is required.
+/// If `then` is required and its resource is promoted, `first` is required.
 pub const PROMOTED_THEN_IMPLIES_FIRST: RelationKind = RelationKind(1 << 6);
-/// First is runnable only if then is runnable and can be part of a migration.
+/// `first` is runnable only if `then` is runnable and migratable.
 pub const UNMIGRATABLE_THEN_BLOCKS: RelationKind = RelationKind(1 << 7);
-/// Then is runnable only if first is.
+/// `then` is runnable only if `first` is.
 pub const UNRUNNABLE_FIRST_BLOCKS: RelationKind = RelationKind(1 << 8);
-/// If first is not runnable, then is done for real.
+/// If `first` is unrunnable, `then` becomes a real action instead of a pseudo-action.
 pub const FIRST_ELSE_THEN: RelationKind = RelationKind(1 << 9);
-/// If first is required, then is on first's node.
+/// If `first` is required, so is `then` on the same node.
 pub const FIRST_IMPLIES_SAME_NODE_THEN: RelationKind = RelationKind(1 << 10);
-/// If then is required, first (a stop) is, as part of a restart.
+/// If `then` is required, so is `first`, the stop of a restart.
 pub const INTERMEDIATE_STOP: RelationKind = RelationKind(1 << 12);
-/// Then is a probe through a connection into a container that first starts.
+/// `then` probes a connection to the container that `first` starts.
 pub const NESTED_REMOTE_PROBE: RelationKind = RelationKind(1 << 11);
-/// Not both at once.
+/// The actions must not run concurrently.
 pub const SERIALIZE: RelationKind = RelationKind(1 << 14);
-/// Matters only if both are on one node.
+/// Applies only if both actions are on the same node.
 pub const IF_ON_SAME_NODE: RelationKind = RelationKind(1 << 15);
-/// If then is required, first is in the graph even if optional.
+/// If `then` is required, `first` is in the graph even if optional.
 pub const THEN_IMPLIES_FIRST_GRAPHED: RelationKind = RelationKind(1 << 16);
-/// If first is required and runnable, then is in the graph even if optional.
+/// If `first` is required and runnable, `then` is in the graph even if optional.
 pub const FIRST_IMPLIES_THEN_GRAPHED: RelationKind = RelationKind(1 << 17);
-/// Holds one way only: the reverse actions are not ordered.
+/// The inverse actions are not ordered.
 pub const ASYMMETRIC: RelationKind = RelationKind(1 << 20);
-/// Matters only if both are on one node, or then's migration goes to first's node.
+/// Applies only if both actions are on the same node, or if `then` migrates to the node of `first`.
 pub const IF_ON_SAME_NODE_OR_TARGET: RelationKind = RelationKind(1 << 21);
-/// Then is runnable if enough of its firsts are.
+/// `then` is runnable if enough of its predecessors are.
 pub const MIN_RUNNABLE: RelationKind = RelationKind(1 << 22);
-/// Matters only if both are on one node and first is required.
+/// Applies only if both actions are on the same node and `first` is required.
 pub const IF_REQUIRED_ON_SAME_NODE: RelationKind = RelationKind(1 << 23);
-/// Allowed even if then's resource makes the guest node first is on.
+/// Valid even if the resource of `then` launches the guest node on which `first` runs.
 pub const GUEST_ALLOWED: RelationKind = RelationKind(1 << 24);
-/// If then is required, first is not.
+/// If `then` is required, `first` becomes optional.
 pub const THEN_CANCELS_FIRST: RelationKind = RelationKind(1 << 25);

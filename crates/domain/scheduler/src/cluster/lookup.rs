@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Lookups of operations, parameters, node attributes and history in the snapshot.
 
-use crate::notation::{RuleNews, flag, interval_ms, op_key, rule_input, unpack_blocks};
+use crate::parse::{RuleEffects, flag, interval_ms, op_key, rule_input, unpack_blocks};
 use crate::{Cluster, NodeId, Parameters, PlacementStrategy, ResourceId, Task};
 use model::options::meta;
 use rules::{Input, Values};
 use xml::Element;
 
 impl Cluster {
-    /// The key of one of a resource's operations.
+    /// Returns the key of a non-recurring operation.
     pub(crate) fn key(&self, resource: ResourceId, task: &Task) -> String {
         op_key(&self.resource(resource).id, task, 0)
     }
 
-    /// Where a resource's node attributes are looked up: `host` means that of a container's host.
+    /// Returns `container-attribute-target`; `host` selects the attributes of a container's host.
     pub(crate) fn attribute_source(&self, id: ResourceId) -> Option<&str> {
         meta::CONTAINER_ATTRIBUTE_TARGET.configured(&self.resource(id).meta)
     }
 
-    /// The configured operation of a name and interval.
+    /// Finds the `<op>` with this name and interval (in milliseconds).
     pub(crate) fn operation_config(
         &self,
         resource: ResourceId,
@@ -39,12 +39,12 @@ impl Cluster {
         })
     }
 
-    /// The parameters of a resource on a node, read anew. `news` gets when they may be others.
+    /// Evaluates a resource's parameters for a node, without caching.
     pub(crate) fn read_parameters(
         &self,
         resource: ResourceId,
         node: Option<NodeId>,
-        news: &mut RuleNews,
+        effects: &mut RuleEffects,
     ) -> Parameters {
         let mut parameters = Parameters::new();
         let input = Input {
@@ -54,13 +54,13 @@ impl Cluster {
         let mut holder = Some(resource);
         while let Some(id) = holder {
             let holding = self.resource(id);
-            unpack_blocks(&holding.xml, "instance_attributes", &input, news, &mut parameters);
+            unpack_blocks(&holding.xml, "instance_attributes", &input, effects, &mut parameters);
             holder = holding.parent;
         }
         parameters
     }
 
-    /// Whether a node has a fail count of anything, or the time of a failure; most have none.
+    /// Returns whether a node has any fail count or last-failure attribute. Most have none.
     pub(crate) fn has_failures(&self, node: NodeId) -> bool {
         let attributes = &self.node(node).attributes;
         ["fail-count-", "last-failure-"].iter().any(|&prefix| {
@@ -69,9 +69,9 @@ impl Cluster {
         })
     }
 
-    /// Whether a failure is said to be of a time that is further ahead than failures count. Then a clock has been wrong, and
-    /// nobody knows when it was; it must not count until that time has come.
-    pub(crate) fn is_far_ahead(&self, when: i64, timeout_s: i64) -> bool {
+    /// Returns whether a failure is dated more than its timeout into the future. A clock was wrong then, and the
+    /// failure must not keep counting until that date.
+    pub(crate) fn is_future_dated(&self, when: i64, timeout_s: i64) -> bool {
         when > self.now.secs.saturating_add(timeout_s)
     }
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the CIB says: nodes and resources in arenas, what is configured of them, and the state their history tells.
-//!
-//! Decides: the shape. Given: a CIB (by `unpack`). Leaves to others: any plan. A [`Cluster`] never changes; a schedule
-//! works on copies of the `state` parts.
+//! The snapshot: nodes and resources in arenas, with their configuration and the state that their history implies.
+//! Only unpacking modifies it.
 
 mod lookup;
 mod node;
@@ -13,62 +11,59 @@ mod tree;
 pub use node::{Node, NodeId, NodeKind, NodeState};
 pub use options::{ClusterOptions, PlacementStrategy, QuorumPolicy};
 pub use resource::{
-    Agent, InstanceTerms, MultiplyActive, Parameters, Replica, Resource, ResourceId, ResourceState, Variant,
+    Agent, InstanceLimits, MultiplyActive, Parameters, Replica, Resource, ResourceId, ResourceState, Variant,
 };
 
-use crate::notation::interval_ms;
+use crate::parse::interval_ms;
 use crate::plan::Plan;
-use crate::unpack::constraints::ticket::TicketTerms;
+use crate::unpack::constraints::ticket::TicketConstraint;
 use model::options::cluster as option;
 use model::{Role, Score, WallTime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::Element;
 
-/// Everything the scheduler and the displays know of a cluster.
+/// An immutable snapshot of a cluster's configuration and status, as returned by [`crate::unpack()`].
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    /// The CIB it was read from.
+    /// The source CIB.
     pub cib: Element,
-    /// The moment for which it was read: rules and expiries were judged by it.
+    /// The time at which rules and expiries were evaluated.
     pub now: WallTime,
-    /// Cluster properties.
     pub options: ClusterOptions,
     /// Whether the partition has quorum.
     pub quorate: bool,
     /// The node that is DC, if known.
     pub dc: Option<NodeId>,
-    /// Nodes, sorted by name as people sort (numbers by value).
+    /// Sorted by name in natural order (`node2` before `node10`).
     pub nodes: Vec<Node>,
     /// All resources, members and instances included; parents before children.
     pub resources: Vec<Resource>,
-    /// The resources that are in no other, highest priority first, else as configured; removed ones last.
+    /// Top-level resources by descending priority, then in configuration order; removed resources come last.
     pub top: Vec<ResourceId>,
-    /// Location constraints as they were resolved.
+    /// Location constraints with their rules evaluated.
     pub locations: Vec<Location>,
-    /// Tickets by their names, also those only constraints name.
+    /// Tickets by name, including those that only constraints mention.
     pub tickets: BTreeMap<Arc<str>, Ticket>,
-    /// Operations that failed, for the display of failed actions.
+    /// The failed actions that status displays list.
     pub failed: Vec<FailedOperation>,
-    /// Instances blocked after failures (counted in the display).
+    /// Number of blocked resource instances.
     pub blocked_count: usize,
-    /// Instances disabled by target-role.
+    /// Number of resource instances disabled by `target-role`.
     pub disabled_count: usize,
-    /// If something begins, ends or expires: when it does, in seconds since the epoch.
+    /// The next time at which a rule or timeout changes the snapshot, in seconds since the epoch.
     pub recheck_by: Option<i64>,
-    /// What resources need which tickets for.
-    pub(crate) ticket_terms: Vec<(ResourceId, TicketTerms)>,
-    /// Tags and templates with the resources they stand for.
+    /// Ticket constraints, expanded per resource.
+    pub(crate) ticket_constraints: Vec<(ResourceId, TicketConstraint)>,
+    /// The IDs that each tag or template expands to.
     pub(crate) tags: BTreeMap<Arc<str>, Vec<Arc<str>>>,
-    /// What `rsc_defaults` and `op_defaults` hold.
     pub(crate) defaults: Defaults,
-    /// Resources by id.
     pub(crate) by_id: HashMap<Arc<str>, ResourceId>,
-    /// Resources by the id under which their history is kept, where that is another one.
+    /// Resources by history ID, where that differs from the ID.
     pub(crate) by_history: HashMap<Arc<str>, ResourceId>,
-    /// Recurring operations whose failures have expired, by node and their id in the history.
-    pub(crate) forgotten: BTreeSet<(NodeId, Arc<str>)>,
-    /// There is a fence device, or a watchdog that fences.
+    /// Expired failures of recurring operations, by node and history entry ID.
+    pub(crate) expired_recurring: BTreeSet<(NodeId, Arc<str>)>,
+    /// A fence device or watchdog fencing is configured.
     pub(crate) have_fencing: bool,
     /// Some device or resource needs unfencing.
     pub(crate) unfencing: bool,
@@ -79,60 +74,54 @@ pub struct Cluster {
 /// `rsc_defaults` and `op_defaults`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Defaults {
-    /// For resources.
     pub resources: Option<Element>,
-    /// For operations.
     pub operations: Option<Element>,
 }
 
 /// A resource's score for nodes, from one `rsc_location` (or one of its rules).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Location {
-    /// The constraint's (or, if it has one, its rule's) id; the strategy's name for what follows from node health.
+    /// The ID of the rule, or else of the constraint. For node health, the name of the strategy.
     pub id: String,
-    /// The constraint's id; none for what follows from node health.
+    /// The constraint's ID; `None` for node health.
     pub constraint: Option<Arc<str>>,
-    /// Whose.
     pub resource: ResourceId,
-    /// Only in this role, if not unknown.
+    /// The role that this is limited to; `Unknown` means any.
     pub role: Role,
-    /// Nodes with their scores.
     pub nodes: Vec<(NodeId, Score)>,
-    /// `resource-discovery`: where the resource is probed.
     pub discovery: Discovery,
 }
 
 /// `resource-discovery` of a location constraint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Discovery {
-    /// Probed on the nodes as any other.
+    /// Probe the resource on these nodes as usual.
     #[default]
     Always,
-    /// Not probed on the nodes.
+    /// Do not probe the resource on these nodes.
     Never,
-    /// Probed on these nodes only.
+    /// Probe the resource only on these nodes.
     Exclusive,
 }
 
-/// The right to run something in this cluster, not in another one.
+/// A ticket, which authorizes one site of a multi-site cluster to run certain resources.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ticket {
-    /// The cluster has it.
     pub granted: bool,
-    /// It is to be given up in an orderly way.
+    /// Dependent resources are to be stopped or demoted gracefully.
     pub standby: bool,
-    /// When it was granted last, in seconds since the epoch.
+    /// Seconds since the epoch.
     pub last_granted: Option<i64>,
-    /// All that is known of it.
+    /// All attributes of the `ticket_state` except its ID.
     pub attributes: Parameters,
 }
 
-/// A failed operation, as it stands in the history.
+/// A failed operation from the resource history.
 #[derive(Clone, Debug)]
 pub struct FailedOperation {
     /// The node's name.
     pub node: String,
-    /// The resource's (instance's) id.
+    /// The ID of the resource or instance.
     pub resource: String,
     /// The `lrm_rsc_op`, with `uname` and `rsc-id` added.
     pub operation: Element,
@@ -150,29 +139,27 @@ impl Cluster {
         Cluster { recheck_by: initial.report.recheck_by, initial, ..self }
     }
 
-    /// Whether there is anything that could fence: a device, or a watchdog. Where fencing is enabled and there is not, nothing
-    /// is started, stopped or moved.
+    /// Returns whether a fence device or watchdog is configured. If fencing is enabled without one, no resource is
+    /// started, stopped or moved.
     pub fn has_fencing(&self) -> bool {
         self.have_fencing
     }
 
-    /// A node.
     pub fn node(&self, id: NodeId) -> &Node {
         &self.nodes[id.index()]
     }
 
-    /// A resource.
     pub fn resource(&self, id: ResourceId) -> &Resource {
         &self.resources[id.index()]
     }
 
-    /// The node of a name.
+    /// Finds a node by name, ignoring case.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
-        let fits = |node: &Node| !node.unborn && node.name.eq_ignore_ascii_case(name);
+        let fits = |node: &Node| !node.reserved && node.name.eq_ignore_ascii_case(name);
         self.nodes.iter().position(fits).map(NodeId::new)
     }
 
-    /// The resource of an id (instance names included).
+    /// Finds a resource or instance by ID.
     pub fn resource_named(&self, id: &str) -> Option<ResourceId> {
         self.by_id.get(id).copied()
     }
@@ -189,12 +176,12 @@ impl Cluster {
         (0..self.nodes.len()).map(NodeId::new)
     }
 
-    /// The nodes that have been found so far, while the CIB is being read.
-    pub(crate) fn born_nodes(&self) -> Vec<NodeId> {
-        self.node_ids().filter(|&node| !self.node(node).unborn).collect()
+    /// Returns the nodes that unpacking has reached so far.
+    pub(crate) fn known_nodes(&self) -> Vec<NodeId> {
+        self.node_ids().filter(|&node| !self.node(node).reserved).collect()
     }
 
-    /// A section of the configuration, shared.
+    /// Returns a child of `<configuration>`. The clone shares its contents.
     pub(crate) fn section(&self, name: &str) -> Option<Element> {
         self.cib.descend(&["configuration", name]).cloned()
     }
@@ -205,15 +192,15 @@ impl Cluster {
         (value.trim_start().starts_with('-') || interval_ms(Some(value)) > 0).then_some(value)
     }
 
-    /// The node of an id, else of a name.
+    /// Finds a node by ID, or else by name.
     pub(crate) fn find_node(&self, id: &str, name: Option<&str>) -> Option<NodeId> {
-        let fits = |node: &Node| !node.unborn && node.id.eq_ignore_ascii_case(id);
+        let fits = |node: &Node| !node.reserved && node.id.eq_ignore_ascii_case(id);
         let by_id = self.nodes.iter().position(fits);
         by_id.map(NodeId::new).or_else(|| self.node_named(name?))
     }
 
-    pub(crate) fn unborn_named(&self, name: &str) -> Option<NodeId> {
-        let wanted = |node: &crate::Node| node.unborn && node.name.eq_ignore_ascii_case(name);
+    pub(crate) fn reserved_node_named(&self, name: &str) -> Option<NodeId> {
+        let wanted = |node: &crate::Node| node.reserved && node.name.eq_ignore_ascii_case(name);
         self.nodes.iter().position(wanted).map(NodeId::new)
     }
 }

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes: who they are, and how they are.
-//!
-//! Decides: the shape. Given: nothing. Leaves to others: reading it from the CIB.
+//! Nodes and their state.
 
 use crate::plan::placement::Allowed;
 use crate::{Discovery, ResourceId};
@@ -9,27 +7,24 @@ use model::Score;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A node's place in [`crate::Cluster::nodes`].
+/// An index into [`crate::Cluster::nodes`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(u32);
 
 impl NodeId {
-    /// From a place.
     pub fn new(index: usize) -> NodeId {
         // An arena of nodes never reaches 2^32: a CIB is limited to far fewer elements.
         NodeId(index as u32)
     }
 
-    /// The place.
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// What runs on a node to make it one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NodeKind {
-    /// The cluster stack.
+    /// Runs the full cluster stack.
     #[default]
     Cluster,
     /// `pacemaker-remoted`; reached through a cluster node.
@@ -38,95 +33,92 @@ pub enum NodeKind {
     Guest,
 }
 
-/// A node.
 #[derive(Clone, Debug, Default)]
 pub struct Node {
-    /// Its name.
     pub name: Arc<str>,
-    /// Its id (`on_node_uuid`).
+    /// The node ID (`on_node_uuid`).
     pub id: Arc<str>,
-    /// What it is.
     pub kind: NodeKind,
-    /// The resource that connects it (remote and guest nodes).
+    /// The connection resource of a remote or guest node.
     pub connection: Option<ResourceId>,
-    /// Its attributes, permanent and transient, `#uname` and the like included.
+    /// Permanent, transient and built-in attributes, such as `#uname`.
     pub attributes: BTreeMap<Arc<str>, Arc<str>>,
-    /// Its utilization attributes (how much it has).
+    /// Capacity, from the utilization attributes.
     pub utilization: BTreeMap<Arc<str>, Arc<str>>,
-    /// How it is before anything is planned.
+    /// The state before scheduling.
     pub state: NodeState,
     /// The slot is reserved for a node that unpacking has not reached yet.
-    pub(crate) unborn: bool,
+    pub(crate) reserved: bool,
 }
 
-/// How a node is; a schedule may find it to be worse.
+/// A node's status. Scheduling revises its own copy, for example by marking the node unclean.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeState {
-    /// It is a full member.
+    /// A full member of the cluster.
     pub online: bool,
-    /// It is on its way in: nothing can be run there yet.
+    /// Still joining, and so unable to run resources.
     pub pending: bool,
-    /// ... and no DC has said that it was down before: anything may run there.
+    /// Pending, and no DC has recorded that the node was down: any resource may be active on it.
     pub unaccounted: bool,
-    /// It may not run resources.
+    /// Not allowed to run resources.
     pub standby: bool,
-    /// ... because of a failed operation with `on-fail=standby`.
+    /// In standby because an operation with `on-fail=standby` failed.
     pub standby_on_fail: bool,
-    /// ... because its only fencing is a watchdog that may not fire, for this reason.
+    /// The reason that the node's watchdog, its only fencing, may not fire. Implies standby.
     pub watchdog_problem: Option<Arc<str>>,
-    /// It is in maintenance: nothing is started or stopped there.
+    /// No resources are started or stopped on the node.
     pub maintenance: bool,
-    /// It has to be fenced before anything it may run can be run elsewhere.
+    /// Must be fenced before its resources can be recovered elsewhere.
     pub unclean: bool,
-    /// It is unclean for want of quorum alone: it does all it is asked to.
+    /// Unclean only because quorum is lost; the node still executes actions.
     pub lacks_only_quorum: bool,
-    /// Nobody has ever seen it.
+    /// Never seen by the cluster.
     pub unseen: bool,
-    /// It has asked to leave.
+    /// Has requested shutdown.
     pub shutdown: bool,
-    /// It is expected to be a member.
+    /// Expected to be a member.
     pub expected_up: bool,
-    /// It is the DC.
     pub is_dc: bool,
     /// No resource is probed there (`resource-discovery-enabled=false`).
     pub discovery_disabled: bool,
-    /// Its health: the sum of health attributes below zero is unhealthy.
+    /// The sum of the health attributes; negative means unhealthy.
     pub health: i32,
-    /// How much every resource wants it before anything else is said; minus infinity if nothing can run there.
+    /// The base score for every resource; `-INFINITY` if the node cannot run any.
     pub score: Score,
-    /// The primitives that are active there, in the order found.
+    /// Active primitives, in history order.
     pub running: Vec<ResourceId>,
-    /// Sum of the priorities of what runs there, for `priority-fencing-delay`.
+    /// The sum of the active resources' priorities, for `priority-fencing-delay`.
     pub priority: i32,
-    /// The connection to it was lost and has to be made anew, with all that ran there down.
+    /// The connection was lost; the node's resources must be down before it is re-established.
     pub(crate) remote_reset: bool,
-    /// It has been fenced since its connection was lost.
+    /// Fenced since the connection was lost.
     pub(crate) remote_fenced: bool,
-    /// It is in maintenance as far as its state says.
+    /// The maintenance mode recorded in the `node_state`.
     pub(crate) remote_maintenance: bool,
-    /// No resource may be probed there but those that are told to be (nodes of bundles).
+    /// Probes run only where explicitly requested, as on bundle nodes.
     pub(crate) never_probed: bool,
-    /// Its history has been read.
+    /// The node's history has been unpacked.
     pub(crate) unpacked: bool,
-    /// History IDs of resources that may have been active when their history was erased, and have not been probed since.
+    /// History IDs of resources that may have been active when their history was erased, and have not been probed
+    /// since.
     pub(crate) unprobed: BTreeSet<Arc<str>>,
 }
 
 impl Node {
-    /// Whether it is reached through a connection.
+    /// Returns whether this is a remote or guest node.
     pub fn is_reached_through_connection(&self) -> bool {
         self.kind != NodeKind::Cluster
     }
 }
 
 impl NodeState {
-    /// What a resource thinks of the node as long as nothing else has been said.
+    /// Returns a resource's initial entry for this node.
     pub(crate) fn as_allowed(&self) -> Allowed {
         let probe = if self.never_probed { Discovery::Never } else { Discovery::Always };
         Allowed { score: self.score.value(), probe, count: 0 }
     }
 
-    /// Whether resources may be placed there, as far as the node itself is concerned.
+    /// Returns whether the node's own state allows resources to be assigned to it.
     pub fn is_available(&self) -> bool {
         self.online && !self.shutdown && !self.unclean && !self.standby && !self.maintenance
     }

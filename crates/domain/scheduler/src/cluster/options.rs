@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Cluster properties, with their defaults.
-//!
-//! Decides: defaults and how values are read (Pacemaker Explained, "Cluster-Wide Configuration"). Given: the CIB's
-//! `crm_config`. Leaves to others: what they lead to.
+//! Cluster options as typed fields (Pacemaker Explained, "Cluster-Wide Configuration"). Names and defaults are
+//! defined in `model::options`.
 
 use model::options::{Source, cluster as option};
 use std::collections::BTreeMap;
@@ -14,11 +12,11 @@ pub enum QuorumPolicy {
     /// Stop everything in the partition.
     #[default]
     Stop,
-    /// Keep what runs, start nothing.
+    /// Keep active resources running, but start none.
     Freeze,
     /// Demote promoted resources, stop the others.
     Demote,
-    /// Carry on.
+    /// Continue to manage resources.
     Ignore,
     /// Fence every node of the partition.
     Fence,
@@ -27,33 +25,29 @@ pub enum QuorumPolicy {
 /// `placement-strategy`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PlacementStrategy {
-    /// Utilization does not matter.
+    /// Ignore utilization.
     #[default]
     Default,
-    /// Only where there is room.
+    /// Use only nodes with sufficient capacity.
     Utilization,
-    /// Where there is room, on as few nodes as possible.
+    /// Like `Utilization`, packing resources onto as few nodes as possible.
     Minimal,
-    /// Where there is room, evenly.
+    /// Like `Utilization`, preferring the nodes with the most free capacity.
     Balanced,
 }
 
 /// Cluster properties.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterOptions {
-    /// All properties as configured.
+    /// Validated values by name, with defaults filled in for the options that the scheduler uses.
     pub values: BTreeMap<Arc<str>, Arc<str>>,
-    /// `no-quorum-policy`.
     pub quorum_policy: QuorumPolicy,
-    /// `symmetric-cluster`: resources may run anywhere unless told otherwise.
+    /// `symmetric-cluster`: resources may run on any node by default.
     pub symmetric: bool,
-    /// `maintenance-mode`.
     pub maintenance_mode: bool,
-    /// `fencing-enabled`.
     pub fencing_enabled: bool,
     /// `fencing-action`: `reboot` or `off`.
     pub fencing_action: Arc<str>,
-    /// `concurrent-fencing`.
     pub concurrent_fencing: bool,
     /// `startup-fencing`: nodes never seen are fenced.
     pub startup_fencing: bool,
@@ -67,7 +61,6 @@ pub struct ClusterOptions {
     pub startup_probes: bool,
     /// `start-failure-is-fatal`.
     pub start_failure_fatal: bool,
-    /// `shutdown-lock`.
     pub shutdown_lock: bool,
     /// `shutdown-lock-limit`, in milliseconds.
     pub shutdown_lock_limit_ms: u64,
@@ -75,11 +68,8 @@ pub struct ClusterOptions {
     pub priority_fencing_delay_ms: u64,
     /// `node-pending-timeout`, in milliseconds.
     pub node_pending_timeout_ms: u64,
-    /// `have-watchdog`.
     pub have_watchdog: bool,
-    /// `placement-strategy`.
     pub placement: PlacementStrategy,
-    /// `cluster-name`.
     pub cluster_name: Option<Arc<str>>,
 }
 
@@ -130,7 +120,7 @@ impl ClusterOptions {
         }
     }
 
-    /// A property as configured.
+    /// Looks up a value by name. Prefer the typed keys in [`model::options::cluster`].
     pub fn value(&self, name: &str) -> Option<&str> {
         self.values.get(name).map(|value| &**value)
     }

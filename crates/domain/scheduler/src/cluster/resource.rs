@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources: what is configured, and what is known of where they run.
-//!
-//! Decides: the shape. Given: nothing. Leaves to others: reading it from the CIB; what each variant does with it.
+//! Resources and their state.
 
 use crate::NodeId;
 use model::{Role, Score};
@@ -9,38 +7,35 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
-/// A resource's place in [`crate::Cluster::resources`].
+/// An index into [`crate::Cluster::resources`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ResourceId(u32);
 
 impl ResourceId {
-    /// From a place.
     pub fn new(index: usize) -> ResourceId {
         // An arena of resources never reaches 2^32: a CIB is limited to far fewer elements.
         ResourceId(index as u32)
     }
 
-    /// The place.
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// What kind of resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Variant {
-    /// One agent.
+    /// A service managed by one agent.
     Primitive,
-    /// Members that run together, one after the other.
+    /// Members that are colocated and start in sequence.
     Group,
     /// Several instances of a primitive or group.
     Clone,
-    /// Containers, with what runs in them.
+    /// Container replicas, optionally with a primitive inside.
     Bundle,
 }
 
 impl Variant {
-    /// The name of its element.
+    /// Returns the XML element name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Variant::Primitive => "primitive",
@@ -51,50 +46,48 @@ impl Variant {
     }
 }
 
-/// Which agent runs a primitive.
+/// A primitive's resource agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Agent {
     /// `ocf`, `systemd`, `stonith`, …
     pub class: Arc<str>,
-    /// Of OCF agents.
+    /// Set for OCF agents only.
     pub provider: Option<Arc<str>>,
-    /// Its name.
+    /// The `type` attribute.
     pub name: Arc<str>,
 }
 
-/// Names with values: parameters, meta-attributes.
+/// Name/value pairs, such as instance attributes or meta-attributes.
 pub type Parameters = BTreeMap<Arc<str>, Arc<str>>;
 
-/// A resource.
 #[derive(Clone, Debug)]
 pub struct Resource {
-    /// Its id; `web:1` for instances.
+    /// The ID, including the number of a clone instance (`web:1`).
     pub id: Arc<str>,
-    /// The id under which its history is kept, where it differs (instances of anonymous clones).
+    /// The ID used in the history, if different, as for anonymous clone instances.
     pub history_id: Option<Arc<str>>,
-    /// What kind it is.
     pub variant: Variant,
-    /// The group, clone or bundle it is in.
+    /// The enclosing group, clone or bundle.
     pub parent: Option<ResourceId>,
     /// Members or instances, in order.
     pub children: Vec<ResourceId>,
-    /// Its element, with its template's contents if it has one.
+    /// The configuration element, with its template expanded.
     pub xml: Element,
-    /// Its configured operations, template's included.
+    /// The configured `<op>` elements, including the template's.
     pub operations: Vec<Element>,
-    /// Which agent (primitives only).
+    /// `None` except for primitives.
     pub agent: Option<Agent>,
     /// Meta-attributes, inherited and default ones included; also `class`, `provider`, `type`.
     pub meta: Parameters,
-    /// How much of a node it takes.
+    /// Required capacity, from the utilization attributes.
     pub utilization: Parameters,
-    /// How many instances there are of it, and how they are spread (clones and bundles only).
-    pub instances: InstanceTerms,
-    /// What a bundle makes.
+    /// Meaningful for clones and bundles only.
+    pub instances: InstanceLimits,
+    /// Empty except for bundles.
     pub replicas: Vec<Replica>,
-    /// The nodes it could be on as far as its state says, before any constraint (clones only).
+    /// A clone's allowed nodes before constraints are applied.
     pub possible_on: Vec<NodeId>,
-    /// How and where it is, before anything is planned.
+    /// The state before scheduling.
     pub state: ResourceState,
     /// Connects a remote or guest node.
     pub(crate) remote_connection: bool,
@@ -123,118 +116,114 @@ pub struct Resource {
     pub(crate) dangling: Vec<NodeId>,
 }
 
-/// How many instances a clone (or replicas a bundle) has, and how they are spread.
+/// Limits on the instances of a clone or the replicas of a bundle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct InstanceTerms {
-    /// At most so many run.
+pub struct InstanceLimits {
+    /// `clone-max` or `replicas`.
     pub max: usize,
-    /// At most so many run on one node.
+    /// `clone-node-max` or `replicas-per-host`.
     pub per_node: usize,
-    /// At most so many are promoted.
     pub promoted_max: usize,
-    /// At most so many are promoted on one node.
+    /// `promoted-node-max`.
     pub promoted_per_node: usize,
-    /// They start and stop one after the other.
+    /// Instances start and stop in sequence.
     pub ordered: bool,
 }
 
-/// One of the containers of a bundle, with what belongs to it.
+/// One container of a bundle, with its implicit resources.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replica {
-    /// The container.
     pub container: ResourceId,
-    /// Its address, if it has one of its own.
+    /// The IP address resource, if the replica has its own address.
     pub ip: Option<ResourceId>,
-    /// The connection to what is in it.
+    /// The connection to the bundle node.
     pub remote: Option<ResourceId>,
-    /// The instance in it.
+    /// The instance of the bundled primitive.
     pub child: Option<ResourceId>,
-    /// The node that the container is.
+    /// The bundle node.
     pub node: Option<NodeId>,
-    /// The address itself.
+    /// The address that `ip` manages.
     pub address: Option<Arc<str>>,
 }
 
-/// `multiple-active`: what to do with what runs more often than it should.
+/// `multiple-active`: the recovery for a resource that is active on several nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MultiplyActive {
-    /// Stop it everywhere and start it once.
+    /// Stop on all nodes, then start on one.
     #[default]
     Restart,
-    /// Stop it everywhere.
+    /// Stop on all nodes.
     StopOnly,
-    /// Leave it alone.
+    /// Leave the resource unmanaged.
     Block,
-    /// Stop it where it should not be.
+    /// Stop on all nodes except the assigned one.
     StopUnexpected,
 }
 
-/// How a resource is; a schedule may change it.
+/// A resource's status and effective settings. Scheduling revises its own copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResourceState {
-    /// What it does now.
+    /// The current role.
     pub role: Role,
-    /// What it should do; unknown until decided.
+    /// The desired role; `Unknown` until decided.
     pub next_role: Role,
-    /// Where it is active, in the order found.
+    /// In history order.
     pub active_on: Vec<NodeId>,
-    /// It was never seen to run: it is taken to be active because a probe failed.
+    /// Treated as active only because a probe failed.
     pub only_suspected: bool,
-    /// Where its state is known (active or not), by probe or other result.
+    /// Nodes on which a probe or another result has established the state, active or not.
     pub known_on: Vec<NodeId>,
-    /// What is being done with it right now, such as `Starting` (and where, if not where it is active).
+    /// The task of a pending operation other than a probe.
     pub pending_action: Option<Arc<str>>,
     /// The node on which the pending action runs.
     pub pending_node: Option<NodeId>,
-    /// Higher ones are placed first.
+    /// Resources with higher priority are assigned first.
     pub priority: i32,
-    /// How much it prefers to stay.
+    /// The score added to the current node.
     pub stickiness: Score,
-    /// Failures on a node after which it has to leave it; zero: never.
+    /// Number of failures that bans the resource from a node; zero disables the limit.
     pub migration_threshold: i32,
-    /// Milliseconds after which failures are forgotten; zero: never.
+    /// Zero if failures never expire.
     pub failure_timeout_ms: u64,
-    /// The cluster may start and stop it.
+    /// The cluster may start and stop the resource.
     pub managed: bool,
-    /// It (or its node, or the cluster) is in maintenance.
+    /// The resource, its node or the cluster is in maintenance mode.
     pub maintenance: bool,
-    /// It is no longer configured.
+    /// Present in the history but no longer configured (an orphan).
     pub removed: bool,
-    /// Removed while it ran in a container.
+    /// Removed from the configuration while running in a container.
     pub removed_filler: bool,
-    /// It failed, and has to be recovered.
+    /// Failed and in need of recovery.
     pub failed: bool,
     /// A failure was ignored (`on-fail=ignore`).
     pub failure_ignored: bool,
-    /// Nothing may be done with it (`on-fail=block`, several actives with `multiple-active=block`).
+    /// No actions are allowed, because of `on-fail=block` or `multiple-active=block`, for example.
     pub blocked: bool,
-    /// A start is under way.
     pub start_pending: bool,
-    /// It has to be stopped.
+    /// Must be stopped.
     pub stop: bool,
-    /// Its stop may fail as unexpectedly active.
+    /// Recovery from the failure includes a stop.
     pub stop_if_failed: bool,
-    /// It is a fence device.
     pub fence_device: bool,
     /// `requires=fencing`.
     pub needs_fencing: bool,
-    /// `requires=quorum` or more.
+    /// `requires=quorum`.
     pub needs_quorum: bool,
     /// `requires=unfencing`.
     pub needs_unfencing: bool,
-    /// Instances are all different (`globally-unique`).
+    /// Not part of an anonymous clone (see `globally-unique`).
     pub unique: bool,
-    /// It must not move by itself (`multiple-active=stop_unexpected`).
+    /// Being recovered with `multiple-active=stop_unexpected`.
     pub stop_unexpected: bool,
-    /// `critical`: its dependents stop if it cannot run.
+    /// The default for `influence` in the resource's colocations.
     pub critical: bool,
     /// `allow-migrate`.
     pub migratable: bool,
-    /// Its definition changed and a reload is enough.
+    /// The definition changed, and a reload suffices.
     pub reload: bool,
-    /// The node it is locked to while that is shut down.
+    /// The node that a shutdown lock binds the resource to.
     pub lock_node: Option<NodeId>,
-    /// Since when (seconds since the epoch).
+    /// The start of the shutdown lock, in seconds since the epoch.
     pub lock_time: i64,
     /// The source of a partial migration.
     pub(crate) migration_source: Option<NodeId>,

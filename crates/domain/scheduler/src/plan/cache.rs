@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The cache of evaluated parameters, operations and digests.
 
 use crate::resolve::digest::Definition;
 use crate::{NodeId, Parameters, ResourceId, Task};
@@ -31,17 +31,17 @@ impl ConfigCache {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ResourceCache {
     /// Searched linearly: a resource has few operations.
-    pub operations: Vec<OperationTerms>,
+    pub operations: Vec<OperationConfig>,
     /// Set only if the parameters depend on neither node nor time.
     pub parameters: Option<Arc<Parameters>>,
 }
 
-/// What is configured of an operation of a resource.
+/// The evaluated configuration of one operation.
 #[derive(Clone, Debug)]
-pub(crate) struct OperationTerms {
+pub(crate) struct OperationConfig {
     pub task: Task,
     pub interval_ms: u64,
-    /// What is configured for notifications counts where nothing is for the task.
+    /// Falls back to the configuration of the `notify` operation.
     pub notifies: bool,
     pub config: Option<Element>,
     pub meta: Arc<Parameters>,

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Adds a colocation to the placement, and the orderings that it implies to the action graph.
 
 use super::placement::colocations::{Colocation, ColocationId};
 use super::{ActionGraph, Placement, Report, Status};
 use crate::action::relation;
-use crate::notation::insert_ordered;
+use crate::parse::insert_ordered;
 use crate::{Cluster, ConfigIssue, ResourceId, Task};
 use model::{Role, Score};
 use std::sync::Arc;
 
-/// What a colocation is made of, besides the two resources.
-pub(crate) struct Terms<'a> {
+/// A colocation's properties other than its two resources.
+pub(crate) struct ColocationSpec<'a> {
     pub id: &'a str,
     pub score: Score,
     pub attribute: Option<&'a str>,
@@ -47,33 +47,37 @@ impl<'a> ColocationBuilder<'a> {
         Self { cluster, status, placement, actions, report }
     }
 
-    /// Adds a colocation.
-    pub(crate) fn add_colocation(&mut self, dependent: ResourceId, primary: ResourceId, terms: &Terms<'_>) {
-        let roles = (role(terms.dependent_role), role(terms.primary_role));
+    pub(crate) fn add_colocation(
+        &mut self,
+        dependent: ResourceId,
+        primary: ResourceId,
+        spec: &ColocationSpec<'_>,
+    ) {
+        let roles = (role(spec.dependent_role), role(spec.primary_role));
         let (dependent_role, primary_role) = roles;
         let (Some(dependent_role), Some(primary_role)) = (dependent_role, primary_role) else {
-            let wrong = if dependent_role.is_none() { terms.dependent_role } else { terms.primary_role };
+            let wrong = if dependent_role.is_none() { spec.dependent_role } else { spec.primary_role };
             let wrong = wrong.unwrap_or_default();
-            let issue = format!("Ignoring constraint {}: Invalid role '{wrong}'", terms.id);
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_constraint_role"));
+            let issue = format!("Ignoring constraint {}: Invalid role '{wrong}'", spec.id);
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_constraint_role"));
             return;
         };
-        if terms.score == Score::ZERO {
+        if spec.score == Score::ZERO {
             return;
         }
         let id = ColocationId(self.placement.colocations.len() as u32);
         self.placement.colocations.push(Colocation {
-            id: Arc::from(terms.id),
+            id: Arc::from(spec.id),
             dependent,
             primary,
-            score: terms.score,
+            score: spec.score,
             dependent_role,
             primary_role,
-            attribute: Arc::from(terms.attribute.unwrap_or("#uname")),
-            influence: terms.influence,
-            explicit: terms.explicit,
+            attribute: Arc::from(spec.attribute.unwrap_or("#uname")),
+            influence: spec.influence,
+            explicit: spec.explicit,
         });
-        // Nothing that their order depends on changes before resources are placed, and by then all have been added.
+        // The sort keys do not change before assignment, so binary search is valid.
         let mut list = std::mem::take(&mut self.placement.resource_mut(dependent).this_with);
         insert_ordered(&mut list, id, |a, b| {
             self.placement.compare_primaries(self.cluster, self.status, *a, *b)
@@ -84,13 +88,13 @@ impl<'a> ColocationBuilder<'a> {
             self.placement.compare_dependents(self.cluster, self.status, *a, *b)
         });
         self.placement.resource_mut(primary).with_this = list;
-        if terms.score == Score::MINUS_INFINITY {
+        if spec.score == Score::MINUS_INFINITY {
             self.order_apart(dependent, dependent_role, primary, primary_role);
             self.order_apart(primary, primary_role, dependent, dependent_role);
         }
     }
 
-    /// What may not be together has to leave a node before the other comes.
+    /// Orders one side of an anti-colocation to leave a node before the other arrives.
     fn order_apart(&mut self, first: ResourceId, first_role: Role, then: ResourceId, then_role: Role) {
         let leaving: &[Task] = match first_role {
             Role::Promoted => &[Task::Demote],

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Fail counts, their expiry, and the migration threshold (Pacemaker Explained, "Failure Counts").
 
 use super::{Report, Status};
-use crate::notation::{base_name, integer, interval_ms, number, op_key, parse_score, whole_seconds};
+use crate::parse::{base_name, integer, interval_ms, number, op_key, parse_score, whole_seconds};
 use crate::{Cluster, ConfigIssue, NodeId, ResourceId};
 use model::{Interval, Score, TransitionKey};
 use xml::Element;
 
-/// Which failures count.
+/// The failures to include in a count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailCountScope {
-    /// All.
     All,
-    /// Those that have not expired.
     Unexpired,
 }
 
-/// Whether an attribute is of this kind for this resource: `PREFIX-NAME[:INSTANCE]#OPERATION_MILLISECONDS`.
+/// Matches `PREFIX-NAME[:INSTANCE]#OPERATION_MILLISECONDS`.
 fn is_failure_of(attribute: &str, prefix: &str, name: &str, unique: bool) -> bool {
     let rest = attribute.strip_prefix(prefix).and_then(|rest| rest.strip_prefix(name));
     let Some(rest) = rest else { return false };
@@ -36,15 +34,16 @@ fn is_failure_of(attribute: &str, prefix: &str, name: &str, unique: bool) -> boo
     })
 }
 
-/// What an operation should have returned; `None` if nothing says so.
+/// Returns the expected exit status; `None` if the entry has no transition key.
 pub(crate) fn expected_rc(operation: &Element) -> Option<i32> {
     let key = operation.attr("transition-key")?;
-    // Keys that cannot be read are taken to expect success.
+    // An unparsable key is treated as expecting success.
     Some(TransitionKey::target_rc_of(key).map_or(0, |rc| rc.value()))
 }
 
 impl Status {
-    /// How often a resource has failed on a node, and when last (zero if unknown).
+    /// Returns the fail count and the time of the last failure (zero if unknown). Disables a failure timeout that
+    /// conflicts with `on-fail=block`.
     pub(crate) fn fail_count(
         &mut self,
         cluster: &Cluster,
@@ -61,20 +60,21 @@ impl Status {
             let issue = format!(
                 "Ignoring failure timeout ({timeout}) for {name} because it conflicts with on-fail=block"
             );
-            report.note_issue(ConfigIssue::warning(issue).logged_by("pe_get_failcount"));
+            report.add_issue(ConfigIssue::warning(issue).logged_by("pe_get_failcount"));
             self.resource_mut(resource).failure_timeout_ms = 0;
         }
         let timeout_ms = self.resource(resource).failure_timeout_ms;
         if scope == FailCountScope::Unexpired && count > 0 && last > 0 && timeout_ms > 0 {
             let timeout_s = whole_seconds(timeout_ms);
-            if cluster.now.secs > last.saturating_add(timeout_s) || cluster.is_far_ahead(last, timeout_s) {
+            if cluster.now.secs > last.saturating_add(timeout_s) || cluster.is_future_dated(last, timeout_s) {
                 count = 0;
             }
         }
         (count, if count > 0 { last } else { 0 })
     }
 
-    /// What the attributes of a node hold of a resource's failures: how many, and when last (zero if unknown).
+    /// Returns the fail count, including expired failures, and the time of the last failure in seconds since the
+    /// epoch (zero if unknown).
     pub(crate) fn recorded_failures(
         &self,
         cluster: &Cluster,
@@ -99,7 +99,7 @@ impl Status {
         (count.value(), last)
     }
 
-    /// Whether the failure is of an operation with `on-fail=block`: such ones never expire.
+    /// Returns whether the failed operation has `on-fail=block`. Such failures never expire.
     fn is_blocking_failure(
         &self,
         cluster: &Cluster,
@@ -128,8 +128,7 @@ impl Status {
             .any(|op| is_matched_failure(name, config, op))
     }
 
-    /// Whether a primitive has failed too often on a node; says what is not to be there any more therefore, and how
-    /// often that was.
+    /// Returns the resource to ban and the fail count, if a primitive has reached its migration threshold on a node.
     pub(crate) fn threshold_reached(
         &mut self,
         cluster: &Cluster,
@@ -153,11 +152,11 @@ impl Status {
             cluster.resource(banned).id,
             cluster.node(node).name
         );
-        report.note_issue(ConfigIssue::state_warning(issue).logged_by("pcmk__threshold_reached"));
+        report.add_issue(ConfigIssue::state_warning(issue).logged_by("pcmk__threshold_reached"));
         Some((banned, count))
     }
 
-    /// How often a resource has failed on a node. A container answers for what runs in it, and for what runs in that.
+    /// Sums the fail counts of a resource and, transitively, of the resources that it launches.
     fn failures_of_all_in(
         &mut self,
         cluster: &Cluster,

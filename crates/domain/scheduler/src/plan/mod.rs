@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The mutable state of a scheduler run, in five parts that stages borrow separately: [`Status`], [`Placement`],
+//! [`ActionGraph`], [`ConfigCache`] and [`Report`].
+//!
+//! A method of one part takes any other part that it needs as a parameter.
 
 pub(crate) mod actions;
 pub(crate) mod cache;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Collects issues, score lines and the recheck time.
 
-use crate::notation::RuleNews;
+use crate::parse::RuleEffects;
 use crate::{Cluster, ConfigIssue, ScoreLine};
 use std::collections::BTreeSet;
 
@@ -18,29 +18,28 @@ pub(crate) struct Report {
     pub recheck_by: Option<i64>,
 }
 
-/// How many of the latest issues are looked at to see whether a new one is new.
+/// Number of recent issues searched for a duplicate.
 const ISSUES_COMPARED: usize = 64;
 
 impl Report {
-    /// Remembers what is wrong, unless it was said already.
-    pub(crate) fn note_issue(&mut self, issue: ConfigIssue) {
+    /// Adds an issue unless it duplicates a recent one.
+    pub(crate) fn add_issue(&mut self, issue: ConfigIssue) {
         if !self.issues.iter().rev().take(ISSUES_COMPARED).any(|known| *known == issue) {
             self.issues.push(issue);
         }
     }
 
-    /// Takes to heart what rules told.
-    pub(crate) fn heed(&mut self, news: RuleNews) {
-        self.recheck_by = news.recheck;
-        self.note_rule_issues(news.issues);
+    /// Takes over the recheck time and the errors from a rule evaluation.
+    pub(crate) fn absorb(&mut self, effects: RuleEffects) {
+        self.recheck_by = effects.recheck;
+        self.add_rule_issues(effects.issues);
     }
 
-    /// Remembers what is wrong in rules and in what they govern.
-    pub(crate) fn note_rule_issues(&mut self, issues: Vec<rules::RuleError>) {
+    pub(crate) fn add_rule_issues(&mut self, issues: Vec<rules::RuleError>) {
         for issue in issues {
             let text = issue.to_string();
-            self.note_issue(match issue {
-                // What is set to its default is told of once, wherever it is.
+            self.add_issue(match issue {
+                // The validator reports explicit defaults.
                 rules::RuleError::ExplicitDefault { .. } => continue,
                 rules::RuleError::Empty { .. } | rules::RuleError::Score { .. } => ConfigIssue::warning(text),
                 _ => ConfigIssue::error(text),
@@ -48,19 +47,19 @@ impl Report {
         }
     }
 
-    /// Remembers something deprecated, which is worth telling once.
-    pub(crate) fn note_once(&mut self, issue: impl Into<String>) {
-        self.note_once_as(ConfigIssue::deprecated(issue));
+    /// Adds a deprecation warning at most once.
+    pub(crate) fn warn_deprecated(&mut self, issue: impl Into<String>) {
+        self.add_once(ConfigIssue::deprecated(issue));
     }
 
-    /// The same, of what is logged by a known function.
-    pub(crate) fn note_once_as(&mut self, issue: ConfigIssue) {
+    /// Adds an issue at most once.
+    pub(crate) fn add_once(&mut self, issue: ConfigIssue) {
         if self.deprecated.insert(without_example(&issue.message)) {
             self.issues.push(ConfigIssue { once: true, ..issue });
         }
     }
 
-    /// Brings the next look at the cluster forward to a moment that is still to come.
+    /// Advances the recheck time to `when`, if that is earlier and in the future.
     pub(crate) fn recheck_at(&mut self, cluster: &Cluster, when: i64) {
         if when > cluster.now.secs && self.recheck_by.is_none_or(|other| when < other) {
             self.recheck_by = Some(when);
@@ -68,7 +67,7 @@ impl Report {
     }
 }
 
-/// A text without the one that it names of many: `(such as in x)`.
+/// Removes the `(such as x)` part of a message.
 fn without_example(text: &str) -> String {
     let parts =
         text.split_once("(such as").and_then(|(before, rest)| Some((before, rest.split_once(')')?.1)));

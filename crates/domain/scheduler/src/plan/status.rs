@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Node and resource states during scheduling, and the queries on them.
 
 use super::placement::NodeTable;
 use super::{Placement, Report};
@@ -21,18 +21,18 @@ pub(crate) struct Status {
     pub resources: Vec<ResourceState>,
 }
 
-/// How things stand with the connection to a remote node.
+/// The state of a remote node's connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Link {
-    /// It can be made, but it is not known yet whether it can be kept.
+pub(crate) enum ConnectionState {
+    /// Not active; whether it can be established is not yet known.
     Unknown,
-    /// It is up, and will be.
+    /// Active, and staying so.
     Alive,
-    /// It has to be made elsewhere first.
-    Resting,
-    /// It is lost for good.
+    /// Must be re-established from another node first.
+    Moving,
+    /// Unrecoverable.
     Failed,
-    /// It is closed, or will be.
+    /// Stopped or stopping.
     Stopped,
 }
 
@@ -53,17 +53,17 @@ impl Status {
         &mut self.resources[id.index()]
     }
 
-    /// The node a resource counts as running on: the first one on which it can be trusted to.
+    /// Returns the node that counts as the resource's current one; `None` if it is inactive.
     pub(crate) fn current_node(&self, cluster: &Cluster, id: ResourceId) -> Option<NodeId> {
         self.active_nodes(cluster, id).0
     }
 
-    /// The node a resource counts as running on, on how many nodes it is active, and on how many clean ones.
+    /// Returns the current node, the number of active nodes, and the number of those that are clean and online.
     pub(crate) fn active_nodes(&self, cluster: &Cluster, id: ResourceId) -> (Option<NodeId>, usize, usize) {
         if cluster.resource(id).variant != Variant::Bundle {
             return self.active_among(id, &self.resource(id).active_on);
         }
-        // A bundle is where its containers are, whatever else of it may be anywhere.
+        // A bundle's location is that of its containers.
         let containers = cluster.resource(id).replicas.iter().map(|replica| replica.container);
         let active: Vec<ResourceId> =
             containers.filter(|&container| !self.resource(container).active_on.is_empty()).collect();
@@ -103,13 +103,13 @@ impl Status {
         (active, all, clean)
     }
 
-    /// On how many nodes it is active, as far as that could do harm.
+    /// Counts active nodes. Unclean and offline ones count only if the resource requires fencing.
     pub(crate) fn active_count_required(&self, cluster: &Cluster, id: ResourceId) -> usize {
         let (_, all, clean) = self.active_nodes(cluster, id);
         if self.resource(id).needs_fencing { all } else { clean }
     }
 
-    /// Whether a resource is active; with `all`, whether all in it is.
+    /// Returns whether any part of the resource is active or, with `all`, every part.
     pub(crate) fn is_active(&self, cluster: &Cluster, id: ResourceId, all: bool) -> bool {
         let resource = cluster.resource(id);
         match resource.variant {
@@ -126,7 +126,7 @@ impl Status {
         }
     }
 
-    /// Whether what is known of a bundle's replicas says that it is active: the first of them that says anything decides.
+    /// Returns whether any part of the resource is active or, with `all`, every part.
     fn is_bundle_active(&self, cluster: &Cluster, bundle: ResourceId, all: bool) -> bool {
         let of_replica = |replica: &Replica| {
             [replica.ip, replica.child, Some(replica.container), replica.remote].into_iter().flatten()
@@ -136,7 +136,7 @@ impl Status {
         parts.find(decides).map_or(all, |_| !all)
     }
 
-    /// The role a resource has now: of a group, the highest of its members.
+    /// Returns the current role; for a group or clone, the highest role among its children.
     pub(crate) fn current_role(&self, cluster: &Cluster, id: ResourceId) -> Role {
         let resource = cluster.resource(id);
         match resource.variant {
@@ -149,7 +149,7 @@ impl Status {
         }
     }
 
-    /// The role a resource shall have: of several in it, the highest.
+    /// Returns the next role; for a collective, the highest among its children.
     pub(crate) fn next_role(&self, cluster: &Cluster, id: ResourceId) -> Role {
         let resource = cluster.resource(id);
         if resource.children.is_empty() {
@@ -159,7 +159,7 @@ impl Status {
         roles.max().unwrap_or(Role::Unknown)
     }
 
-    /// Whether something holds for a resource or anything in it.
+    /// Returns whether a predicate holds for a resource or any descendant.
     pub(crate) fn any_in(
         &self,
         cluster: &Cluster,
@@ -170,7 +170,7 @@ impl Status {
         holds(self.resource(id)) || resource.children.iter().any(|&child| self.any_in(cluster, child, holds))
     }
 
-    /// The role the administrator limits a resource to, if it is less than it could be.
+    /// Returns `target-role` if it is valid and restricts the resource.
     pub(crate) fn target_role(
         &self,
         cluster: &Cluster,
@@ -189,7 +189,7 @@ impl Status {
             Ok(Role::Unknown) | Err(_) => {
                 if log_invalid {
                     let issue = format!("Ignoring 'target-role' for {name} because '{value}' is not valid");
-                    report.note_issue(ConfigIssue::error(issue));
+                    report.add_issue(ConfigIssue::error(issue));
                 }
                 None
             }
@@ -201,33 +201,33 @@ impl Status {
                     let issue = format!(
                         "Ignoring 'target-role' for {name} because '{value}' only makes sense for promotable clones"
                     );
-                    report.note_issue(ConfigIssue::error(issue));
+                    report.add_issue(ConfigIssue::error(issue));
                 }
                 None
             }
         }
     }
 
-    /// The node a guest runs on; of others itself.
+    /// Returns a guest's current host, or else the node itself.
     pub(crate) fn host_of(&self, cluster: &Cluster, node: NodeId) -> NodeId {
         cluster.launcher_of(node).and_then(|launcher| self.current_node(cluster, launcher)).unwrap_or(node)
     }
 
-    /// The guests that run on a node, by the connections that are made from there.
+    /// Returns the guest nodes whose connections are active on a host.
     pub(crate) fn guests_on(&self, cluster: &Cluster, host: NodeId) -> Vec<NodeId> {
         let connections = self.node(host).running.iter().copied();
         let connections = connections.filter(|&id| cluster.resource(id).launcher.is_some());
         connections.filter_map(|id| cluster.remote_node_of(id)).collect()
     }
 
-    /// Whether there is anything to manage. Without it nobody is fenced.
+    /// Returns whether any resource is managed. If none is, no node is fenced.
     pub(crate) fn has_managed_resources(&self, cluster: &Cluster) -> bool {
         let mut resources = cluster.resources.iter().zip(&self.resources);
         resources.any(|(resource, state)| resource.children.is_empty() && state.managed)
             || cluster.top.iter().any(|&id| self.resource(id).managed)
     }
 
-    /// Whether any node is left.
+    /// Returns whether any available node has a non-negative score.
     pub(crate) fn any_available(&self, nodes: &NodeTable) -> bool {
         nodes.iter().zip(&self.nodes).any(|(allowed, node)| {
             node.is_available() && allowed.as_ref().is_some_and(|allowed| allowed.score >= 0)
@@ -261,8 +261,8 @@ impl Status {
                 && self.may_be_elsewhere(cluster, placement, known.connection))
     }
 
-    /// A guest is fenced by stopping what it runs in, which takes a host that can be trusted or fenced. The host may be a
-    /// guest again; and of one that is said to run in itself nobody can be trusted.
+    /// Returns whether a guest can be fenced by stopping its launcher, which needs hosts that are online or can be
+    /// fenced. A host may itself be a guest; a guest recorded as its own host cannot be fenced.
     fn can_stop_container(&self, cluster: &Cluster, placement: &Placement, guest: NodeId) -> bool {
         let (mut open, mut seen) = (vec![guest], vec![false; cluster.nodes.len()]);
         while let Some(node) = open.pop() {
@@ -286,7 +286,7 @@ impl Status {
         true
     }
 
-    /// Without quorum, a remote node's connection may have been moved by those in the other partition.
+    /// Returns whether another partition may have taken over a remote node's connection.
     fn may_be_elsewhere(
         &self,
         cluster: &Cluster,
@@ -300,32 +300,32 @@ impl Status {
         allowed.is_some_and(|mut nodes| nodes.any(|(allowed, node)| allowed.is_some() && !node.online))
     }
 
-    /// The resource of an id, or one whose history is kept under it: an instance of a clone, without its number.
+    /// Finds a resource by ID or by history ID, such as a clone instance without its number.
     pub(crate) fn resource_known_as(&self, cluster: &Cluster, name: &str) -> Option<ResourceId> {
-        // What is configured comes before what was found running and is not.
+        // A configured resource takes precedence over a removed one.
         let recorded = cluster.by_history.get(name).copied();
         let named = cluster.resource_named(name);
         named.filter(|&id| recorded.is_none() || !self.resource(id).removed).or(recorded)
     }
 
-    pub(crate) fn link_to(
+    pub(crate) fn connection_state(
         &self,
         cluster: &Cluster,
         placement: &Placement,
         node: NodeId,
         connection: ResourceId,
-    ) -> Link {
+    ) -> ConnectionState {
         let state = self.resource(connection);
         let current = self.current_node(cluster, connection);
         let host_lost = current.is_some_and(|host| self.node(host).unclean);
         if state.next_role == Role::Stopped || placement.resource(connection).assigned.is_none() {
             if host_lost {
-                return Link::Failed;
+                return ConnectionState::Failed;
             }
             if !state.failed {
-                return Link::Stopped;
+                return ConnectionState::Stopped;
             }
-            // Until the reconnect interval is over nobody knows whether it can be made again.
+            // The outcome is unknown until the reconnect interval has passed.
             let leaving = cluster
                 .node(node)
                 .attributes
@@ -335,22 +335,28 @@ impl Status {
                 && cluster.resource(connection).reconnect_ms > 0
                 && self.node(node).remote_fenced
                 && !leaving;
-            return if waits { Link::Unknown } else { Link::Failed };
+            return if waits { ConnectionState::Unknown } else { ConnectionState::Failed };
         }
-        let Some(current) = current else { return Link::Unknown };
+        let Some(current) = current else { return ConnectionState::Unknown };
         let migrating =
             state.active_on.len() > 1 && state.migration_source.is_some() && state.migration_target.is_some();
         if host_lost || !self.node(current).online || migrating {
-            return Link::Resting;
+            return ConnectionState::Moving;
         }
-        Link::Alive
+        ConnectionState::Alive
     }
 
-    /// Whether a remote node's connection is lost for good.
-    pub(crate) fn is_cut_off(&self, cluster: &Cluster, placement: &Placement, node: NodeId) -> bool {
+    /// Returns whether a remote node's connection is unrecoverable.
+    pub(crate) fn is_connection_unrecoverable(
+        &self,
+        cluster: &Cluster,
+        placement: &Placement,
+        node: NodeId,
+    ) -> bool {
         let known = cluster.node(node);
         let connection = known.connection.filter(|_| known.kind == NodeKind::Remote);
-        connection
-            .is_some_and(|connection| self.link_to(cluster, placement, node, connection) == Link::Failed)
+        connection.is_some_and(|connection| {
+            self.connection_state(cluster, placement, node, connection) == ConnectionState::Failed
+        })
     }
 }

@@ -1,44 +1,43 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Computes parameter digests and compares them with those in the history. `stage::changes` acts on the result.
 
 use super::Resolver;
-use crate::notation::{number, op_key};
+use crate::parse::{number, op_key};
 use crate::{MetaKey, NodeId, Parameters, ResourceId, Task};
 use model::options::meta;
 use model::{CompatLevel, FeatureSet};
 use std::sync::Arc;
 use xml::{Element, Escaping, Name, digest_v1_sorted};
 
-/// What comparing digests says.
+/// The result of a digest comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DigestVerdict {
     /// The history has no digest.
     Unknown,
     /// Nothing changed.
     Match,
-    /// Something changed that a reload can take in.
+    /// Only reloadable parameters changed.
     Mismatch,
-    /// Something changed that takes a restart.
+    /// The change requires a restart.
     Restart,
 }
 
-/// An operation's definition, as far as it is compared.
+/// The digests of an operation's configured definition.
 #[derive(Clone, Debug)]
 pub(crate) struct Definition {
     /// The digest of all parameters.
     pub all: String,
-    /// That of those that take a restart.
+    /// The digest of the non-reloadable parameters.
     pub restart: Option<String>,
     /// The same two with the escaping before Pacemaker 2.1.8, if a value is escaped differently there.
     legacy: Option<(String, Option<String>)>,
-    /// What was said of it last. What is given to one operation only takes a restart.
+    /// The last comparison's result. Initially `Restart` if the operation has its own instance attributes.
     verdict: DigestVerdict,
 }
 
-/// A digest with what it is of.
+/// A digest and its input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digest {
-    /// The digest.
     pub hash: String,
     /// The parameters, as attributes.
     pub parameters: Element,
@@ -53,23 +52,23 @@ impl Digest {
 /// All digests of an operation's definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digests {
-    /// Of all parameters.
+    /// Covers all parameters.
     pub all: Digest,
-    /// Of those that are not secret.
+    /// Covers the non-private parameters.
     pub secure: Digest,
-    /// Of those that cannot be reloaded, if the history has such a digest.
+    /// Covers the non-reloadable parameters; `None` if the history entry has no such digest.
     pub restart: Option<Digest>,
 }
 
-/// Secret parameters that are left out of digests everyone may see, where the agent names none.
+/// The private parameters assumed when there is no list from the agent.
 const SECRETS: &str = " passwd password user ";
 
 fn crm_meta_name(name: &str) -> String {
     format!("CRM_meta_{}", name.replace('-', "_"))
 }
 
-/// True for what tells nothing about an operation's definition.
-fn is_provenance(name: &str) -> bool {
+/// Returns whether an attribute is excluded from digests.
+fn is_excluded_from_digest(name: &str) -> bool {
     model::is_meta(name)
         || matches!(
             name,
@@ -77,7 +76,7 @@ fn is_provenance(name: &str) -> bool {
         )
 }
 
-/// Parameters of fence devices that are the fencer's, not the agent's.
+/// Returns whether the fencer, rather than the agent, interprets a device parameter.
 fn is_fencer_parameter(name: &str) -> bool {
     if name == meta::PROVIDES.name() || name == "stonith-timeout" {
         return true;
@@ -89,7 +88,7 @@ fn is_fencer_parameter(name: &str) -> bool {
     WHOLE.contains(&rest) || matches!(suffix, Some("_action" | "_timeout" | "_retries"))
 }
 
-/// Whether a feature set is one that left more out of digests without secrets than today's do.
+/// Returns whether a feature set predates 3.16.0, before which secure digests covered fewer parameters.
 fn is_before_secure_timeouts(version: Option<&str>) -> bool {
     let version = version.and_then(|text| text.parse::<FeatureSet>().ok());
     version.is_some_and(|version| version < FeatureSet::new(3, 16, 0))
@@ -106,7 +105,7 @@ fn depends_on_escaping(parameters: &Parameters) -> bool {
     parameters.values().any(|value| value.bytes().any(|byte| byte == b'\'' || !(b' '..=b'~').contains(&byte)))
 }
 
-/// Adds what is not there yet, in the order in which Pacemaker would.
+/// Adds missing parameters in Pacemaker's order.
 fn add_parameters(element: &mut Element, parameters: &Parameters) {
     let all: Vec<_> = parameters.iter().collect();
     for place in model::table_order(all.iter().map(|(name, _)| &***name)) {
@@ -129,7 +128,7 @@ fn digest(parameters: &Parameters, escaping: Escaping) -> String {
 }
 
 impl Resolver<'_> {
-    /// All parameters that make an operation's definition, and whether the operation has some of its own.
+    /// Returns the parameters that a digest covers, and whether the operation has instance attributes of its own.
     fn definition(
         &mut self,
         resource: ResourceId,
@@ -145,9 +144,9 @@ impl Resolver<'_> {
         for (name, value) in own {
             all.entry(name).or_insert(value);
         }
-        all.retain(|name, _| !is_provenance(name));
+        all.retain(|name, _| !is_excluded_from_digest(name));
         if interval != 0 {
-            let meta = self.operation_terms(resource, Some(node), task, interval, false).meta;
+            let meta = self.resolve_operation(resource, Some(node), task, interval, false).meta;
             if let Some(timeout) = meta.get(MetaKey::Timeout.name()) {
                 all.insert(Arc::from(crm_meta_name("timeout")), timeout.clone());
             }
@@ -155,8 +154,7 @@ impl Resolver<'_> {
         (all, has_own)
     }
 
-    /// The digests of an operation's definition on a node: as it is configured, but for what overrides it. `operation` is
-    /// the entry of the history that they are to be compared with, if there is one.
+    /// See [`crate::Cluster::digests`].
     pub(crate) fn digests(
         &mut self,
         resource: ResourceId,
@@ -180,7 +178,7 @@ impl Resolver<'_> {
         let timeout =
             all.attr("CRM_meta_timeout").or(meta.get(MetaKey::Timeout.name()).map(|timeout| &**timeout));
         let timeout = timeout.filter(|_| interval_ms != 0).map(str::to_owned);
-        all.retain_attrs(|a| !is_provenance(a.name().as_str()));
+        all.retain_attrs(|a| !is_excluded_from_digest(a.name().as_str()));
         all.set_attr_opt("CRM_meta_timeout", timeout);
 
         let version = operation.and_then(|operation| operation.attr("crm_feature_set"));
@@ -195,10 +193,10 @@ impl Resolver<'_> {
             let fences = self.status.resource(resource).fence_device;
             secure.retain_attrs(|a| {
                 let name = a.name().as_str();
-                !(is_provenance(name) || fences && is_fencer_parameter(name))
+                !(is_excluded_from_digest(name) || fences && is_fencer_parameter(name))
             });
         }
-        // A time limit never counts here, not even that of a recurring operation.
+        // The secure digest never covers the timeout, even for a recurring operation.
         secure.retain_attrs(|a| {
             !secrets.contains(&a.name().as_str()) && a.name().as_str() != "CRM_meta_timeout"
         });
@@ -219,7 +217,7 @@ impl Resolver<'_> {
         }
     }
 
-    /// Compares an operation of the history with what is configured.
+    /// Compares a history entry's digests with the current configuration.
     pub(crate) fn compare_digests(
         &mut self,
         resource: ResourceId,
@@ -228,9 +226,9 @@ impl Resolver<'_> {
     ) -> DigestVerdict {
         let task = &Task::of_history(operation);
         let interval = number(operation, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
-        // What failed and is forgotten is taken for something that was run with other parameters.
+        // Treat an expired failure as a parameter change, so that the operation is rescheduled.
         let forgotten =
-            self.cluster.forgotten.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
+            self.cluster.expired_recurring.contains(&(node, Arc::from(operation.id().unwrap_or_default())));
         let recorded_restart = if forgotten { Some("") } else { operation.attr("op-restart-digest") };
         let key = (node, Arc::from(op_key(&self.cluster.resource(resource).id, task, interval)));
         let known = match self.cache.definitions.remove(&key) {
@@ -256,7 +254,7 @@ impl Resolver<'_> {
         verdict
     }
 
-    /// Which parameters take a restart is as the first entry of the history says that is looked at.
+    /// Computes an operation's digests. The history entry supplies the list of non-reloadable parameters.
     fn define(
         &mut self,
         resource: ResourceId,
@@ -282,7 +280,8 @@ impl Resolver<'_> {
         Definition { all, restart, legacy, verdict }
     }
 
-    /// Returns a device's full and secure digests at the cluster's level, and the full ones that any level may have recorded.
+    /// Returns a device's full and secure digests at the cluster's level, and the full ones that any level may have
+    /// recorded.
     pub(crate) fn unfencing_digests(
         &mut self,
         device: ResourceId,
@@ -295,7 +294,7 @@ impl Resolver<'_> {
         (digest(&all, escaping_of(version.as_deref())), secure, of_any_level)
     }
 
-    /// The digest without what is secret. Feature sets before 3.16.0 left out some more.
+    /// Computes the digest without private parameters. Feature sets before 3.16.0 omit more.
     fn secure_digest(
         &mut self,
         resource: ResourceId,
@@ -311,12 +310,12 @@ impl Resolver<'_> {
         let secrets: Vec<&str> = secrets.unwrap_or_default().split(' ').collect();
         secure.retain(|name, _| {
             let for_fencer = old && fences && is_fencer_parameter(name);
-            !secrets.contains(&&**name) && !is_provenance(name) && !for_fencer
+            !secrets.contains(&&**name) && !is_excluded_from_digest(name) && !for_fencer
         });
         digest(&secure, escaping_of(version))
     }
 
-    /// Whether an operation was run with the same parameters but for secret ones.
+    /// Returns whether a history entry matches the configuration apart from private parameters.
     pub(crate) fn differs_in_secrets_only(
         &mut self,
         resource: ResourceId,
@@ -333,7 +332,7 @@ impl Resolver<'_> {
         self.secure_digest(resource, node, &all, secrets, version.as_deref()) == theirs
     }
 
-    /// Returns `cib`, from which this cluster was unpacked, with digests that show no change of any definition.
+    /// See [`crate::Cluster::with_current_digests`].
     pub(crate) fn with_current_digests(&mut self, mut cib: Element) -> Element {
         let owners = self.placement.history_owners(self.cluster);
         for state in cib.child_mut("status").into_iter().flat_map(Element::elements_mut) {

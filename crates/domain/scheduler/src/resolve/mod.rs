@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Evaluates and caches the configuration that depends on node, operation or time.
 
 pub(crate) mod digest;
 pub(crate) mod operation;
 
-use crate::notation::RuleNews;
-use crate::plan::cache::OperationTerms;
+use crate::parse::RuleEffects;
+use crate::plan::cache::OperationConfig;
 use crate::plan::{ConfigCache, Placement, Report, Status};
 use crate::{Cluster, NodeId, Parameters, ResourceId, Task};
 use std::sync::Arc;
 use xml::Element;
 
-/// Whether the blocks of a name are the same whatever is asked: they have no rules, and are not elsewhere (where they may
-/// have).
-fn is_plain(holder: &Element, block: &str) -> bool {
+/// Returns whether all `block` children are unconditional: no rules, and no `id-ref`, whose target may have rules.
+fn is_unconditional(holder: &Element, block: &str) -> bool {
     holder.elements_named(block).all(|block| block.attr("id-ref").is_none() && block.child("rule").is_none())
 }
 
-/// A connection's address if it is at its container's host, wherever that is.
+/// The placeholder address of a connection that goes to its container's host.
 const HOST_ADDRESS: &str = "#uname";
 
 pub(crate) struct Resolver<'a> {
@@ -39,17 +38,17 @@ impl<'a> Resolver<'a> {
         Self { cluster, status, placement, cache, report }
     }
 
-    /// What is configured of an operation; the same again costs little. (Of fence devices, some of it depends on the
-    /// node.)
-    pub(crate) fn operation_terms(
+    /// Returns an operation's evaluated configuration. Cached, except for fence devices, where it depends on the
+    /// node.
+    pub(crate) fn resolve_operation(
         &mut self,
         resource: ResourceId,
         node: Option<NodeId>,
         task: &Task,
         interval_ms: u64,
         notifies: bool,
-    ) -> OperationTerms {
-        let same = |terms: &&OperationTerms| {
+    ) -> OperationConfig {
+        let same = |terms: &&OperationConfig| {
             terms.interval_ms == interval_ms && terms.notifies == notifies && terms.task == *task
         };
         if let Some(known) = self.cache.resource(resource).operations.iter().find(same) {
@@ -62,36 +61,39 @@ impl<'a> Resolver<'a> {
         let issues = self.report.issues.len();
         let meta = self.action_meta(resource, node, task, interval_ms, config.as_ref());
         let terms =
-            OperationTerms { task: task.clone(), interval_ms, notifies, config, meta: Arc::new(meta) };
-        // What is wrong with it is to be said whenever it is asked for.
+            OperationConfig { task: task.clone(), interval_ms, notifies, config, meta: Arc::new(meta) };
+        // Do not cache an invalid configuration, so that each use reports it.
         if self.report.issues.len() == issues && !self.status.resource(resource).fence_device {
             self.cache.resource_mut(resource).operations.push(terms.clone());
         }
         terms
     }
 
-    /// The parameters of a resource on a node (rules may differ by node).
+    /// Returns a resource's parameters on a node. Cached unless rules apply.
     pub(crate) fn parameters(&mut self, resource: ResourceId, node: Option<NodeId>) -> Arc<Parameters> {
         if let Some(known) = &self.cache.resource(resource).parameters {
             return Arc::clone(known);
         }
-        let mut news = RuleNews::since(self.report.recheck_by);
-        let read = Arc::new(self.cluster.read_parameters(resource, node, &mut news));
-        self.report.heed(news);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
+        let read = Arc::new(self.cluster.read_parameters(resource, node, &mut effects));
+        self.report.absorb(effects);
         let holders = std::iter::successors(Some(resource), |&id| self.cluster.resource(id).parent);
-        if holders.into_iter().all(|id| is_plain(&self.cluster.resource(id).xml, "instance_attributes")) {
+        if holders
+            .into_iter()
+            .all(|id| is_unconditional(&self.cluster.resource(id).xml, "instance_attributes"))
+        {
             self.cache.resource_mut(resource).parameters = Some(Arc::clone(&read));
         }
         read
     }
 
-    /// Whether where a connection goes to depends on where its container is.
-    pub(crate) fn has_open_address(&mut self, id: ResourceId) -> bool {
+    /// Returns whether a connection's address depends on its container's placement.
+    pub(crate) fn has_placeholder_address(&mut self, id: ResourceId) -> bool {
         let addr = |parameters: Arc<Parameters>| parameters.get("addr").map(|addr| &**addr == HOST_ADDRESS);
         self.cluster.resource(id).remote_connection && addr(self.parameters(id, None)) == Some(true)
     }
 
-    /// Parameters with the address at which a connection's container really is, where that was left open.
+    /// Replaces a placeholder `addr` with the name of the container's host.
     pub(crate) fn with_real_address(
         &self,
         id: Option<ResourceId>,

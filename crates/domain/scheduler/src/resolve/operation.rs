@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Evaluates operation meta-attributes: timeouts, delays and `on-fail` (Pacemaker Explained, "Resource Operations").
 
 use super::Resolver;
-use crate::notation::{
-    RuleNews, flag, interval_ms, parse_moment, rule_input, timeout_ms, unpack_blocks, whole_seconds,
+use crate::parse::{
+    RuleEffects, flag, interval_ms, parse_timestamp, rule_input, timeout_ms, unpack_blocks, whole_seconds,
 };
 use crate::{ConfigIssue, MetaKey, NodeId, NodeKind, Parameters, ResourceId, Task};
 use model::options::fencing;
@@ -12,28 +12,27 @@ use rules::Input;
 use std::sync::Arc;
 use xml::Element;
 
-/// Milliseconds an operation may take if nothing is said.
 const DEFAULT_TIMEOUT_MS: i64 = 20_000;
 
-/// `on-fail`: what is done about a failure. The later ones are the graver ones.
+/// `on-fail`: the response to a failure, in order of increasing severity.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum OnFail {
-    /// As if it had not failed.
+    /// Treat the failure as a success.
     #[default]
     Ignore,
     /// Demote, and perhaps promote again.
     Demote,
     /// Stop and start, perhaps elsewhere.
     Restart,
-    /// Fence the remote node it connects, or else connect it anew.
+    /// Fence the remote node, or else reconnect it.
     ResetRemote,
-    /// Restart the container it runs in.
+    /// Restart the resource's launcher.
     RestartContainer,
-    /// Keep it off the node.
+    /// Ban the resource from the node.
     Ban,
-    /// Touch it no more.
+    /// Perform no further actions on the resource.
     Block,
-    /// Stop it, and leave it so.
+    /// Stop the resource and keep it stopped.
     Stop,
     /// Put the node into standby.
     Standby,
@@ -42,7 +41,7 @@ pub(crate) enum OnFail {
 }
 
 impl Resolver<'_> {
-    /// What rules about an operation may ask.
+    /// Returns the rule input for an operation.
     fn operation_input<'a>(&'a self, resource: ResourceId, task: &'a str, interval: u64) -> Input<'a> {
         let xml = &self.cluster.resource(resource).xml;
         Input {
@@ -54,7 +53,7 @@ impl Resolver<'_> {
         }
     }
 
-    /// All meta-attributes of an operation.
+    /// Evaluates all meta-attributes of an operation.
     pub(crate) fn action_meta(
         &mut self,
         resource: ResourceId,
@@ -64,11 +63,11 @@ impl Resolver<'_> {
         config: Option<&Element>,
     ) -> Parameters {
         let mut meta = Parameters::new();
-        let mut news = RuleNews::since(self.report.recheck_by);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
         let input = self.operation_input(resource, task, interval);
         let is_probe = interval == 0 && *task == Task::Monitor;
         if let Some(config) = config {
-            unpack_blocks(config, "meta_attributes", &input, &mut news, &mut meta);
+            unpack_blocks(config, "meta_attributes", &input, &mut effects, &mut meta);
             for attribute in config.attributes() {
                 meta.insert(Arc::from(attribute.name().as_str()), Arc::from(attribute.value()));
             }
@@ -80,9 +79,9 @@ impl Resolver<'_> {
             }
         }
         if let Some(defaults) = &self.cluster.defaults.operations {
-            unpack_blocks(defaults, "meta_attributes", &input, &mut news, &mut meta);
+            unpack_blocks(defaults, "meta_attributes", &input, &mut effects, &mut meta);
         }
-        self.report.heed(news);
+        self.report.absorb(effects);
         meta.remove("id");
         if interval > 0 {
             meta.insert(Arc::from(MetaKey::Interval.name()), Arc::from(interval.to_string()));
@@ -105,7 +104,7 @@ impl Resolver<'_> {
         let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT_MS).min(i64::from(i32::MAX));
         meta.insert(Arc::from(MetaKey::Timeout.name()), Arc::from(timeout.to_string()));
         self.validate_on_fail(resource, task, config, &mut meta);
-        self.note_start_delay(interval, config, &mut meta);
+        self.set_start_delay(interval, config, &mut meta);
         meta
     }
 
@@ -115,23 +114,23 @@ impl Resolver<'_> {
                 && interval_ms(op.attr("interval")) > 0
                 && flag(op, "enabled") != Some(false)
         });
-        // The first of equally frequent ones.
+        // The first one wins a tie.
         recurring.min_by_key(|op| interval_ms(op.attr("interval"))).cloned()
     }
 
-    fn note_start_delay(&mut self, interval: u64, config: Option<&Element>, meta: &mut Parameters) {
+    fn set_start_delay(&mut self, interval: u64, config: Option<&Element>, meta: &mut Parameters) {
         let delay_ms = if let Some(delay) = meta.get(MetaKey::StartDelay.name()) {
             timeout_ms(delay).unwrap_or(0).clamp(0, i64::from(i32::MAX))
         } else if let Some(origin) = meta.get(MetaKey::IntervalOrigin.name()).filter(|_| interval > 0) {
-            let Some(moment) = parse_moment(origin, self.cluster.now) else {
+            let Some(timestamp) = parse_timestamp(origin, self.cluster.now) else {
                 let id = config.and_then(Element::id).unwrap_or("(missing ID)");
                 let issue = format!(
                     "Ignoring 'interval-origin' for operation '{id}' because '{origin}' is not valid"
                 );
-                self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_interval_origin"));
+                self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_interval_origin"));
                 return;
             };
-            let origin = moment;
+            let origin = timestamp;
             let interval_s = whole_seconds(interval).max(1);
             let past = (self.cluster.now.secs - origin) % interval_s;
             (if past <= 0 { -past } else { interval_s - past }) * 1000
@@ -157,7 +156,7 @@ impl Resolver<'_> {
         };
         match (task, value) {
             (Task::Stop, Some("standby" | "demote" | "stop")) => {
-                self.refuse_on_fail(resource, task, meta);
+                self.reset_on_fail(resource, task, meta);
             }
             (Task::Demote, None) => {
                 for op in &self.cluster.resource(resource).operations {
@@ -175,18 +174,18 @@ impl Resolver<'_> {
                 let fits =
                     config.is_some_and(|op| op.attr("name") == Some("promote") || is_promoted_monitor(op));
                 if !fits {
-                    self.refuse_on_fail(resource, task, meta);
+                    self.reset_on_fail(resource, task, meta);
                 }
             }
             _ => {}
         }
         if let Some(value) = meta.get(MetaKey::OnFail.name()).cloned() {
-            self.doubt_on_fail(resource, task, &value);
+            self.check_on_fail_value(resource, task, &value);
         }
     }
 
-    /// Says so if a value of `on-fail` is none, or can be none here.
-    fn doubt_on_fail(&mut self, resource: ResourceId, task: &str, value: &str) {
+    /// Reports an `on-fail` value that is unknown, or that needs fencing while it is disabled.
+    fn check_on_fail_value(&mut self, resource: ResourceId, task: &str, value: &str) {
         let id = self.cluster.resource(resource).id.clone();
         let issue = match &*value.to_ascii_lowercase() {
             "fence" if !self.cluster.options.fencing_enabled => format!(
@@ -196,10 +195,10 @@ impl Resolver<'_> {
             | "stop" | "restart" | "demote" => return,
             _ => format!("Using default 'on-fail' for {task} of {id} because '{value}' is not valid"),
         };
-        self.report.note_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_on_fail"));
+        self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__parse_on_fail"));
     }
 
-    fn refuse_on_fail(&mut self, resource: ResourceId, task: &Task, meta: &mut Parameters) {
+    fn reset_on_fail(&mut self, resource: ResourceId, task: &Task, meta: &mut Parameters) {
         let value = meta.remove(MetaKey::OnFail.name()).unwrap_or_default();
         let id = self.cluster.resource(resource).id.clone();
         let issue = match task {
@@ -210,10 +209,10 @@ impl Resolver<'_> {
                 "Resetting 'on-fail' for {id} {task} action to default value because 'demote' is not allowed for it"
             ),
         };
-        self.report.note_issue(ConfigIssue::error(issue).logged_by("validate_on_fail"));
+        self.report.add_issue(ConfigIssue::error(issue).logged_by("validate_on_fail"));
     }
 
-    /// What is done about a failure of an operation.
+    /// Returns the effective response to an operation's failure.
     pub(crate) fn on_fail(
         &mut self,
         resource: ResourceId,
@@ -223,7 +222,7 @@ impl Resolver<'_> {
     ) -> OnFail {
         let fencing = self.cluster.options.fencing_enabled;
         let container = self.cluster.resource(resource).launcher.map(|_| OnFail::RestartContainer);
-        // A connection that drops leaves a node unwatched; one that could not be made, or is not there, does not.
+        // A dropped connection leaves the node unmonitored; a failed start or probe does not.
         let is_probe = *task == Task::Monitor && interval == 0;
         let drops = !is_probe
             && *task != Task::Start
@@ -233,7 +232,7 @@ impl Resolver<'_> {
                 .is_some_and(|node| self.cluster.node(node).kind == NodeKind::Remote);
         let managed = self.status.resource(resource).managed;
         if let Some(value) = value {
-            self.doubt_on_fail(resource, task, value);
+            self.check_on_fail_value(resource, task, value);
         }
         let configured = match value.map(str::to_ascii_lowercase).as_deref() {
             None => None,
@@ -258,17 +257,17 @@ impl Resolver<'_> {
         })
     }
 
-    /// The parameters of an operation itself on a node.
+    /// Evaluates an operation's own instance attributes for a node.
     pub(crate) fn operation_parameters(&mut self, config: Option<&Element>, node: NodeId) -> Parameters {
         let mut parameters = Parameters::new();
         let Some(config) = config else { return parameters };
-        let mut news = RuleNews::since(self.report.recheck_by);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
         let input = Input {
             node_attributes: Some(&self.cluster.node(node).attributes),
             ..rule_input(self.cluster.now, &self.cluster.cib)
         };
-        unpack_blocks(config, "instance_attributes", &input, &mut news, &mut parameters);
-        self.report.heed(news);
+        unpack_blocks(config, "instance_attributes", &input, &mut effects, &mut parameters);
+        self.report.absorb(effects);
         parameters
     }
 }

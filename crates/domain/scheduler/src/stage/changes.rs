@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was run with another definition than is configured now.
-//!
-//! Decides: which resources are restarted or reloaded, which recurring operations renewed or ended, which history
-//! deleted. Given: the history of nodes that can be asked. Leaves to others: the comparison (`action::digest`).
+//! Detects changed definitions, and schedules restarts, reloads, cancellations and history deletions.
 
 use crate::action::factory::ActionFactory;
 use crate::action::relation;
-use crate::notation::number;
+use crate::parse::number;
 use crate::plan::actions::orderings::Side;
 use crate::plan::actions::{CheckKind, DeferredCheck};
 use crate::plan::failcount::FailCountScope;
@@ -55,7 +52,7 @@ impl<'a> ChangeDetector<'a> {
                 if entry.first_element().is_none() {
                     continue;
                 }
-                // Instances that are all the same share a name: which of them it is about is told by where they are.
+                // Anonymous instances share a history ID; their active nodes distinguish them.
                 let owners = entry.id().and_then(|id| owners.get(id));
                 for &resource in owners.into_iter().flatten().rev() {
                     self.check_history(resource, node, entry);
@@ -113,7 +110,7 @@ impl<'a> ChangeDetector<'a> {
             return;
         }
         let matters = matches!(task, Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom);
-        if (interval > 0 || matters) && self.resolver().has_open_address(id) {
+        if (interval > 0 || matters) && self.resolver().has_placeholder_address(id) {
             self.actions.defer_check(id, node, operation, CheckKind::Active);
         } else if (interval > 0 || matters)
             && self.check_definition(id, node, operation, task, interval)
@@ -124,7 +121,7 @@ impl<'a> ChangeDetector<'a> {
         }
     }
 
-    /// Makes up for what was deferred.
+    /// Runs the digest comparisons that had to wait for assignment.
     pub(super) fn make_deferred_checks(&mut self) {
         for check in std::mem::take(&mut self.actions.deferred).into_iter().rev() {
             let DeferredCheck { resource, node, operation, kind } = &check;
@@ -158,7 +155,7 @@ impl<'a> ChangeDetector<'a> {
         }
     }
 
-    /// Reacts to a change of an operation's definition; says whether there was one.
+    /// Schedules the response to a changed operation definition. Returns whether it changed.
     fn check_definition(
         &mut self,
         id: ResourceId,
@@ -243,7 +240,7 @@ impl<'a> ChangeDetector<'a> {
         }
     }
 
-    /// Has the history of a resource on a node deleted, between its stop and its start.
+    /// Schedules the deletion of a resource's history on a node, between its stop and its start.
     fn create_cleanup(&mut self, id: ResourceId, node: NodeId) {
         let node_state = self.status.node(node);
         if self.status.resource(id).failed || node_state.unclean || !node_state.online {
@@ -254,7 +251,7 @@ impl<'a> ChangeDetector<'a> {
         self.actions.order(self.cluster, self.status, id, &Task::Delete, id, &Task::Start, relation::ORDERED);
     }
 
-    /// Ends a recurring operation that should not run any more.
+    /// Cancels a recurring operation from the history.
     fn schedule_cancel(
         &mut self,
         id: ResourceId,
@@ -272,7 +269,7 @@ impl<'a> ChangeDetector<'a> {
         self.actions.add_ordering(self.cluster, self.status, first, then, relation::ORDERED);
     }
 
-    /// Starts a recurring operation anew, because its definition changed.
+    /// Restarts a recurring operation whose definition changed.
     fn reschedule(&mut self, id: ResourceId, task: &Task, interval: u64, node: NodeId) {
         self.factory().trigger_unfencing(
             Some(id),

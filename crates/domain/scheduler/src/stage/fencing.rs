@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Schedules the fencing and shutdown of nodes, and orders resource actions against them.
 
 use crate::action::factory::ActionFactory;
 use crate::action::notify::Notifier;
@@ -36,7 +36,7 @@ impl<'a> FencingPlanner<'a> {
         let have_managed = self.status.has_managed_resources(self.cluster);
         if !have_managed {
             let notice = ConfigIssue::notice("No fencing will be done until there are resources to manage");
-            self.report.note_issue(notice.logged_by("schedule_fencing_and_shutdowns"));
+            self.report.add_issue(notice.logged_by("schedule_fencing_and_shutdowns"));
         }
         let (mut dc_down, mut fencings, mut shutdowns) = (None, Vec::<ActionId>::new(), Vec::new());
         let mut unfenced = Vec::new();
@@ -61,7 +61,7 @@ impl<'a> FencingPlanner<'a> {
                 let fencing =
                     self.factory().fence_action(node, None, false, Some(FenceReason::Unclean), false);
                 let issue = format!("Scheduling node {} for fencing", self.cluster.node(node).name);
-                self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("schedule_fencing"));
+                self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("schedule_fencing"));
                 self.order_vs_fencing(fencing, node);
                 if is_dc {
                     dc_down = Some(fencing);
@@ -80,9 +80,9 @@ impl<'a> FencingPlanner<'a> {
                 }
             }
         }
-        self.note_unfenced(&unfenced);
+        self.report_unfenceable(&unfenced);
         let Some(dc_down) = dc_down else { return };
-        // The DC goes last: somebody has to see to the others.
+        // The DC goes last, because it coordinates the others.
         if self.actions[dc_down].task == Task::Shutdown {
             for &shutdown in shutdowns.iter().rev() {
                 self.actions.order_actions(shutdown, dc_down, relation::ORDERED);
@@ -98,16 +98,16 @@ impl<'a> FencingPlanner<'a> {
         }
     }
 
-    fn note_unfenced(&mut self, nodes: &[NodeId]) {
+    fn report_unfenceable(&mut self, nodes: &[NodeId]) {
         const FUNCTION: &str = "schedule_fencing_and_shutdowns";
         for &node in nodes {
             let issue = format!("Node {} is unclean but cannot be fenced", self.cluster.node(node).name);
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
         }
         if !nodes.is_empty() && !self.cluster.options.fencing_enabled {
             let issue = "Resource functionality and data integrity cannot be guaranteed (configure, enable, and test \
                          fencing to correct this)";
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by(FUNCTION));
         }
     }
 
@@ -140,7 +140,7 @@ impl<'a> FencingPlanner<'a> {
         down
     }
 
-    /// Tells of a guest's being down, which its container's recovery brings about.
+    /// Creates the pseudo-fencing of a guest node that its launcher's recovery implies.
     fn fence_guest(&mut self, node: NodeId) {
         let Some(launcher) = self.cluster.launcher_of(node) else { return };
         let stop = self.actions.find_first_action(launcher, &Task::Stop, None);
@@ -162,8 +162,8 @@ impl<'a> FencingPlanner<'a> {
                 self.actions.order_actions(stop, fencing, implies);
             }
             (None, _) => {
-                // It seems to be stopped already, perhaps only because its history was deleted: then a probe will tell,
-                // which the connection's stop waits for.
+                // The launcher appears stopped, possibly only because its history was erased. The connection's stop
+                // waits for the probe that confirms it.
                 self.order_fencing_after_unprobed(launcher, fencing);
                 let connection = self.cluster.node(node).connection;
                 let close = connection.and_then(|id| self.actions.find_first_action(id, &Task::Stop, None));
@@ -175,7 +175,7 @@ impl<'a> FencingPlanner<'a> {
         self.order_vs_fencing(fencing, node);
     }
 
-    /// What may only be done once a node is known to be down waits for its fencing; what runs there is stopped by it.
+    /// Orders recovery after a node's fencing, and turns stops on that node into pseudo-actions.
     fn order_vs_fencing(&mut self, fencing: ActionId, target: NodeId) {
         for &resource in &self.placement.top {
             self.order_resource_vs_fencing(resource, fencing, target);
@@ -217,8 +217,8 @@ impl<'a> FencingPlanner<'a> {
         }
     }
 
-    /// Whether a resource's state on a node is known. Instances that are all the same share what is known of any, but not
-    /// those of groups, of which only a part may be known.
+    /// Returns whether a resource's state on a node is known. Anonymous primitive instances share this knowledge;
+    /// cloned groups do not, because they may be partly probed.
     fn is_known_on(&self, id: ResourceId, node: NodeId) -> bool {
         let resource = self.cluster.resource(id);
         let by_siblings = |parent: ResourceId| {
@@ -232,7 +232,7 @@ impl<'a> FencingPlanner<'a> {
     }
 
     fn order_stops_vs_fencing(&mut self, id: ResourceId, fencing: ActionId, target: NodeId) {
-        // A guest is fenced by its being stopped, which has to come first in any case.
+        // A guest is fenced by stopping it, which always comes first.
         let implied =
             self.status.resource(id).needs_fencing || self.cluster.node(target).kind == NodeKind::Guest;
         let bundled = self.cluster.is_bundled(id);
@@ -250,7 +250,7 @@ impl<'a> FencingPlanner<'a> {
             action.runnable = true;
             if implied {
                 if !bundled {
-                    // The stop of the whole is ordered; more would lead in a circle.
+                    // For a bundle, only the parent's stop is ordered; more would create a cycle.
                     self.actions.order_actions(fencing, stop, relation::GUEST_ALLOWED);
                 }
                 if let Some(parent_stop) = parent_stop {

@@ -1,25 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Graphs that could not be walked to their end.
+//! Repairs transition graphs that could not run to completion, and leaves all others unchanged.
 //!
-//! Decides: which orderings are given up where orderings form a loop, which actions where they wait for what will not be
-//! done. Given: a graph. Leaves to others: all graphs that can be walked, which stay as they are.
-//!
-//! Constraints that contradict each other (or the order of a group, or each other's roles) make actions wait in a circle.
-//! None of them would ever be done, nor anything after them. So the weakest of the orderings is given up, and said to be.
-//! Those that keep a resource from running twice are never: rather than start too early, an action is left out.
+//! Contradictory constraints create cycles, which block their actions and all successors. The weakest ordering of
+//! each cycle is dropped and reported. Orderings that keep a resource from running twice are never dropped; the
+//! action is dropped instead.
 
 use crate::action::relation;
 use crate::plan::{ActionGraph, Report};
 use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task};
 use graph::TransitionGraph;
 
-/// How strongly an ordering is held to: the lower the stronger.
+/// An ordering's strength; lower is stronger.
 type Rank = u8;
 
 /// Orderings of this rank protect data.
 const SAFETY: Rank = 0;
 
-/// An ordering within the graph, by the places of its synapses.
+/// An ordering between two synapses, by index.
 #[derive(Clone, Copy)]
 struct Edge {
     first: usize,
@@ -38,18 +35,18 @@ impl<'a> LoopBreaker<'a> {
         Self { cluster, actions, report }
     }
 
-    /// Makes a graph one that can be walked to its end.
-    pub(super) fn make_walkable(&mut self, graph: &mut TransitionGraph) {
+    /// Removes orderings and actions until the graph can run to completion.
+    pub(super) fn repair(&mut self, graph: &mut TransitionGraph) {
         let stuck = stuck(graph, &self.places(graph));
         if stuck.iter().any(|&stuck| stuck) {
-            self.leave_out_waiting(graph);
-            self.open_loops(graph);
-            // What was left out to open a loop may have been waited for.
-            self.leave_out_waiting(graph);
+            self.drop_unsatisfiable(graph);
+            self.break_loops(graph);
+            // Other actions may depend on those dropped to break a cycle.
+            self.drop_unsatisfiable(graph);
         }
     }
 
-    /// Where each action is in the graph.
+    /// Returns each action's synapse index.
     fn places(&self, graph: &TransitionGraph) -> Vec<Option<usize>> {
         let mut places = vec![None; self.actions.len()];
         for (at, synapse) in graph.synapses.iter().enumerate() {
@@ -62,8 +59,8 @@ impl<'a> LoopBreaker<'a> {
         places
     }
 
-    /// Leaves out what waits for actions that are not in the graph, and what waits for that.
-    fn leave_out_waiting(&mut self, graph: &mut TransitionGraph) {
+    /// Drops actions with inputs that are not in the graph, and their dependents.
+    fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) {
         let places = self.places(graph);
         let missing = |id: i32| places.get(index_of(id)).copied().flatten().is_none();
         let waits = |synapse: &graph::Synapse| synapse.inputs.iter().any(|input| missing(input.id));
@@ -75,12 +72,12 @@ impl<'a> LoopBreaker<'a> {
             .map(|(at, _)| at)
             .collect();
         if !gone.is_empty() {
-            self.leave_out(graph, &places, gone, "it waits for what cannot be done");
+            self.drop_synapses(graph, &places, gone, "it waits for what cannot be done");
         }
     }
 
-    /// Leaves synapses out, with all that wait for them.
-    fn leave_out(
+    /// Drops synapses and everything that depends on them.
+    fn drop_synapses(
         &mut self,
         graph: &mut TransitionGraph,
         places: &[Option<usize>],
@@ -107,9 +104,9 @@ impl<'a> LoopBreaker<'a> {
             } else {
                 for action in &synapse.actions {
                     let id = ActionId::new(index_of(action.identity.id));
-                    let name = self.plain_name(id);
+                    let name = self.display_name(id);
                     self.report
-                        .note_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
+                        .add_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
                     self.actions[id].in_graph = false;
                     for relation in &mut self.actions[id].before {
                         relation.graphed = false;
@@ -122,12 +119,12 @@ impl<'a> LoopBreaker<'a> {
         }
     }
 
-    /// Gives up the weakest orderings of every loop.
-    fn open_loops(&mut self, graph: &mut TransitionGraph) {
+    /// Drops the weakest orderings of every cycle.
+    fn break_loops(&mut self, graph: &mut TransitionGraph) {
         let places = self.places(graph);
         let stuck = stuck(graph, &places);
         let mut edges = self.edges(graph, &places, &stuck);
-        // The strongest are let in first.
+        // Add the strongest edges first.
         edges.sort_by_key(|edge| edge.rank);
         let mut kept = Acyclic::new(graph.synapses.len());
         let (mut given_up, mut left_out) = (Vec::new(), Vec::new());
@@ -142,10 +139,10 @@ impl<'a> LoopBreaker<'a> {
             }
         }
         for edge in given_up {
-            self.give_up(graph, edge);
+            self.drop_ordering(graph, edge);
         }
         if !left_out.is_empty() {
-            self.leave_out(graph, &places, left_out, "it would have to wait for itself");
+            self.drop_synapses(graph, &places, left_out, "it would have to wait for itself");
         }
     }
 
@@ -193,7 +190,7 @@ impl<'a> LoopBreaker<'a> {
         if weak.contains(flags) { 4 } else { 3 }
     }
 
-    fn give_up(&mut self, graph: &mut TransitionGraph, edge: Edge) {
+    fn drop_ordering(&mut self, graph: &mut TransitionGraph, edge: Edge) {
         let id = |at: usize, graph: &TransitionGraph| {
             graph.synapses[at].actions.first().map(|action| ActionId::new(index_of(action.identity.id)))
         };
@@ -207,14 +204,14 @@ impl<'a> LoopBreaker<'a> {
         }
         let issue = format!(
             "Giving up that {} comes before {} because orderings form a loop",
-            self.plain_name(first),
-            self.plain_name(then)
+            self.display_name(first),
+            self.display_name(then)
         );
-        self.report.note_issue(ConfigIssue::state_error(issue));
+        self.report.add_issue(ConfigIssue::state_error(issue));
     }
 
-    /// What an action is called in messages.
-    fn plain_name(&self, id: ActionId) -> String {
+    /// Returns an action's name for messages.
+    fn display_name(&self, id: ActionId) -> String {
         let action = &self.actions[id];
         match action.node {
             Some(node) => format!("{} on {}", action.key, self.cluster.node(node).name),
@@ -227,7 +224,7 @@ fn index_of(id: i32) -> usize {
     usize::try_from(id).unwrap_or(0).saturating_sub(1)
 }
 
-/// Which synapses a walk would never come to.
+/// Flags the synapses that could never fire.
 fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
     let count = graph.synapses.len();
     let (mut left, mut dependents) = (vec![0usize; count], vec![Vec::new(); count]);
@@ -253,22 +250,22 @@ fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
     stuck
 }
 
-/// Edges without a loop, and the places in an order in which all of them lead forwards. So an edge that leads forwards
-/// closes no loop, and for another one only the places between its ends have to be looked at (Pearce and Kelly, "A dynamic
-/// topological sort algorithm for directed acyclic graphs").
+/// An acyclic graph with a topological order. A forward edge cannot close a cycle, and for any other edge only the
+/// vertices between its ends need a search (Pearce and Kelly, "A dynamic topological sort algorithm for directed
+/// acyclic graphs").
 struct Acyclic {
     edges: Vec<Vec<usize>>,
     back: Vec<Vec<usize>>,
     rank: Vec<usize>,
-    /// In which search each place was seen last.
+    /// The last search that visited each vertex.
     seen: Vec<usize>,
     searches: usize,
-    /// How many edges may still be looked at for orderings that can be given up.
-    looks_left: usize,
+    /// Remaining edge visits for orderings that may be dropped.
+    visits_left: usize,
 }
 
-/// Enough for all loops but those of tens of thousands of orderings that lead anywhere.
-const LOOKS_MAX: usize = 20_000_000;
+/// Sufficient except for cycles among tens of thousands of arbitrary orderings.
+const EDGE_VISITS_MAX: usize = 20_000_000;
 
 impl Acyclic {
     fn new(count: usize) -> Acyclic {
@@ -278,14 +275,14 @@ impl Acyclic {
             rank: (0..count).collect(),
             seen: vec![0; count],
             searches: 0,
-            looks_left: LOOKS_MAX,
+            visits_left: EDGE_VISITS_MAX,
         }
     }
 
-    /// Adds an edge, unless it would close a loop (or might, and there is no time left to see, and it is not `strong`).
+    /// Adds an edge unless it closes a cycle. Once the budget is spent, rejects backward edges that are not `strong`.
     fn add(&mut self, first: usize, then: usize, strong: bool) -> bool {
         if self.rank[first] >= self.rank[then] {
-            if self.looks_left == 0 && !strong {
+            if self.visits_left == 0 && !strong {
                 return false;
             }
             let (from, to) = (self.rank[then], self.rank[first]);
@@ -294,7 +291,7 @@ impl Acyclic {
                 return false;
             }
             let backwards = self.reached(first, false, |rank| rank >= from);
-            // All that leads to the new edge comes before all that it leads to, in the places that they have now.
+            // Reassign the affected ranks so that the edge's ancestors precede its descendants.
             let mut places: Vec<usize> = backwards.iter().chain(&forwards).map(|&at| self.rank[at]).collect();
             places.sort_unstable();
             for (at, place) in backwards.into_iter().chain(forwards).zip(places) {
@@ -306,7 +303,7 @@ impl Acyclic {
         true
     }
 
-    /// What is reached from a place, itself included, without leaving some ranks; in the order of ranks.
+    /// Returns the vertices reachable from `from` within a range of ranks, including itself, sorted by rank.
     fn reached(&mut self, from: usize, forwards: bool, within: impl Fn(usize) -> bool) -> Vec<usize> {
         self.searches += 1;
         self.seen[from] = self.searches;
@@ -314,7 +311,7 @@ impl Acyclic {
         while let Some(&at) = found.get(next) {
             next += 1;
             let edges = if forwards { &self.edges[at] } else { &self.back[at] };
-            self.looks_left = self.looks_left.saturating_sub(edges.len());
+            self.visits_left = self.visits_left.saturating_sub(edges.len());
             for &to in edges {
                 if self.seen[to] != self.searches && within(self.rank[to]) {
                     self.seen[to] = self.searches;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The pipeline: from a cluster to its schedule, stage by stage.
-//!
-//! Decides: the order of the stages. Given: a cluster that was read. Leaves to others: each stage.
+//! The scheduling pipeline. Each stage is a short-lived struct that borrows the snapshot and the parts of the plan
+//! that it needs, and owns its scratch state. [`run`] shows what each may change.
 
 mod actions;
 mod assign;
@@ -30,20 +29,20 @@ use probes::Prober;
 use remote::RemoteOrderer;
 use scores::NodeScorer;
 
-/// A part of planning, as those who measure tell them apart.
+/// A phase of scheduling, for timing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
-    /// Tickets, location scores, stickiness; what follows from what resources are.
+    /// Tickets, location scores, stickiness, implicit constraints and definition changes.
     Constraints,
-    /// Where everything runs.
+    /// Assignment of nodes and roles.
     Assignment,
-    /// What is probed where.
+    /// Creation of probes.
     Probes,
-    /// What is done with each resource and node.
+    /// Creation of resource, fencing and shutdown actions.
     Actions,
-    /// What comes before what, and what follows from that.
+    /// Resolution and propagation of orderings.
     Orderings,
-    /// What the controller gets.
+    /// Construction of the transition graph.
     Graph,
 }
 
@@ -56,7 +55,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
     let mut scorer =
         NodeScorer::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
     scorer.apply_tickets();
-    scorer.apply_criteria();
+    scorer.apply_node_scores();
     ImplicitConstraints::new(cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report)
         .add_all();
     ChangeDetector::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
@@ -72,7 +71,7 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
         .schedule_probes();
 
     begins(Stage::Actions);
-    Validator::new(cluster, &mut report).note_old_words_of_operations();
+    Validator::new(cluster, &mut report).check_operation_roles();
     ActionPlanner::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report).create_all();
     RemoteOrderer::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
         .order_remote_actions();
@@ -89,6 +88,6 @@ pub(crate) fn run(cluster: &Cluster, options: &Options, begins: &mut dyn FnMut(S
     let mut graph =
         GraphBuilder::new(cluster, &mut status, &placement, &mut actions, &mut cache, &mut report)
             .create_graph(options);
-    LoopBreaker::new(cluster, &mut actions, &mut report).make_walkable(&mut graph);
+    LoopBreaker::new(cluster, &mut actions, &mut report).repair(&mut graph);
     Plan { status, placement, actions, cache, report }.into_schedule(cluster, graph)
 }

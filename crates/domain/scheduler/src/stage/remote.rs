@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happens on remote and guest nodes happens through a connection.
-//!
-//! Decides: what waits for a connection to be made, and what before it is closed; which node carries an action out.
-//! Given: actions on such nodes. Leaves to others: the connections themselves, which are resources like others.
+//! Orders actions on remote and guest nodes against their connections and launchers.
 
 use crate::action::factory::ActionFactory;
 use crate::action::relation;
 use crate::plan::actions::orderings::Side;
-use crate::plan::status::Link;
+use crate::plan::status::ConnectionState;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, FenceReason, NodeId, NodeKind, RelationKind, ResourceId, Task};
 use model::Role;
@@ -33,7 +30,6 @@ impl<'a> RemoteOrderer<'a> {
         Self { cluster, status, placement, actions, cache, report }
     }
 
-    /// Has whatever is done through connections wait for them.
     pub(super) fn order_remote_actions(&mut self) {
         if !self.cluster.nodes.iter().any(|node| node.kind != NodeKind::Cluster) {
             return;
@@ -59,11 +55,11 @@ impl<'a> RemoteOrderer<'a> {
         }
         match self.cluster.resource(connection).launcher {
             Some(launcher) => self.order_guest_action(id, node, connection, launcher),
-            None => self.order_behind_link(id, node, connection),
+            None => self.order_remote_node_action(id, node, connection),
         }
     }
 
-    /// A resource that moves to a node leaves its old one only once the new one can be reached.
+    /// Delays the stop of a resource that moves to a remote node until that node is connected.
     fn keep_until_connected(&mut self, resource: ResourceId, node: NodeId, connection: ResourceId) {
         for index in (0..self.actions.resource(resource).actions.len()).rev() {
             let stop = self.actions.resource(resource).actions[index];
@@ -78,7 +74,7 @@ impl<'a> RemoteOrderer<'a> {
         }
     }
 
-    /// An action waits for the start of a connection (or container).
+    /// Orders an action after the start of a connection or container.
     fn order_after_start(&mut self, resource: ResourceId, action: ActionId, flags: RelationKind) {
         let (first, then) =
             (Side::operation(self.cluster, resource, &Task::Start), Side::action(self.actions, action));
@@ -86,27 +82,35 @@ impl<'a> RemoteOrderer<'a> {
         self.actions.add_ordering(self.cluster, self.status, first, then, flags);
     }
 
-    /// A connection is closed only after an action.
+    /// Orders an action before the stop of a connection.
     fn order_before_stop(&mut self, action: ActionId, resource: ResourceId, flags: RelationKind) {
         let (first, then) =
             (Side::action(self.actions, action), Side::operation(self.cluster, resource, &Task::Stop));
         self.actions.add_ordering(self.cluster, self.status, first, then, flags | relation::GUEST_ALLOWED);
     }
 
-    fn order_behind_link(&mut self, id: ActionId, node: NodeId, connection: ResourceId) {
-        let link = self.status.link_to(self.cluster, self.placement, node, connection);
+    fn order_remote_node_action(&mut self, id: ActionId, node: NodeId, connection: ResourceId) {
+        let link = self.status.connection_state(self.cluster, self.placement, node, connection);
         let task = self.actions[id].task.clone();
         let recurs = !self.actions[id].interval.is_zero();
         match &task {
             Task::Start | Task::Promote => {
-                let flags = if link == Link::Failed { relation::FIRST_IMPLIES_THEN } else { relation::NONE };
+                let flags = if link == ConnectionState::Failed {
+                    relation::FIRST_IMPLIES_THEN
+                } else {
+                    relation::NONE
+                };
                 self.order_after_start(connection, id, flags);
             }
-            // Migrations go the way of stops, whichever end of them it is.
+            // Both halves of a migration are ordered like stops.
             Task::Stop | Task::MigrateTo | Task::MigrateFrom => match link {
                 // The stop will be implied by the fencing.
-                Link::Failed => self.factory().fence_node(node, FenceReason::ActiveUnreachable, false),
-                Link::Alive => self.order_before_stop(id, connection, relation::THEN_IMPLIES_FIRST),
+                ConnectionState::Failed => {
+                    self.factory().fence_node(node, FenceReason::ActiveUnreachable, false)
+                }
+                ConnectionState::Alive => {
+                    self.order_before_stop(id, connection, relation::THEN_IMPLIES_FIRST)
+                }
                 _ if self.status.resource(connection).next_role == Role::Stopped => {
                     self.order_before_stop(id, connection, relation::THEN_IMPLIES_FIRST);
                 }
@@ -114,17 +118,19 @@ impl<'a> RemoteOrderer<'a> {
             },
             Task::Demote => {
                 // Otherwise the stop that follows is ordered.
-                if matches!(link, Link::Resting | Link::Unknown) {
+                if matches!(link, ConnectionState::Moving | ConnectionState::Unknown) {
                     self.order_after_start(connection, id, relation::NONE);
                 }
             }
             _ if recurs => self.order_after_start(connection, id, relation::FIRST_IMPLIES_THEN),
             task => {
-                if *task == Task::Monitor && link == Link::Failed {
+                if *task == Task::Monitor && link == ConnectionState::Failed {
                     self.factory().fence_node(node, FenceReason::UnknownUnreachable, false);
                 }
-                if link == Link::Stopped && self.status.current_node(self.cluster, connection).is_some() {
-                    // It is still up: what is to be found out is found out before it closes.
+                if link == ConnectionState::Stopped
+                    && self.status.current_node(self.cluster, connection).is_some()
+                {
+                    // The connection is still active, so run the action before it stops.
                     self.order_before_stop(id, connection, relation::UNRUNNABLE_FIRST_BLOCKS);
                 } else {
                     self.order_after_start(connection, id, relation::NONE);
@@ -152,7 +158,7 @@ impl<'a> RemoteOrderer<'a> {
                 self.order_after_start(connection, id, relation::NONE);
             }
             Task::Stop | Task::Demote | Task::MigrateTo | Task::MigrateFrom => {
-                // With the container gone, so is what ran in it.
+                // Recovering a failed container implies the stop.
                 if !failed {
                     self.order_before_stop(id, connection, relation::NONE);
                 }

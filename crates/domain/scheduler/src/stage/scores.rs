@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Computes node scores before assignment, from tickets, shutdown locks, location constraints, stickiness and fail
+//! counts.
 
 use crate::action::factory::ActionFactory;
-use crate::notation::{integer, whole_seconds};
+use crate::parse::{integer, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::unpack::constraints::ticket::{LossPolicy, TicketTerms};
+use crate::unpack::constraints::ticket::{LossPolicy, TicketConstraint};
 use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
 use model::{Role, Score};
 
@@ -29,33 +30,34 @@ impl<'a> NodeScorer<'a> {
         Self { cluster, status, placement, actions, cache, report }
     }
 
-    /// Draws the conclusions. They are part of the plan: how the cluster is now is shown without them.
+    /// Applies the loss policies of missing tickets. Not part of unpacking, because status displays omit their
+    /// effects.
     pub(crate) fn apply_tickets(&mut self) {
-        for &(resource, ref terms) in &self.cluster.ticket_terms {
-            // Only the very resource that needs the ticket: a bundle's instances are promoted without the bundle's.
-            if terms.role == Role::Promoted && (!terms.granted || terms.standby) {
+        for &(resource, ref constraint) in &self.cluster.ticket_constraints {
+            // Only the named resource is barred: a bundle's ticket does not affect the promotion of its instances.
+            if constraint.role == Role::Promoted && (!constraint.granted || constraint.standby) {
                 self.placement.resource_mut(resource).promotion_barred = true;
             }
-            self.apply_ticket(resource, terms);
+            self.apply_ticket(resource, constraint);
         }
     }
 
-    fn apply_ticket(&mut self, id: ResourceId, terms: &TicketTerms) {
-        let cause = || Cause::Ticket { id: terms.constraint.clone(), ticket: terms.ticket.clone() };
-        if terms.granted && !terms.standby {
+    fn apply_ticket(&mut self, id: ResourceId, constraint: &TicketConstraint) {
+        let cause = || Cause::Ticket { id: constraint.constraint.clone(), ticket: constraint.ticket.clone() };
+        if constraint.granted && !constraint.standby {
             return;
         }
         let resource = self.cluster.resource(id);
         if !resource.children.is_empty() {
             for &child in &resource.children {
-                self.apply_ticket(child, terms);
+                self.apply_ticket(child, constraint);
             }
             return;
         }
         let state = self.status.resource(id);
-        if terms.granted || state.active_on.is_empty() {
-            // Only what runs already may go on without its ticket.
-            if terms.role != Role::Promoted || terms.policy == LossPolicy::Stop {
+        if constraint.granted || state.active_on.is_empty() {
+            // Only an active resource may continue without its ticket.
+            if constraint.role != Role::Promoted || constraint.policy == LossPolicy::Stop {
                 self.placement.add_location(
                     self.cluster,
                     self.status,
@@ -67,12 +69,12 @@ impl<'a> NodeScorer<'a> {
             }
             return;
         }
-        let role_matches = terms.role == Role::Unknown || terms.role == state.role;
-        match terms.policy {
+        let role_matches = constraint.role == Role::Unknown || constraint.role == state.role;
+        match constraint.policy {
             LossPolicy::Stop => {
                 self.placement.add_location(self.cluster, self.status, id, None, Score::MINUS_INFINITY, cause)
             }
-            LossPolicy::Demote if terms.role != Role::Promoted => {
+            LossPolicy::Demote if constraint.role != Role::Promoted => {
                 self.placement.add_location(
                     self.cluster,
                     self.status,
@@ -105,7 +107,7 @@ impl<'a> NodeScorer<'a> {
         }
     }
 
-    pub(crate) fn apply_criteria(&mut self) {
+    pub(crate) fn apply_node_scores(&mut self) {
         if self.cluster.options.shutdown_lock {
             for &resource in &self.cluster.top {
                 self.apply_shutdown_lock(resource);
@@ -129,20 +131,20 @@ impl<'a> NodeScorer<'a> {
         }
     }
 
-    /// Applies a location to a resource and all in it. `no_scores`: only whether it is probed; a group's wish counts
-    /// once, for its first member.
+    /// Applies a location constraint to a resource and its descendants. `no_scores` applies only the discovery mode,
+    /// because a colocated group's score counts once, on its first member.
     fn apply_location(&mut self, id: ResourceId, location: &Location, no_scores: bool) {
         if self.placement.apply_location_to(self.status, id, location, no_scores) {
             let cause = self.placement.ledger.cause(|| location.cause());
             for &(node, score) in &location.nodes {
-                self.placement.account_term(id, node, if no_scores { 0 } else { score.value() }, cause);
+                self.placement.record_term(id, node, if no_scores { 0 } else { score.value() }, cause);
             }
         }
         let resource = self.cluster.resource(id);
         match resource.variant {
             Variant::Primitive => return,
             Variant::Bundle => {
-                for replica in resource.replicas.clone() {
+                for replica in &resource.replicas {
                     for part in std::iter::once(replica.container).chain(replica.ip) {
                         self.apply_location(part, location, no_scores);
                     }
@@ -197,7 +199,7 @@ impl<'a> NodeScorer<'a> {
             }
             return;
         }
-        // Failures that are going to be forgotten do not count.
+        // Failures that are about to be cleared do not count.
         if !self.actions.resource(id).actions.is_empty() {
             let clear = self.cluster.key(id, &Task::ClearFailcount);
             if !self.actions.find_actions_on(id, &clear, node).is_empty() {
@@ -232,7 +234,7 @@ impl<'a> NodeScorer<'a> {
         {
             allowed.score = Score::MINUS_INFINITY.value();
             let cause = self.placement.ledger.cause(|| Cause::Discovery);
-            self.placement.account_term(id, node, Score::MINUS_INFINITY.value(), cause);
+            self.placement.record_term(id, node, Score::MINUS_INFINITY.value(), cause);
         }
     }
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Reading a CIB into a [`Cluster`].
+//! Unpacks a CIB into a [`Cluster`], with one reader per section.
 //!
-//! Decides: the order in which it is read. Given: a CIB, the time. Leaves to others: planning.
-//!
-//! Some actions follow from the history alone (a failed resource is to be stopped, a lost node to be fenced, an expired
-//! fail count to be cleared), so reading makes them.
+//! The history alone implies some bans and actions, such as stopping a failed resource or fencing a lost node. The
+//! readers therefore also build the initial [`Plan`]. They keep states in its `Status`, which `Cluster::seal`
+//! publishes at the end.
 
 pub(crate) mod constraints;
 mod nodes;
@@ -14,7 +13,7 @@ pub(crate) mod status;
 pub(crate) mod validate;
 
 use crate::cluster::Defaults;
-use crate::notation::is_true;
+use crate::parse::is_true;
 use crate::plan::Plan;
 use crate::plan::placement::ledger::Ledger;
 use crate::{Cluster, ClusterOptions, ConfigIssue, QuorumPolicy};
@@ -28,16 +27,15 @@ use std::collections::BTreeSet;
 use validate::Validator;
 use xml::Element;
 
-/// Reads a CIB; see [`crate::unpack()`].
 pub fn unpack(cib: &Element, now: WallTime, with_reasons: bool) -> (Cluster, Vec<ConfigIssue>) {
-    // Names of connections in the history that turned out to have no node. There are none but in odd cases.
-    let mut not = BTreeSet::new();
+    // Reserved node names that turned out to have no node. Rarely non-empty; unpacking is then repeated without them.
+    let mut excluded = BTreeSet::new();
     loop {
-        let (cluster, issues) = unpack_without(cib, now, &not, with_reasons);
-        let known = not.len();
-        let unborn = cluster.nodes.iter().filter(|node| node.unborn);
-        not.extend(unborn.map(|node| node.name.to_string()));
-        if not.len() == known {
+        let (cluster, issues) = unpack_without(cib, now, &excluded, with_reasons);
+        let known = excluded.len();
+        let reserved = cluster.nodes.iter().filter(|node| node.reserved);
+        excluded.extend(reserved.map(|node| node.name.to_string()));
+        if excluded.len() == known {
             return (cluster, issues);
         }
     }
@@ -46,21 +44,21 @@ pub fn unpack(cib: &Element, now: WallTime, with_reasons: bool) -> (Cluster, Vec
 fn unpack_without(
     cib: &Element,
     now: WallTime,
-    not: &BTreeSet<String>,
+    excluded: &BTreeSet<String>,
     with_reasons: bool,
 ) -> (Cluster, Vec<ConfigIssue>) {
     let mut cluster = empty(cib.clone(), now);
     let Plan { mut status, mut placement, mut actions, mut cache, mut report } = Plan::default();
     if with_reasons {
-        placement.ledger = Ledger::kept();
+        placement.ledger = Ledger::enabled();
     }
 
     OptionReader::new(&mut cluster, &mut report).unpack_options();
     if !cluster.quorate && cluster.options.quorum_policy != QuorumPolicy::Ignore {
         let issue = "Fencing and resource management disabled due to lack of quorum";
-        report.note_issue(ConfigIssue::state_warning(issue).logged_by("cluster_status"));
+        report.add_issue(ConfigIssue::state_warning(issue).logged_by("cluster_status"));
     }
-    let implicit = NodeReader::new(&mut cluster, &mut status, &mut report).unpack_nodes(not);
+    let implicit = NodeReader::new(&mut cluster, &mut status, &mut report).unpack_nodes(excluded);
 
     let mut reader =
         ResourceReader::new(&mut cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
@@ -70,18 +68,18 @@ fn unpack_without(
     let mut reader =
         StatusReader::new(&mut cluster, &mut status, &mut placement, &mut actions, &mut cache, &mut report);
     reader.unpack_status();
-    reader.note_possible_nodes();
+    reader.set_possible_nodes();
     reader.count_resources();
     reader.apply_node_health();
 
     let mut validator = Validator::new(&cluster, &mut report);
-    validator.note_old_words();
-    validator.doubt_fencing_levels();
-    validator.doubt_tags();
-    validator.doubt_nodes();
+    validator.check_deprecated_syntax();
+    validator.check_fencing_levels();
+    validator.check_tags();
+    validator.check_nodes();
 
     let before_constraints = report.issues.len();
-    Validator::new(&cluster, &mut report).note_old_words_of_constraints();
+    Validator::new(&cluster, &mut report).check_constraint_roles();
     ConstraintReader::new(&mut cluster, &status, &mut placement, &mut actions, &mut cache, &mut report)
         .unpack_constraints();
     let mut issues = std::mem::take(&mut report.issues);
@@ -110,12 +108,12 @@ fn empty(cib: Element, now: WallTime) -> Cluster {
         blocked_count: 0,
         disabled_count: 0,
         recheck_by: None,
-        ticket_terms: Vec::new(),
+        ticket_constraints: Vec::new(),
         tags: Default::default(),
         defaults,
         by_id: Default::default(),
         by_history: Default::default(),
-        forgotten: Default::default(),
+        expired_recurring: Default::default(),
         have_fencing: false,
         unfencing: false,
         initial: Plan::default(),

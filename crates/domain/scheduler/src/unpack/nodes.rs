@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nodes as configured, and their attributes.
+//! Unpacks nodes and their attributes.
 //!
-//! Decides: who is a node, in which order. Given: `nodes`. Leaves to others: how they are (`status`).
+//! Nodes of bundles and removed connections are discovered later. Their slots are reserved here, so that node IDs are
+//! stable and in name order.
 
 use super::resources::bundles::{node_names, replicas_max};
 use super::resources::connections::{guest_connection, is_connection};
-use crate::notation::{RuleNews, compare_names, rule_input, score_attr, unpack_blocks};
+use crate::parse::{RuleEffects, compare_names, rule_input, score_attr, unpack_blocks};
 use crate::plan::{Report, Status};
 use crate::{Cluster, ConfigIssue, Node, NodeId, NodeKind, NodeState, Parameters};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
 
-/// The nodes that there are because of resources.
+/// The remote and guest nodes that resources define.
 #[derive(Debug, Default)]
-pub(super) struct Reached {
-    /// Those that are known before any resource is read.
+pub(super) struct RemoteNodes {
+    /// Nodes known before resources are unpacked.
     pub early: Vec<String>,
-    /// Bundles', and those of connections that were removed; with whether it is a bundle's.
+    /// Nodes of bundles (`true`) and of removed connections (`false`).
     pub late: Vec<(String, bool)>,
-    /// The connections that have to be added to the resources.
+    /// Implicit guest connections, to be unpacked as resources.
     pub implicit: Vec<Element>,
 }
 
@@ -34,12 +35,12 @@ impl<'a> NodeReader<'a> {
         Self { cluster, status, report }
     }
 
-    /// Reads the nodes, those that there are because of resources too; what these are connected by is given back.
-    pub(super) fn unpack_nodes(&mut self, not: &BTreeSet<String>) -> Vec<Element> {
+    /// Unpacks configured and resource-defined nodes. Returns the implicit connection resources.
+    pub(super) fn unpack_nodes(&mut self, excluded: &BTreeSet<String>) -> Vec<Element> {
         let mut found: Vec<(Node, Option<Element>)> = Vec::new();
         for element in self.cluster.section("nodes").iter().flat_map(|nodes| nodes.elements_named("node")) {
             let (Some(id), Some(name)) = (element.id(), element.attr("uname")) else {
-                self.report.note_issue(ConfigIssue::error(
+                self.report.add_issue(ConfigIssue::error(
                     "Ignoring <node> entry in configuration without id and uname",
                 ));
                 continue;
@@ -49,7 +50,7 @@ impl<'a> NodeReader<'a> {
                 Some("remote") => NodeKind::Remote,
                 Some(other) => {
                     let issue = format!("Ignoring node {name} with unrecognized type '{other}'");
-                    self.report.note_issue(ConfigIssue::error(issue));
+                    self.report.add_issue(ConfigIssue::error(issue));
                     continue;
                 }
             };
@@ -62,17 +63,17 @@ impl<'a> NodeReader<'a> {
             let taken = found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name));
             if taken {
                 let issue = format!("More than one node entry has name '{name}'");
-                self.report.note_issue(ConfigIssue::warning(issue).logged_by("pe__create_node"));
+                self.report.add_issue(ConfigIssue::warning(issue).logged_by("pe__create_node"));
             }
             insert_node(&mut found, name, id, kind, Some(element.clone())).state = state;
         }
-        let reached = self.find_reached_nodes(not);
-        let early = reached.early.iter().map(|name| (name, false));
-        let late = reached.late.iter().map(|(name, _)| (name, true));
-        for (name, unborn) in early.chain(late) {
+        let remote = self.find_remote_nodes(excluded);
+        let early = remote.early.iter().map(|name| (name, false));
+        let late = remote.late.iter().map(|(name, _)| (name, true));
+        for (name, reserved) in early.chain(late) {
             if !found.iter().any(|(node, _)| node.name.eq_ignore_ascii_case(name)) {
                 let node = insert_node(&mut found, name, name, NodeKind::Remote, None);
-                node.unborn = unborn;
+                node.reserved = reserved;
                 node.state.unseen = true;
             }
         }
@@ -88,20 +89,20 @@ impl<'a> NodeReader<'a> {
                 self.add_node_attributes(node, element.as_ref(), false);
             }
         }
-        reached.implicit
+        remote.implicit
     }
 
-    /// Adds attributes from the configuration (which stay as they are) or the status (which win).
+    /// Adds node attributes. Transient ones (`overwrite`) replace permanent ones.
     pub(super) fn add_node_attributes(&mut self, id: NodeId, holder: Option<&Element>, overwrite: bool) {
         let mut read = Parameters::new();
         let mut utilization = Parameters::new();
-        let mut news = RuleNews::since(self.report.recheck_by);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
         if let Some(holder) = holder.map(without_deleted_values).as_ref() {
             let input = rule_input(self.cluster.now, &self.cluster.cib);
-            unpack_blocks(holder, "instance_attributes", &input, &mut news, &mut read);
-            unpack_blocks(holder, "utilization", &input, &mut news, &mut utilization);
+            unpack_blocks(holder, "instance_attributes", &input, &mut effects, &mut read);
+            unpack_blocks(holder, "utilization", &input, &mut effects, &mut utilization);
         }
-        self.report.heed(news);
+        self.report.absorb(effects);
         let is_dc_by_id = self
             .cluster
             .cib
@@ -131,35 +132,35 @@ impl<'a> NodeReader<'a> {
         }
     }
 
-    /// Finds the nodes that there are because of resources. `not` are names that turned out to be none.
-    fn find_reached_nodes(&self, not: &BTreeSet<String>) -> Reached {
-        let mut reached = Reached::default();
+    /// Finds the nodes that resources define, except those named in `excluded`.
+    fn find_remote_nodes(&self, excluded: &BTreeSet<String>) -> RemoteNodes {
+        let mut remote = RemoteNodes::default();
         let mut ids: BTreeSet<String> = BTreeSet::new();
         let mut replicas_left = replicas_max(&self.cluster.cib);
         let section = self.cluster.section("resources");
         for element in section.iter().flat_map(Element::elements) {
             if is_connection(element) {
-                reached.early.extend(element.id().map(str::to_owned));
+                remote.early.extend(element.id().map(str::to_owned));
             } else {
                 let guests: Vec<Element> = match element.name() {
                     "primitive" => guest_connection(element).into_iter().collect(),
                     "group" => element.elements().filter_map(guest_connection).collect(),
                     _ => Vec::new(),
                 };
-                reached.early.extend(guests.iter().filter_map(|guest| guest.id().map(str::to_owned)));
-                reached.implicit.extend(guests);
+                remote.early.extend(guests.iter().filter_map(|guest| guest.id().map(str::to_owned)));
+                remote.implicit.extend(guests);
             }
             if element.name() == "bundle" {
                 let names = node_names(element, &ids, &mut replicas_left);
                 ids.extend(names.iter().cloned());
-                reached.late.extend(names.into_iter().map(|name| (name, true)));
+                remote.late.extend(names.into_iter().map(|name| (name, true)));
             }
             let resources = element.descendants().filter(|e| matches!(e.name(), "primitive" | "group"));
             let own = element.id().into_iter().chain(resources.filter_map(Element::id));
             ids.extend(own.map(str::to_owned));
         }
-        ids.extend(reached.early.iter().cloned());
-        ids.extend(reached.late.iter().map(|(name, _)| name.clone()));
+        ids.extend(remote.early.iter().cloned());
+        ids.extend(remote.late.iter().map(|(name, _)| name.clone()));
         let states =
             self.cluster.cib.child("status").into_iter().flat_map(|s| s.elements_named("node_state"));
         let lists = states.filter_map(|state| state.descend(&["lrm", "lrm_resources"]));
@@ -168,17 +169,17 @@ impl<'a> NodeReader<'a> {
                 && is_connection(entry)
                 && ids.insert(id.to_owned())
             {
-                reached.late.push((id.to_owned(), false));
+                remote.late.push((id.to_owned(), false));
             }
         }
-        reached.early.retain(|name| !not.contains(name));
-        reached.late.retain(|(name, _)| !not.contains(name));
-        reached
+        remote.early.retain(|name| !excluded.contains(name));
+        remote.late.retain(|(name, _)| !excluded.contains(name));
+        remote
     }
 }
 
-/// Leaves out the values that Pacemaker 2.1 had deleted, but an earlier Systole stored as empty. The marker stays on a value
-/// that was set again.
+/// Leaves out the values that Pacemaker 2.1 had deleted, but an earlier Systole stored as empty. The marker stays on
+/// a value that was set again.
 fn without_deleted_values(holder: &Element) -> Element {
     let is_deleted =
         |pair: &Element| pair.attr(model::DELETE_MARKER).is_some() && pair.attr("value") == Some("");
@@ -191,7 +192,7 @@ fn without_deleted_values(holder: &Element) -> Element {
     holder
 }
 
-/// Puts a node among the others, in the order of names.
+/// Inserts a node in name order.
 fn insert_node<'a>(
     found: &'a mut Vec<(Node, Option<Element>)>,
     name: &str,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks and validates `crm_config`.
 
-use crate::notation::{RuleNews, integer, number, parse_bool, parse_score, rule_input, unpack_blocks_after};
+use crate::parse::{RuleEffects, integer, number, parse_bool, parse_score, rule_input, unpack_blocks_after};
 use crate::plan::Report;
 use crate::{Cluster, ClusterOptions, ConfigIssue, Parameters, QuorumPolicy};
 use model::lenient::{exact_integer, exact_interval};
@@ -94,23 +94,23 @@ impl<'a> OptionReader<'a> {
 
     pub(super) fn unpack_options(&mut self) {
         let mut values = Parameters::new();
-        let mut news = RuleNews::default();
+        let mut effects = RuleEffects::default();
         if let Some(section) = self.cluster.section("crm_config") {
             let first_id = Some("cib-bootstrap-options");
             let input = rule_input(self.cluster.now, &self.cluster.cib);
             let set = "cluster_property_set";
-            unpack_blocks_after(first_id, &section, set, &input, &mut news, &mut values);
+            unpack_blocks_after(first_id, &section, set, &input, &mut effects, &mut values);
         }
-        if let Some(when) = news.recheck.take() {
+        if let Some(when) = effects.recheck.take() {
             self.report.recheck_at(self.cluster, when);
         }
-        self.report.note_rule_issues(news.issues);
+        self.report.add_rule_issues(effects.issues);
         let used = USED.iter().map(|info| (info, info.default));
         for (info, default) in used.chain(VALIDATED.iter().map(|info| (info, None))) {
             let (name, older) = (info.name, info.alias.unwrap_or_default());
             let legacy = values.get(older).filter(|_| !values.contains_key(name)).cloned();
             if legacy.is_some() {
-                self.report.note_issue(ConfigIssue::deprecated(format!(
+                self.report.add_issue(ConfigIssue::deprecated(format!(
                     "Support for legacy name '{older}' for cluster option '{name}' is deprecated and will be removed in a \
                      future release"
                 )));
@@ -120,7 +120,7 @@ impl<'a> OptionReader<'a> {
             if let (Some(value), None) = (&configured, &valid) {
                 let issue =
                     format!("Using default value for cluster option '{name}' because '{value}' is invalid");
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
             }
             if let Some(value) = valid.or_else(|| default.map(Arc::from)) {
                 values.insert(Arc::from(name), value);
@@ -131,15 +131,15 @@ impl<'a> OptionReader<'a> {
         self.cluster.options = ClusterOptions::new(values);
         self.cluster.have_fencing = self.cluster.options.have_watchdog;
         if !self.cluster.options.startup_fencing {
-            let remark = ConfigIssue::remark("Blind faith: not fencing unseen nodes");
-            self.report.note_once_as(remark.logged_by("unpack_config"));
+            let event_warning = ConfigIssue::event_warning("Blind faith: not fencing unseen nodes");
+            self.report.add_once(event_warning.logged_by("unpack_config"));
         }
-        self.note_deprecated_options();
+        self.check_deprecated_options();
         self.read_quorum_policy();
         self.cluster.unfencing = self.uses_unfencing();
     }
 
-    fn note_deprecated_options(&mut self) {
+    fn check_deprecated_options(&mut self) {
         let removed = |option: &str| {
             format!(
                 "Support for the {option} cluster property is deprecated and will be removed (and behave as true) in a \
@@ -147,19 +147,19 @@ impl<'a> OptionReader<'a> {
             )
         };
         if !self.cluster.options.startup_probes {
-            self.report.note_once(
+            self.report.warn_deprecated(
                 removed(option::ENABLE_STARTUP_PROBES.name())
                     + " Use a location constraint with resource-discovery=never instead to disable probes where desired.",
             );
         }
         if !self.cluster.options.concurrent_fencing {
-            self.report.note_once(removed(option::CONCURRENT_FENCING.name()));
+            self.report.warn_deprecated(removed(option::CONCURRENT_FENCING.name()));
         }
         if !self.cluster.options.stop_removed {
-            self.report.note_once(removed(option::STOP_REMOVED_RESOURCES.name()));
+            self.report.warn_deprecated(removed(option::STOP_REMOVED_RESOURCES.name()));
         }
         if !self.cluster.options.cancel_removed {
-            self.report.note_once(removed(option::CANCEL_REMOVED_ACTIONS.name()));
+            self.report.warn_deprecated(removed(option::CANCEL_REMOVED_ACTIONS.name()));
         }
     }
 
@@ -173,7 +173,7 @@ impl<'a> OptionReader<'a> {
                 if panic || self.cluster.quorate { QuorumPolicy::Fence } else { QuorumPolicy::Stop }
             }
             "fence" | "suicide" => {
-                self.report.note_issue(ConfigIssue::error(
+                self.report.add_issue(ConfigIssue::error(
                     "Resetting no-quorum-policy to 'stop' because fencing is disabled",
                 ));
                 QuorumPolicy::Stop

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Damaged CIBs: what a careless editor, a broken tool or an attacker may hand us.
-//!
-//! Decides: what is changed. Given: a CIB, numbers that are always the same. Leaves to others: what has to hold.
+//! Deterministic mutations that produce malformed CIBs.
 
 use xml::{Element, Node};
 
-/// A generator of numbers that are always the same.
+/// A deterministic RNG.
 pub struct Numbers(u64);
 
 impl Numbers {
-    /// A generator that begins somewhere.
     pub fn new(seed: u64) -> Numbers {
         Numbers(seed)
     }
@@ -38,7 +35,7 @@ const ODD_VALUES: [&str; 14] = [
     "web_start_0",
 ];
 
-/// Changes something somewhere: an attribute's value, a missing attribute, a missing or doubled element.
+/// Applies one random mutation: changes or removes an attribute, or removes or duplicates an element.
 pub fn damage(element: &mut Element, numbers: &mut Numbers) {
     let children = element.children().len();
     if children > 0 && numbers.next(4) > 0 {

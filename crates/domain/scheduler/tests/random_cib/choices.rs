@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where choices come from.
-//!
-//! Decides: nothing, that is the point. Given: a seed, or a list. Leaves to others: what is chosen among.
+//! Random choices from a seed or a shrinkable list.
 
-/// A source of choices that is the same every time.
+/// A deterministic source of choices.
 pub struct Choices {
     list: Vec<u16>,
     at: usize,
-    /// What goes on when the list has ended; without it, with zeros.
+    /// The RNG state used after the list ends; `None` yields zeros.
     state: Option<u64>,
 }
 
@@ -17,7 +15,7 @@ impl Choices {
         Choices { list: Vec::new(), at: 0, state: Some(seed) }
     }
 
-    /// These choices, then the plainest.
+    /// Yields the listed choices, then zeros.
     #[allow(dead_code)] // used where properties are tested
     pub fn from_list(list: Vec<u16>) -> Choices {
         Choices { list, at: 0, state: None }
@@ -29,7 +27,7 @@ impl Choices {
             return choice;
         }
         let Some(state) = &mut self.state else { return 0 };
-        // SplitMix64: every seed begins somewhere else, neighbours too.
+        // SplitMix64 decorrelates adjacent seeds.
         *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = *state;
         mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -48,7 +46,7 @@ impl Choices {
         self.next(most)
     }
 
-    /// Whether something that is so in so many cases of a hundred is so.
+    /// Returns true with the given probability in percent.
     pub fn chance(&mut self, percent: u32) -> bool {
         u32::from(self.raw()) % 100 >= 100 - percent
     }

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Constraints of every kind.
-//!
-//! Decides: which there are. Given: choices, and what there is to constrain. Leaves to others: whether they can be met.
+//! Generates constraints of every kind, satisfiable or not.
 
 use super::{Choices, Made};
 use std::fmt::Write as _;
 
 const SCORES: [&str; 8] = ["100", "INFINITY", "-INFINITY", "-100", "1", "0", "5000", "-1"];
 
-/// All of them.
+/// Generates all constraints.
 pub fn constraints(choices: &mut Choices, made: &mut Made) -> String {
     let mut out = String::new();
     let mut targets = made.ids.clone();
@@ -29,7 +27,7 @@ pub fn constraints(choices: &mut Choices, made: &mut Made) -> String {
     out
 }
 
-/// One, of any kind; empty if there is nothing to constrain.
+/// Generates one constraint of any kind; empty if there are no resources.
 #[allow(dead_code)] // used where CIBs are changed
 pub fn any(choices: &mut Choices, made: &Made, id: &str) -> String {
     let mut targets = made.ids.clone();
@@ -141,7 +139,7 @@ fn location(choices: &mut Choices, made: &Made, targets: &[String], id: &str) ->
     format!("<rsc_location id=\"{id}\" {what} node=\"{node}\" score=\"{score}\"{more}/>\n")
 }
 
-/// Sets of what is constrained together.
+/// Generates resource sets.
 fn sets(
     choices: &mut Choices,
     targets: &[String],

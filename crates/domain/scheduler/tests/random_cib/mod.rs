@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! CIBs nobody would write: every construct beside every other, with histories that may have come of anything.
+//! Generates CIBs that combine all constructs with arbitrary histories. They are schema-valid, so Pacemaker accepts
+//! them too.
 //!
-//! Decides: what is in them; they follow the schema, so that other schedulers read them too. Given: choices, from a seed or
-//! from a property test that wants to shrink them. Leaves to others: what has to hold.
-//!
-//! Wherever a choice is zero, it is for what is plainest: fewer choices make a smaller CIB.
+//! A choice of zero selects the simplest alternative, so shorter lists of choices give smaller CIBs.
 
 mod choices;
 pub mod constraints;
@@ -15,31 +13,30 @@ pub use choices::Choices;
 
 use std::fmt::Write as _;
 
-/// When it all is said to happen (seconds since the epoch).
+/// The current time in generated CIBs, in seconds since the epoch.
 pub const MOMENT: i64 = 1_700_000_000;
 
-/// What has been made so far, for what comes after to speak of.
+/// The objects generated so far, which later sections refer to.
 #[derive(Default)]
 pub struct Made {
     /// Cluster nodes.
     pub nodes: Vec<String>,
     /// Remote and guest nodes, and those of bundles.
     pub reached: Vec<String>,
-    /// What constraints may speak of.
+    /// IDs that constraints may refer to.
     pub ids: Vec<String>,
-    /// What has a history: its id there, agent, whether there may be several of it, whether it can be promoted.
+    /// The resources that can have a history.
     pub primitives: Vec<Primitive>,
     pub templates: Vec<String>,
     pub tags: Vec<String>,
 }
 
-/// Something that agents run.
 pub struct Primitive {
     pub id: String,
     pub class: String,
     pub provider: Option<String>,
     pub agent: String,
-    /// It may run on many nodes.
+    /// May run on several nodes.
     pub cloned: bool,
     pub promotable: bool,
 }

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources of every kind.
-//!
-//! Decides: which there are. Given: choices. Leaves to others: where they run.
+//! Generates resources of every variant.
 
 use super::{Choices, Made, Primitive, block, some};
 use std::fmt::Write as _;
 
-/// What a primitive is in.
+/// A primitive's parent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Within {
     Nothing,
@@ -15,7 +13,7 @@ enum Within {
     Bundle { promotable: bool },
 }
 
-/// All of them.
+/// Generates all resources.
 pub fn resources(choices: &mut Choices, made: &mut Made) -> String {
     let mut out = String::new();
     for number in 0..choices.rarely(2) {
@@ -91,7 +89,7 @@ fn meta(choices: &mut Choices, within: Within) -> Vec<(String, String)> {
     pairs
 }
 
-/// In clones and bundles the role of a member is asked for at the top.
+/// In clones and bundles, the target role is set on the parent.
 fn pairs_may_be_disabled(within: Within) -> bool {
     within == Within::Group
 }

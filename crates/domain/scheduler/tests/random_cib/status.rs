@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What nodes say and what was done on them: healthy, half done, failed, contradictory.
-//!
-//! Decides: what has happened. Given: choices, and what there is. Leaves to others: what it means.
+//! Generates node states and histories: healthy, incomplete, failed and contradictory.
 
 use super::{Choices, MOMENT, Made, Primitive, block, some};
 use std::fmt::Write as _;
 
-/// The section.
+/// Generates the status section.
 pub fn status(choices: &mut Choices, made: &Made) -> String {
     let mut out = String::from("<status>\n");
     if choices.chance(20) {
@@ -19,7 +17,7 @@ pub fn status(choices: &mut Choices, made: &Made) -> String {
         )
         .unwrap();
     }
-    // One place where each that is not cloned runs, if anywhere: most histories make sense.
+    // Give each uncloned resource at most one node, so that most histories are consistent.
     let homes: Vec<usize> = made.primitives.iter().map(|_| choices.next(made.nodes.len())).collect();
     for (index, name) in made.nodes.iter().enumerate() {
         out.push_str(&node(choices, made, &homes, index, name));
@@ -113,7 +111,7 @@ fn reached_node(choices: &mut Choices, made: &Made, name: &str) -> String {
     let up = choices.of(&["true", "true", "false"]);
     let transient = transient(choices, made, name);
     let mut histories = String::new();
-    // What is in a bundle runs on the bundle's nodes, and hardly anything else there.
+    // Bundled resources run on their bundle's nodes, and others rarely do.
     let bundle = name.rsplit_once('-').map(|(bundle, _)| format!("{bundle}-p"));
     for primitive in &made.primitives {
         let inner = bundle.as_deref() == Some(&*primitive.id);
@@ -143,7 +141,7 @@ fn done(task: &str, rc: i32) -> Operation<'_> {
     Operation { task, interval_ms: 0, status: 0, rc, target, more: String::new() }
 }
 
-/// What was done with a resource on a node, where it runs or not.
+/// Generates a resource's history on one node.
 pub fn history(choices: &mut Choices, made: &Made, primitive: &Primitive, node: &str, here: bool) -> String {
     let (class, agent) = (&primitive.class, &primitive.agent);
     let name = match primitive.cloned && choices.chance(12) {
@@ -161,7 +159,7 @@ pub fn history(choices: &mut Choices, made: &Made, primitive: &Primitive, node: 
     let ids: Vec<String> = operations.iter().map(|operation| entry(&name, operation)).collect();
     for (index, (operation, id)) in operations.iter().zip(&ids).enumerate() {
         let Operation { task, interval_ms, status, rc, target, more } = operation;
-        // What is under way has no call id yet; what comes later under the same id replaces what was.
+        // A pending operation has no call ID; a later entry with the same ID replaces the earlier one.
         let call = if *status == -1 { -1 } else { (first_call + index) as i32 };
         if ids.iter().skip(index + 1).any(|later| *later == *id) {
             continue;
@@ -188,7 +186,7 @@ pub fn history(choices: &mut Choices, made: &Made, primitive: &Primitive, node: 
     out + "</lrm_resource>\n"
 }
 
-/// The id under which an operation is remembered.
+/// Returns the ID of an operation's history entry.
 fn entry(name: &str, operation: &Operation<'_>) -> String {
     match (operation.task, operation.rc == operation.target || operation.status == -1) {
         (_, false) => format!("{name}_last_failure_0"),
@@ -198,7 +196,7 @@ fn entry(name: &str, operation: &Operation<'_>) -> String {
     }
 }
 
-/// What does not run here.
+/// Generates the history of an inactive resource.
 fn inactive<'a>(choices: &mut Choices, node: &str, other: &str) -> Vec<Operation<'a>> {
     match choices.next(20) {
         0..=13 => vec![done("monitor", 7)],
@@ -220,7 +218,7 @@ fn migration<'a>(task: &'a str, source: &str, target: &str, rc: i32) -> Operatio
     }
 }
 
-/// What runs here, or did, or tried to.
+/// Generates the history of a resource that was started, successfully or not.
 fn active<'a>(choices: &mut Choices, primitive: &Primitive, node: &str, other: &str) -> Vec<Operation<'a>> {
     let failed = |task, rc| Operation { status: 4, target: 0, ..done(task, rc) };
     let monitor = |rc: i32, target: i32| Operation {

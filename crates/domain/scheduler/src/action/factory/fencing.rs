@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Creates fencing and unfencing actions. `stage::fencing` orders them against other actions.
 
 use super::ActionFactory;
-use crate::notation::whole_seconds;
+use crate::parse::whole_seconds;
 use crate::{
     ActionId, ConfigIssue, FenceReason, MetaKey, NodeId, NodeKind, NodeState, Reason, RelationKind,
     ResourceId, ScoreLine, Task,
@@ -11,11 +11,11 @@ use model::options::meta;
 use std::sync::Arc;
 
 impl ActionFactory<'_> {
-    /// A node has to be fenced, as soon as it can be.
+    /// Marks a node unclean and creates its fencing action. For a guest node, fails its launcher instead.
     pub(crate) fn fence_node(&mut self, node: NodeId, reason: FenceReason, priority_delay: bool) {
         let connection = self.cluster.node(node).connection;
         if let Some(launcher) = self.cluster.launcher_of(node) {
-            // Recovering its container is enough, and it may run resources again in the same transition.
+            // Recovering the launcher suffices, and the guest may run resources again in the same transition.
             let state = self.status.resource_mut(launcher);
             if !state.failed && state.managed {
                 state.failed = true;
@@ -25,14 +25,14 @@ impl ActionFactory<'_> {
                 let issue = format!(
                     "Guest node {guest} will be fenced (by recovering its guest resource {launcher}): {reason}"
                 );
-                self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("pe_fence_node"));
+                self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("pe_fence_node"));
             }
             return;
         }
         if self.cluster.node(node).kind == NodeKind::Remote {
             let is_reset = self.status.node(node).remote_reset;
             match connection.map(|id| self.status.resource_mut(id)) {
-                // The guest's container was removed, and was stopped for it.
+                // The guest's container was removed from the configuration and has been stopped.
                 Some(state) if state.removed_filler => {
                     state.failed = true;
                     state.stop_if_failed = true;
@@ -42,7 +42,7 @@ impl ActionFactory<'_> {
                 _ if is_reset => {}
                 _ => {
                     self.status.node_mut(node).remote_reset = true;
-                    self.note_need_of_fencing("Remote", node, &reason);
+                    self.report_unclean("Remote", node, &reason);
                 }
             }
             self.status.node_mut(node).unclean = true;
@@ -50,23 +50,23 @@ impl ActionFactory<'_> {
             return;
         }
         if !self.status.node(node).unclean {
-            self.note_need_of_fencing("Cluster", node, &reason);
+            self.report_unclean("Cluster", node, &reason);
             self.status.node_mut(node).unclean = true;
             self.fence_action(node, None, true, Some(reason), priority_delay);
         }
     }
 
-    fn note_need_of_fencing(&mut self, kind: &str, node: NodeId, reason: &FenceReason) {
+    fn report_unclean(&mut self, kind: &str, node: NodeId, reason: &FenceReason) {
         let what = if self.status.can_fence(self.cluster, self.placement, node) {
             "will be fenced"
         } else {
             "is unclean"
         };
         let issue = format!("{kind} node {} {what}: {reason}", self.cluster.node(node).name);
-        self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("pe_fence_node"));
+        self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("pe_fence_node"));
     }
 
-    /// The fencing (or unfencing, with `on`) of a node.
+    /// Returns a node's fencing action, creating it if needed. `action` defaults to `fencing-action`; `on` unfences.
     pub(crate) fn fence_action(
         &mut self,
         node: NodeId,
@@ -90,7 +90,7 @@ impl ActionFactory<'_> {
             }
         };
         let optional = if self.cluster.unfencing && self.actions[id].meta(MetaKey::DigestsAll).is_none() {
-            self.note_unfencing_digests(id, node, optional)
+            self.add_unfencing_digests(id, node, optional)
         } else {
             optional
         };
@@ -111,7 +111,8 @@ impl ActionFactory<'_> {
         id
     }
 
-    /// How long to wait before fencing a node that has more important resources than its peers, in seconds.
+    /// Returns `priority-fencing-delay` in seconds if it applies: the lost node has the highest resource priority,
+    /// and no majority is online.
     fn priority_delay_s(&self, node: NodeId) -> i64 {
         let lost = self.cluster.node(node);
         let members = || {
@@ -130,7 +131,7 @@ impl ActionFactory<'_> {
         whole_seconds(self.cluster.options.priority_fencing_delay_ms)
     }
 
-    /// A fence device changed, or something else needs it: the nodes it concerns have to be unfenced.
+    /// Requires unfencing of `node` or, if that is absent or unusable, of every node on which the device is allowed.
     pub(crate) fn trigger_unfencing(
         &mut self,
         resource: Option<ResourceId>,
@@ -154,7 +155,7 @@ impl ActionFactory<'_> {
         }
     }
 
-    /// An action needs its node to be unfenced, if unfencing is used.
+    /// Orders an action after the unfencing of its node, if the resource needs unfencing.
     pub(crate) fn order_vs_unfencing(
         &mut self,
         resource: ResourceId,
@@ -177,9 +178,9 @@ impl ActionFactory<'_> {
         }
     }
 
-    /// Notes with an unfencing what the devices' definitions are, so that the node can tell later that they changed.
-    /// Says whether it is (still) optional: not if the node was unfenced with other definitions.
-    fn note_unfencing_digests(&mut self, id: ActionId, node: NodeId, optional: bool) -> bool {
+    /// Attaches the device digests to an unfencing action, so that later changes can be detected. Returns whether the
+    /// action stays optional; it is required if the node was unfenced with different definitions.
+    fn add_unfencing_digests(&mut self, id: ActionId, node: NodeId, optional: bool) -> bool {
         let devices: Vec<ResourceId> = (0..self.cluster.resources.len()).map(ResourceId::new).collect();
         let (mut all_text, mut secure_text) = (String::new(), String::new());
         let mut optional = optional;

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Creates actions and decides whether they are runnable. Requesting the same action twice returns the same ID.
+//!
+//! Creating an action can change the status: an unrunnable stop makes its node unclean, and `no-quorum-policy=demote`
+//! limits the next role.
 
 mod fencing;
 
 use super::Requires;
-use crate::notation::op_key;
+use crate::parse::op_key;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{
@@ -35,7 +38,8 @@ impl<'a> ActionFactory<'a> {
         Self { cluster, status, placement, actions, cache, report }
     }
 
-    /// An action of a resource: the one there is, or a new one. What is asked for as required becomes required.
+    /// Returns a resource's action, creating it if needed. Requesting an optional action as required makes it
+    /// required.
     pub(crate) fn resource_action(
         &mut self,
         resource: ResourceId,
@@ -48,7 +52,7 @@ impl<'a> ActionFactory<'a> {
         self.keyed_action(resource, &key, task, interval_ms, node, optional)
     }
 
-    /// As `resource_action`, under another key.
+    /// Like `resource_action`, with an explicit key.
     pub(crate) fn keyed_action(
         &mut self,
         resource: ResourceId,
@@ -77,9 +81,9 @@ impl<'a> ActionFactory<'a> {
         node: Option<NodeId>,
         optional: bool,
     ) -> ActionId {
-        // Whatever is part of a notification is configured as "notify".
+        // All notification actions take their configuration from the `notify` operation.
         let terms =
-            self.resolver().operation_terms(resource, node, task, interval_ms, key.contains("_notify_"));
+            self.resolver().resolve_operation(resource, node, task, interval_ms, key.contains("_notify_"));
         let id = self.actions.push_action(Action {
             resource: Some(resource),
             node,
@@ -98,7 +102,6 @@ impl<'a> ActionFactory<'a> {
         id
     }
 
-    /// Start.
     pub(crate) fn start_action(
         &mut self,
         resource: ResourceId,
@@ -108,7 +111,6 @@ impl<'a> ActionFactory<'a> {
         self.resource_action(resource, &Task::Start, 0, node, optional)
     }
 
-    /// Stop.
     pub(crate) fn stop_action(
         &mut self,
         resource: ResourceId,
@@ -118,7 +120,7 @@ impl<'a> ActionFactory<'a> {
         self.resource_action(resource, &Task::Stop, 0, node, optional)
     }
 
-    /// The fail count of a resource on a node is to be forgotten.
+    /// Schedules the clearing of a resource's fail count on a node.
     pub(crate) fn clear_fail_count(&mut self, resource: ResourceId, node: NodeId) -> ActionId {
         let id = self.resource_action(resource, &Task::ClearFailcount, 0, Some(node), false);
         self.actions[id].set_meta(MetaKey::OpNoWait, "true");
@@ -158,7 +160,7 @@ impl<'a> ActionFactory<'a> {
             return;
         };
         let node = self.status.node(node_id);
-        // A guest is taken to come up, unless all that ran there is to be brought down first.
+        // Assume that a guest comes up, unless it must be reset first.
         let guest = self.cluster.node(node_id).kind == NodeKind::Guest;
         if !action.on_dc && !node.online && (!guest || node.remote_reset) {
             let fence = self.status.resource(resource).managed && action.task == Task::Stop && !node.unclean;
@@ -187,7 +189,7 @@ impl<'a> ActionFactory<'a> {
             }
             QuorumPolicy::Freeze => {
                 let state = self.status.resource(resource);
-                // Pacemaker starts what a probe could not tell, though a partition that has quorum may have it.
+                // Pacemaker starts a resource whose probe failed, although a quorate partition may be running it.
                 let begins = state.next_role > state.role || state.only_suspected;
                 if begins || !self.status.is_active(self.cluster, resource, true) {
                     let action = &mut self.actions[id];
@@ -219,7 +221,7 @@ impl<'a> ActionFactory<'a> {
         QuorumPolicy::Ignore
     }
 
-    /// Reads an action's own parameters, once its node is known.
+    /// Evaluates the operation's instance attributes once the action has a node.
     fn read_extra(&mut self, id: ActionId) {
         let action = &self.actions[id];
         let (Some(node), Some(config), false) = (action.node, action.config.clone(), action.extra_read)
@@ -232,22 +234,22 @@ impl<'a> ActionFactory<'a> {
         action.extra_read = true;
     }
 
-    /// An action that does nothing, but stands for what is done with all in a resource.
-    pub(crate) fn stand_in(
+    /// Returns a pseudo-action that represents a task for all of a collective resource's children.
+    pub(crate) fn collective_action(
         &mut self,
         id: ResourceId,
         task: &Task,
         optional: bool,
         runnable: bool,
     ) -> ActionId {
-        let stand_in = self.resource_action(id, task, 0, None, optional);
-        let action = &mut self.actions[stand_in];
+        let collective_action = self.resource_action(id, task, 0, None, optional);
+        let action = &mut self.actions[collective_action];
         action.pseudo = true;
         action.runnable |= runnable;
-        stand_in
+        collective_action
     }
 
-    /// Ends a recurring operation.
+    /// Creates the cancellation of a recurring operation.
     pub(crate) fn cancel_action(
         &mut self,
         id: ResourceId,

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The effective flags of actions, and the tests for inclusion in the transition graph.
 
 use crate::action::{Flags, relation};
-use crate::notation::parse_op_key;
+use crate::parse::parse_op_key;
 use crate::plan::{ActionGraph, Placement, Status};
 use crate::{Action, ActionId, Cluster, MetaKey, NodeId, RelationKind, ResourceId, Task, Variant};
 
-/// What a primitive does when a group has this done: `running` is over when the last `start` is.
+/// Maps a collective's completion task to the task of its primitives, such as `running` to `start`.
 fn member_task(task: &Task) -> &Task {
     match task {
         Task::Stopped => &Task::Stop,
@@ -18,7 +18,8 @@ fn member_task(task: &Task) -> &Task {
 }
 
 impl ActionGraph {
-    /// An action's properties as orderings see them; those of a stand-in follow from what it stands for.
+    /// Returns an action's flags for ordering. Those of a collective's pseudo-action are derived from its children,
+    /// and updated.
     pub(crate) fn action_flags(
         &mut self,
         cluster: &Cluster,
@@ -31,7 +32,7 @@ impl ActionGraph {
             Variant::Primitive => self[id].flags(),
             Variant::Group => self.group_action_flags(cluster, placement, id, resource, node),
             Variant::Clone | Variant::Bundle => {
-                // What is done with roles in a bundle is done with what is in it, not with its containers.
+                // A bundle's role changes apply to the bundled clone, not to the containers.
                 let inner = matches!(
                     self[id].task,
                     Task::Promote
@@ -80,7 +81,7 @@ impl ActionGraph {
         flags
     }
 
-    /// The properties of an action that stands for all instances: required if any instance's is, runnable if any's is.
+    /// Derives the flags of a collective's action: required if any instance's is, and runnable if any instance's is.
     fn collective_flags(
         &mut self,
         cluster: &Cluster,
@@ -93,7 +94,7 @@ impl ActionGraph {
         let task = self.instance_task(cluster, id);
         let mut any_runnable = false;
         for &instance in instances {
-            // The node only tells single actions apart.
+            // Only primitives have actions per node.
             let on = node.filter(|_| cluster.resource(instance).variant == Variant::Primitive);
             let Some(action) = self.find_first_action(instance, &task, on) else { continue };
             let of_instance = self.action_flags(cluster, placement, action, node);
@@ -112,8 +113,7 @@ impl ActionGraph {
         flags
     }
 
-    /// What an action of the whole is called with its instances: a notification goes by what it is about, and of
-    /// primitives there is no `running` or `stopped`.
+    /// Returns the instances' task for a collective's action. A notification maps to the task that it reports.
     pub(crate) fn instance_task(&self, cluster: &Cluster, id: ActionId) -> Task {
         let action = &self[id];
         let task = match &action.task {
@@ -147,7 +147,8 @@ impl ActionGraph {
         true
     }
 
-    /// Whether what comes before an action is a trigger of it in the graph.
+    /// Returns whether predecessor `at` becomes an input in the graph. Disables same-node orderings that do not
+    /// apply.
     pub(crate) fn is_input_graphed(
         &mut self,
         cluster: &Cluster,

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The action graph: storage, lookup and relations.
 
 mod flags;
 pub(crate) mod orderings;
 
-use crate::action::notify::Notices;
+use crate::action::notify::Notifications;
 use crate::action::relation;
 use crate::{Action, ActionId, NodeId, Relation, RelationKind, ResourceId, Task};
 use orderings::Ordering;
@@ -32,7 +32,7 @@ pub(crate) struct ActionGraph {
 pub(crate) struct ResourceActions {
     /// In order of creation.
     pub actions: Vec<ActionId>,
-    pub notices: Notices,
+    pub notifications: Notifications,
 }
 
 impl Index<ActionId> for ActionGraph {
@@ -49,16 +49,16 @@ impl IndexMut<ActionId> for ActionGraph {
     }
 }
 
-/// Why an operation's definition is to be compared.
+/// The reason for comparing an operation's digests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckKind {
-    /// It failed: with another definition it may not.
+    /// The operation failed, and may succeed with a changed definition.
     Failed,
-    /// It made the resource what it is.
+    /// The operation established the resource's current state.
     Active,
 }
 
-/// A comparison that has to wait until it is known where a container will be.
+/// A digest comparison that must wait until a container is assigned.
 #[derive(Clone, Debug)]
 pub(crate) struct DeferredCheck {
     pub resource: ResourceId,
@@ -80,8 +80,8 @@ impl ActionGraph {
         &mut self.resources[id.index()]
     }
 
-    /// The resource's actions of a key, oldest first. With a node: only those there; those without a node are taken to
-    /// be there from now on.
+    /// Returns a resource's actions with this key, oldest first. If `node` is given, filters by it and binds matching
+    /// actions that have no node to it.
     pub(crate) fn find_actions(
         &mut self,
         resource: ResourceId,
@@ -131,7 +131,7 @@ impl ActionGraph {
         self.resource(resource).actions.iter().rev().copied().find(matches)
     }
 
-    /// What has to be done once with a resource, of these tasks.
+    /// Returns a resource's required, non-recurring actions with any of these tasks.
     pub(crate) fn required_actions(&self, id: ResourceId, tasks: &[Task]) -> Vec<ActionId> {
         let wanted = |&action: &ActionId| {
             let action = &self[action];
@@ -147,7 +147,7 @@ impl ActionGraph {
         id
     }
 
-    /// An action that is of no resource.
+    /// Returns the action with this key that belongs to no resource, creating it if needed.
     pub(crate) fn cluster_action(
         &mut self,
         key: &str,
@@ -174,7 +174,7 @@ impl ActionGraph {
         id
     }
 
-    /// An action that is of no resource and does nothing.
+    /// Like `cluster_action`, for a pseudo-action.
     pub(crate) fn pseudo_action(&mut self, name: &str) -> ActionId {
         if let Some(&id) = self.singletons.get(name) {
             return id;
@@ -186,16 +186,16 @@ impl ActionGraph {
         id
     }
 
-    /// Orders two actions; false if they already were, in one of these ways.
+    /// Adds a relation. Returns false if `flags` is empty or overlaps an existing relation between the actions.
     pub(crate) fn order_actions(&mut self, first: ActionId, then: ActionId, flags: RelationKind) -> bool {
         if flags == relation::NONE {
             return false;
         }
-        // Whichever list is shorter tells as well whether they already were.
+        // Search the shorter list first.
         let known = if self[first].after.len() <= self[then].before.len() {
             self[first].after.iter().any(|r| r.action == then && r.flags.intersects(flags))
         } else {
-            // Only the other side's flags count: this side's may have been changed since.
+            // Only the flags in `after` count; those in `before` may have been modified.
             self[then].before.iter().any(|r| r.action == first)
                 && self[first].after.iter().any(|r| r.action == then && r.flags.intersects(flags))
         };
@@ -207,7 +207,7 @@ impl ActionGraph {
         true
     }
 
-    /// A definition with an address that follows from a placement can only be compared once that is known.
+    /// Defers a digest comparison for a connection whose address depends on placement.
     pub(crate) fn defer_check(
         &mut self,
         resource: ResourceId,

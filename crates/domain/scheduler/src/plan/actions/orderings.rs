@@ -1,27 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Orderings between operations, which can be recorded before their actions exist.
 
 use crate::action::relation;
-use crate::notation::{op_key, parse_op_key};
+use crate::parse::{op_key, parse_op_key};
 use crate::plan::{ActionGraph, Status};
 use crate::{ActionId, Cluster, RelationKind, ResourceId, Task};
 use std::sync::Arc;
 
-/// An ordering to be resolved.
+/// An ordering whose sides have yet to be resolved to actions.
 #[derive(Clone, Debug)]
 pub(crate) struct Ordering {
-    /// What comes first.
     pub first: Side,
-    /// What comes then.
     pub then: Side,
-    /// See `action::relation`.
     pub flags: RelationKind,
 }
 
-/// One side of an ordering: an operation by its key, or a certain action.
+/// One side of an ordering: an operation key or a specific action.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Side {
-    /// Whose.
     pub resource: Option<ResourceId>,
     /// The operation's key.
     pub key: Option<Arc<str>>,
@@ -30,19 +26,16 @@ pub(crate) struct Side {
 }
 
 impl Side {
-    /// An operation of a resource.
     pub(crate) fn operation(cluster: &Cluster, resource: ResourceId, task: &Task) -> Side {
         let key = op_key(&cluster.resource(resource).id, task, 0);
         Side { resource: Some(resource), key: Some(Arc::from(key)), action: None }
     }
 
-    /// A certain action.
     pub(crate) fn action(actions: &ActionGraph, action: ActionId) -> Side {
         let known = &actions[action];
         Side { resource: known.resource, key: Some(known.key.clone()), action: Some(action) }
     }
 
-    /// What is done on this side.
     pub(crate) fn task(&self, actions: &ActionGraph) -> Option<Task> {
         match (self.action, &self.key) {
             (Some(action), _) => Some(actions[action].task.clone()),
@@ -69,7 +62,7 @@ impl ActionGraph {
         self.add_ordering(cluster, status, first, then, flags);
     }
 
-    /// Adds an ordering, and what it means for migrations.
+    /// Adds an ordering and its equivalents for live migration.
     pub(crate) fn add_ordering(
         &mut self,
         cluster: &Cluster,
@@ -83,7 +76,7 @@ impl ActionGraph {
         self.order_migration_equivalents(cluster, status, &ordering);
     }
 
-    /// What an ordering of starts and stops means where they are part of migrations.
+    /// Extends an ordering of starts or stops to the migration actions that may replace them.
     fn order_migration_equivalents(&mut self, cluster: &Cluster, status: &Status, ordering: &Ordering) {
         let (Some(first), Some(then)) = (ordering.first.resource, ordering.then.resource) else { return };
         let first_migratable = status.resource(first).migratable;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Collects the colocations that apply to a resource, including those of its group, clone or bundle.
 
-use crate::notation::insert_sorted;
+use crate::parse::insert_sorted;
 use crate::plan::{Placement, Status};
 use crate::{Cluster, ResourceId, Variant};
 use model::{Role, Score};
 use std::cmp::{Ordering, Reverse};
 use std::sync::Arc;
 
-/// A colocation's place among all.
+/// An index into `Placement::colocations`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ColocationId(pub(in crate::plan) u32);
 
@@ -18,26 +18,24 @@ impl ColocationId {
     }
 }
 
-/// One resource with another.
+/// A colocation of a dependent resource with a primary.
 #[derive(Clone, Debug)]
 pub(crate) struct Colocation {
-    /// The constraint's (or its set's) id.
+    /// The ID of the constraint or its resource set.
     pub id: Arc<str>,
-    /// The one that follows.
     pub dependent: ResourceId,
-    /// The one that is followed.
     pub primary: ResourceId,
-    /// How much; never zero.
+    /// Never zero.
     pub score: Score,
-    /// Matters only in this role of the dependent, if not unknown.
+    /// The dependent's role that the colocation is limited to; `Unknown` means any.
     pub dependent_role: Role,
-    /// Matters only in this role of the primary, if not unknown.
+    /// The primary's role that the colocation is limited to; `Unknown` means any.
     pub primary_role: Role,
-    /// Nodes are the same if this attribute is the same.
+    /// The node attribute whose values must match.
     pub attribute: Arc<str>,
-    /// The dependent's wishes count for the primary even if that is active.
+    /// The dependent's preferences affect the primary even while that is active.
     pub influence: bool,
-    /// Configured, not implied by a group.
+    /// Configured rather than implicit.
     pub explicit: bool,
 }
 
@@ -46,7 +44,7 @@ impl Placement {
         &self.colocations[id.index()]
     }
 
-    /// All colocations of a resource with others, its group's included.
+    /// Returns the colocations in which a resource is the dependent, including inherited ones.
     pub(crate) fn this_with_colocations(
         &self,
         cluster: &Cluster,
@@ -58,7 +56,7 @@ impl Placement {
         list
     }
 
-    /// All colocations of others with a resource, with its group included.
+    /// Returns the colocations in which a resource is the primary, including inherited ones.
     pub(crate) fn with_this_colocations(
         &self,
         cluster: &Cluster,
@@ -70,37 +68,37 @@ impl Placement {
         list
     }
 
-    /// Colocations of others with a resource, as seen by `asker`.
+    /// Collects the colocations with `id` as primary that apply to `origin`.
     fn collect_with_this(
         &self,
         cluster: &Cluster,
         status: &Status,
         id: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         match cluster.resource(id).variant {
-            Variant::Primitive => self.primitive_with_this(cluster, status, id, asker, list),
-            Variant::Group => self.group_with_this(cluster, status, id, asker, list),
-            Variant::Clone => self.clone_with_this(cluster, status, id, asker, list),
-            Variant::Bundle => self.bundle_with_this(cluster, status, id, asker, list),
+            Variant::Primitive => self.primitive_with_this(cluster, status, id, origin, list),
+            Variant::Group => self.group_with_this(cluster, status, id, origin, list),
+            Variant::Clone => self.clone_with_this(cluster, status, id, origin, list),
+            Variant::Bundle => self.bundle_with_this(cluster, status, id, origin, list),
         }
     }
 
-    /// Colocations of a resource with others, as seen by `asker`.
+    /// Collects the colocations with `id` as dependent that apply to `origin`.
     fn collect_this_with(
         &self,
         cluster: &Cluster,
         status: &Status,
         id: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         match cluster.resource(id).variant {
-            Variant::Primitive => self.primitive_this_with(cluster, status, id, asker, list),
-            Variant::Group => self.group_this_with(cluster, status, id, asker, list),
-            Variant::Clone => self.clone_this_with(cluster, status, id, asker, list),
-            Variant::Bundle => self.bundle_this_with(cluster, status, id, asker, list),
+            Variant::Primitive => self.primitive_this_with(cluster, status, id, origin, list),
+            Variant::Group => self.group_this_with(cluster, status, id, origin, list),
+            Variant::Clone => self.clone_this_with(cluster, status, id, origin, list),
+            Variant::Bundle => self.bundle_this_with(cluster, status, id, origin, list),
         }
     }
 
@@ -109,14 +107,14 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         id: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         let resource = cluster.resource(id);
-        if id == asker {
+        if id == origin {
             self.add_with_this_list(cluster, status, list, &self.resource(id).with_this);
             if let Some(parent) = resource.parent {
-                self.collect_with_this(cluster, status, parent, asker, list);
+                self.collect_with_this(cluster, status, parent, origin, list);
             }
             return;
         }
@@ -132,14 +130,14 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         id: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         let resource = cluster.resource(id);
-        if id == asker {
+        if id == origin {
             self.add_this_with_list(cluster, status, list, &self.resource(id).this_with);
             if let Some(parent) = resource.parent {
-                self.collect_this_with(cluster, status, parent, asker, list);
+                self.collect_this_with(cluster, status, parent, origin, list);
             }
             return;
         }
@@ -155,23 +153,23 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         group: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         let resource = cluster.resource(group);
-        let is_last = resource.children.last() == Some(&asker);
-        if resource.children.is_empty() || asker != group && !is_last {
+        let is_last = resource.children.last() == Some(&origin);
+        if resource.children.is_empty() || origin != group && !is_last {
             return;
         }
         self.add_with_this_list(cluster, status, list, &self.resource(group).with_this);
         if let Some(parent) = resource.parent {
-            self.collect_with_this(cluster, status, parent, asker, list);
+            self.collect_with_this(cluster, status, parent, origin, list);
         }
         if !resource.colocated {
             return;
         }
-        for &member in resource.children.iter().filter(|&&member| member != asker) {
-            self.collect_with_this(cluster, status, member, asker, list);
+        for &member in resource.children.iter().filter(|&&member| member != origin) {
+            self.collect_with_this(cluster, status, member, origin, list);
         }
     }
 
@@ -180,25 +178,25 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         group: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         let resource = cluster.resource(group);
         let Some(&first) = resource.children.first() else { return };
-        if asker == group || asker == first {
+        if origin == group || origin == first {
             self.add_this_with_list(cluster, status, list, &self.resource(group).this_with);
             if let Some(parent) = resource.parent {
-                self.collect_this_with(cluster, status, parent, asker, list);
+                self.collect_this_with(cluster, status, parent, origin, list);
             }
             if resource.colocated {
-                for &member in resource.children.iter().filter(|&&member| member != asker) {
-                    self.collect_this_with(cluster, status, member, asker, list);
+                for &member in resource.children.iter().filter(|&&member| member != origin) {
+                    self.collect_this_with(cluster, status, member, origin, list);
                 }
             }
             return;
         }
-        // A member after one that cannot be moved has to see for itself that it fits the group's wishes.
-        let before = resource.children.iter().take_while(|&&member| member != asker);
+        // A member after an unmanaged one must apply the group's mandatory colocations itself.
+        let before = resource.children.iter().take_while(|&&member| member != origin);
         if before.clone().any(|&member| !status.resource(member).managed) {
             for &colocation in &self.resource(group).this_with {
                 if self.colocation(colocation).score == Score::INFINITY {
@@ -208,18 +206,18 @@ impl Placement {
         }
     }
 
-    /// A clone tells whoever asks all it knows.
+    /// A clone's colocations apply to all of its descendants.
     fn clone_with_this(
         &self,
         cluster: &Cluster,
         status: &Status,
         clone: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         self.add_with_this_list(cluster, status, list, &self.resource(clone).with_this);
         if let Some(parent) = cluster.resource(clone).parent {
-            self.collect_with_this(cluster, status, parent, asker, list);
+            self.collect_with_this(cluster, status, parent, origin, list);
         }
     }
 
@@ -228,29 +226,29 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         clone: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
         self.add_this_with_list(cluster, status, list, &self.resource(clone).this_with);
         if let Some(parent) = cluster.resource(clone).parent {
-            self.collect_this_with(cluster, status, parent, asker, list);
+            self.collect_this_with(cluster, status, parent, origin, list);
         }
     }
 
-    /// Whether a resource has its bundle's colocations: the containers always; what is in them, if it can be promoted,
-    /// once roles are being chosen.
-    fn shares_bundle_colocations(&self, cluster: &Cluster, bundle: ResourceId, asker: ResourceId) -> bool {
-        if asker == bundle || cluster.is_container(asker) {
+    /// Returns whether a resource inherits its bundle's colocations. Containers always do; a promotable bundled clone
+    /// does once roles are being chosen.
+    fn shares_bundle_colocations(&self, cluster: &Cluster, bundle: ResourceId, origin: ResourceId) -> bool {
+        if origin == bundle || cluster.is_container(origin) {
             return true;
         }
         let Some(clone) = cluster.bundled_clone(bundle) else { return false };
-        if !cluster.resource(clone).promotable || cluster.top_of(asker) != clone {
+        if !cluster.resource(clone).promotable || cluster.top_of(origin) != clone {
             return false;
         }
-        if asker == clone {
+        if origin == clone {
             self.resource(clone).promotion.is_sorted()
         } else {
-            !self.resource(asker).unassigned
+            !self.resource(origin).unassigned
         }
     }
 
@@ -259,10 +257,10 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         bundle: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
-        if self.shares_bundle_colocations(cluster, bundle, asker) {
+        if self.shares_bundle_colocations(cluster, bundle, origin) {
             self.add_with_this_list(cluster, status, list, &self.resource(bundle).with_this);
         }
     }
@@ -272,10 +270,10 @@ impl Placement {
         cluster: &Cluster,
         status: &Status,
         bundle: ResourceId,
-        asker: ResourceId,
+        origin: ResourceId,
         list: &mut Vec<ColocationId>,
     ) {
-        if self.shares_bundle_colocations(cluster, bundle, asker) {
+        if self.shares_bundle_colocations(cluster, bundle, origin) {
             self.add_this_with_list(cluster, status, list, &self.resource(bundle).this_with);
         }
     }
@@ -291,7 +289,7 @@ impl Placement {
             list.extend_from_slice(addition);
             return;
         }
-        // The peers add the first one over and over here; who wants what they want has to do the same.
+        // Pacemaker inserts the first element repeatedly here, and matching its scores requires the same.
         for _ in addition {
             if let Some(&first) = addition.first() {
                 self.insert_this_with(cluster, status, list, first);
@@ -317,7 +315,7 @@ impl Placement {
         }
     }
 
-    /// Puts a colocation into a list of those of one dependent.
+    /// Inserts into a list sorted by primary.
     fn insert_this_with(
         &self,
         cluster: &Cluster,
@@ -328,7 +326,7 @@ impl Placement {
         insert_sorted(list, id, |a, b| self.compare_primaries(cluster, status, *a, *b));
     }
 
-    /// Puts a colocation into a list of those with one primary.
+    /// Inserts into a list sorted by dependent.
     fn insert_with_this(
         &self,
         cluster: &Cluster,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The order of clone and bundle instances, and the search for a compatible one.
 
 use super::same_value;
 use crate::plan::{Placement, Status};
@@ -8,14 +8,14 @@ use model::Role;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// What an instance has to be like to fit.
+/// Criteria for a compatible instance.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Fit<'a> {
-    /// In this role, if not unknown.
+pub(crate) struct InstanceFilter<'a> {
+    /// The required role; `Unknown` means any.
     pub role: Role,
-    /// As it is now, not as it shall be.
+    /// Use the current role and node instead of the planned ones.
     pub current: bool,
-    /// On a node with the same value of this attribute, not on the very node.
+    /// Compare nodes by this attribute instead of by identity.
     pub attribute: Option<&'a str>,
 }
 
@@ -34,13 +34,13 @@ impl Placement {
         }
     }
 
-    /// Where an instance is, as far as that makes it fit for something.
+    /// Returns an instance's node if the instance has the required role and is not blocked.
     pub(crate) fn place_to_match(
         &self,
         cluster: &Cluster,
         status: &Status,
         instance: ResourceId,
-        fit: &Fit<'_>,
+        fit: &InstanceFilter<'_>,
     ) -> Option<NodeId> {
         let role = if fit.current {
             status.current_role(cluster, instance)
@@ -55,14 +55,14 @@ impl Placement {
         self.location(cluster, status, instance, fit.current)
     }
 
-    /// The first instance that fits to a resource: on its node, or else on the best node it could have.
+    /// Finds the first instance on the node of `matched` or, if that has none, on its best allowed node.
     pub(crate) fn compatible_instance(
         &self,
         cluster: &Cluster,
         status: &Status,
         matched: ResourceId,
         collective: ResourceId,
-        fit: &Fit<'_>,
+        fit: &InstanceFilter<'_>,
     ) -> Option<ResourceId> {
         let places: Vec<(ResourceId, NodeId)> = self
             .instances(cluster, collective)
@@ -92,7 +92,7 @@ impl Placement {
         self.resource_mut(collective).children = children;
     }
 
-    /// The primitives a history may be of, by its id.
+    /// Maps each history ID to the primitives that it may belong to.
     pub(crate) fn history_owners(&self, cluster: &Cluster) -> HashMap<Arc<str>, Vec<ResourceId>> {
         let mut owners: HashMap<Arc<str>, Vec<ResourceId>> = HashMap::new();
         let mut open: Vec<ResourceId> = self.top.iter().rev().copied().collect();

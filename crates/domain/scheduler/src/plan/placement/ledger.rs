@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Records each score as a list of terms with their causes. The ledger never affects a decision. Unless
+//! [`crate::unpack_with_reasons`] enabled it, each call costs one comparison.
+//!
+//! The lists share their prefixes, so rolling back a trial assignment or keeping the state behind a score line copies
+//! no terms.
 
 use super::add_scores;
 use super::colocations::ColocationId;
@@ -10,164 +14,148 @@ use model::{Role, Score};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What gave a score. Resources that something is about are named by their place in [`Cluster::resources`].
+/// The source of one term of a score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// What everything starts from: nothing, or minus infinity on a node that cannot run anything.
+    /// The node's base score: usually zero, or `-INFINITY` if it cannot run resources.
     Node,
     /// A location constraint (or its rule).
     Location {
-        /// The constraint.
+        /// The constraint's ID.
         id: Arc<str>,
-        /// Its rule, if it has one.
+        /// The rule's ID, if any.
         rule: Option<Arc<str>>,
     },
-    /// The node's health, by this strategy.
+    /// Node health.
     Health {
         /// `node-health-strategy`.
         strategy: Arc<str>,
     },
-    /// It may only be where a constraint with `resource-discovery=exclusive` names the node.
+    /// No constraint with `resource-discovery=exclusive` names the node.
     Discovery,
-    /// It would rather stay where it is.
+    /// `resource-stickiness` on the current node.
     Stickiness,
-    /// It (or what is in it) failed too often.
+    /// The resource or a descendant reached its migration threshold.
     FailCount {
-        /// What failed.
         of: ResourceId,
-        /// How often.
         count: i32,
         /// `migration-threshold`.
         threshold: i32,
     },
-    /// One failure that is enough.
+    /// A single failure that bans the resource.
     Failure {
-        /// What failed.
         of: ResourceId,
-        /// Which operation.
         task: Task,
-        /// Its result.
+        /// The agent's exit status.
         rc: i32,
-        /// What that means.
         kind: FailureKind,
     },
-    /// It failed there, and the operation's `on-fail` does not let it stay.
-    FailedThere {
-        /// What failed.
-        of: ResourceId,
-    },
-    /// It is locked to this node, which is being shut down.
-    ShutdownLock {
-        /// The node.
-        to: NodeId,
-    },
-    /// A ticket is not there.
+    /// The `on-fail` of a failed operation bans the resource from the node.
+    FailedThere { of: ResourceId },
+    /// A shutdown lock binds the resource to another node.
+    ShutdownLock { to: NodeId },
+    /// A required ticket is not granted, or is in standby.
     Ticket {
-        /// The constraint.
+        /// The constraint's ID.
         id: Arc<str>,
-        /// The ticket.
         ticket: Arc<str>,
     },
-    /// It is not to run at all: `target-role`, or what a failure led to.
+    /// `target-role` or a failure determines the role.
     Role {
-        /// What it may at most be.
+        /// The highest role allowed.
         role: Role,
     },
-    /// It is no longer configured.
+    /// The resource is no longer configured.
     Removed,
-    /// It runs there and is not managed.
+    /// The resource is unmanaged and active on the node.
     Unmanaged,
-    /// It is active more than once, and `multiple-active` says to stop it.
+    /// The resource is multiply active with `multiple-active=stop_only`.
     MultiplyActive,
-    /// It is colocated with something that has been placed.
+    /// A colocation with an assigned primary.
     Colocation {
-        /// The constraint.
+        /// The constraint's ID.
         id: Arc<str>,
-        /// With what.
+        /// The primary.
         with: ResourceId,
     },
-    /// What is colocated with it wants (or cannot have) the node.
+    /// The preferences of a colocated dependent.
     Dependent {
-        /// The constraint.
+        /// The constraint's ID.
         id: Arc<str>,
-        /// Who that is.
+        /// The dependent.
         of: ResourceId,
     },
-    /// The node has as many instances as it may have, or can have none.
+    /// The node has reached its instance limit, or cannot run instances.
     InstanceLimit {
         /// The clone or bundle.
         of: ResourceId,
     },
-    /// There are as many instances as there may be.
+    /// The maximum number of instances has been assigned.
     InstancesPlaced {
         /// The clone or bundle.
         of: ResourceId,
     },
-    /// The node has not enough left of what it needs.
+    /// The node has insufficient capacity.
     Capacity {
-        /// What it (with all that has to be with it) takes.
+        /// The utilization of the resource and of those that must run with it.
         needs: Vec<(Arc<str>, i64)>,
-        /// What the node had left of that.
+        /// The node's remaining capacity for the same attributes.
         free: Vec<(Arc<str>, i64)>,
     },
-    /// It cannot be on remote or guest nodes.
+    /// The resource cannot run on remote or guest nodes.
     ClusterNodesOnly,
-    /// It runs in a container, on the node that this makes, and nowhere else.
+    /// The resource is confined to its container's guest node.
     Container,
-    /// Only what is in the bundle can be on the bundle's node.
+    /// A bundle node runs only the bundled resource.
     BundleNode,
-    /// How much an instance wants to be promoted there (a node attribute that its agent sets).
+    /// The promotion score, a node attribute that the agent sets.
     PromotionScore,
-    /// Its agent set no promotion score there.
+    /// The agent set no promotion score on the node.
     PromotionUnset,
-    /// The instance's wish to be promoted, as a whole, in the account of its clone.
-    PromotionPriority {
-        /// The instance.
-        of: ResourceId,
-    },
-    /// It must not be promoted, for want of a ticket.
+    /// An instance's total promotion priority, as a term of its clone's score.
+    PromotionPriority { of: ResourceId },
+    /// A missing ticket forbids promotion.
     PromotionBarred,
-    /// Something changed it that gave no account of itself. There should be none of these.
+    /// An unrecorded change, which indicates a bug.
     Unknown,
 }
 
-/// What a failure that keeps something off a node means.
+/// The class of a failure that bans a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureKind {
-    /// The agent, or what it needs, is not there.
+    /// The agent or one of its dependencies is missing.
     NotInstalled,
-    /// It cannot work there whatever is tried.
+    /// The resource cannot run on this node.
     Hard,
-    /// It cannot work anywhere.
+    /// The resource cannot run on any node.
     Fatal,
-    /// It could not be stopped.
+    /// A stop failed.
     Stop,
-    /// A probe found that it cannot run there.
+    /// A probe found that the resource cannot run on this node.
     Probe,
     /// `on-fail=stop`.
     OnFailStop,
 }
 
-/// A cause's place among all.
+/// An index into the recorded causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CauseId(u32);
 
 /// One term of a score.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Term {
-    /// What gave it.
     pub cause: Cause,
-    /// How much was given. Scores add up as Pacemaker's do: minus infinity wins, then infinity.
+    /// The amount added. In a sum, `-INFINITY` takes precedence, then `INFINITY`.
     pub value: i32,
-    /// What was said before does not count any more.
+    /// The value replaces all earlier terms.
     pub replaces: bool,
-    /// The sum with it.
+    /// The running total, including this term.
     pub sum: i32,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Step {
-    /// The step before, counted from one; zero if it is the first.
+    /// One-based index of the previous step; zero for the first.
     before: u32,
     cause: CauseId,
     value: i32,
@@ -175,24 +163,23 @@ struct Step {
     sum: i32,
 }
 
-/// The account of one score: the last step, and what the sum is taken to be (none: the node is not known).
+/// The last step and the total of one score; no total if the node is not in the resource's table.
 #[derive(Clone, Copy, Debug, Default)]
 struct Head {
     step: u32,
     sum: Option<i32>,
 }
 
-/// An account at one moment, to come back to. Empty if none is kept.
+/// A ledger state to roll back to. Empty if the ledger is disabled.
 #[derive(Debug, Default)]
-pub(crate) struct Mark(Vec<(ResourceId, Vec<Head>)>);
+pub(crate) struct Checkpoint(Vec<(ResourceId, Vec<Head>)>);
 
-/// What was said about nodes while a table of scores was worked on; entered once it is done. Nothing if no account is
-/// kept.
+/// Terms collected while a score table is modified, to be recorded if the change is kept. Empty if the ledger is
+/// disabled.
 #[derive(Debug)]
-pub(crate) struct Sheet(Option<Vec<(NodeId, i32)>>);
+pub(crate) struct PendingTerms(Option<Vec<(NodeId, i32)>>);
 
-impl Sheet {
-    /// A node gets this much.
+impl PendingTerms {
     pub(crate) fn add(&mut self, node: NodeId, value: i32) {
         if let Some(lines) = &mut self.0 {
             lines.push((node, value));
@@ -200,12 +187,12 @@ impl Sheet {
     }
 }
 
-/// All accounts.
+/// The history of every score; `None` if disabled.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ledger(Option<Box<Books>>);
+pub(crate) struct Ledger(Option<Box<Records>>);
 
 #[derive(Clone, Debug, Default)]
-struct Books {
+struct Records {
     causes: Vec<Cause>,
     steps: Vec<Step>,
     heads: Vec<Vec<Head>>,
@@ -215,91 +202,89 @@ struct Books {
     orderings: Vec<(usize, Arc<str>)>,
 }
 
-/// How a node was chosen for a primitive.
+/// The record of a primitive's node selection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
-    /// By what.
     pub by: ChoiceBy,
-    /// The nodes there were, the best first, as they were at that moment.
+    /// The allowed nodes at the time, best first.
     pub candidates: Vec<Candidate>,
 }
 
-/// By what a node was chosen.
+/// The rule that selected a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChoiceBy {
-    /// It is not managed: it stays where it is.
+    /// An unmanaged resource stays on its current node.
     Unmanaged,
     /// `stop-all-resources`.
     StopAll,
-    /// The first of the candidates, by score, then by how much there runs already, then by name.
+    /// The first candidate by score, then by load, then by name.
     Order,
-    /// It is as good as the best, and this one was asked for (its instance is there, or it has most room).
+    /// A node that ties with the best and was preferred, as the instance's current node or for its free capacity.
     Preferred,
-    /// It is as good as the best, and it runs there already.
+    /// The current node, which ties with the best.
     Stays,
 }
 
-/// A node as it was when a primitive was placed.
+/// A node's state at the time of an assignment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    /// The node.
     pub node: NodeId,
-    /// Its score.
     pub score: i32,
-    /// It can run something.
+    /// The node could run resources.
     pub available: bool,
-    /// How many resources had been placed there.
+    /// Number of resources already assigned to the node.
     pub load: usize,
 }
 
 impl Ledger {
-    /// One that is kept.
-    pub(crate) fn kept() -> Ledger {
+    /// Returns an enabled ledger.
+    pub(crate) fn enabled() -> Ledger {
         Ledger(Some(Box::default()))
     }
 
-    pub(crate) const fn is_kept(&self) -> bool {
+    pub(crate) const fn is_enabled(&self) -> bool {
         self.0.is_some()
     }
 
-    /// A cause, if accounts are kept.
+    /// Registers a cause; `None` if the ledger is disabled.
     pub(crate) fn cause(&mut self, cause: impl FnOnce() -> Cause) -> Option<CauseId> {
-        let books = self.0.as_mut()?;
-        books.causes.push(cause());
-        Some(CauseId(books.causes.len() as u32 - 1))
+        let records = self.0.as_mut()?;
+        records.causes.push(cause());
+        Some(CauseId(records.causes.len() as u32 - 1))
     }
 
-    pub(crate) fn sheet(&self) -> Sheet {
-        Sheet(self.is_kept().then(Vec::new))
+    pub(crate) fn pending_terms(&self) -> PendingTerms {
+        PendingTerms(self.is_enabled().then(Vec::new))
     }
 
-    /// A score is about to be shown.
+    /// Records the state of a score for the next score line.
     pub(crate) fn line(&mut self, resource: ResourceId, node: NodeId) {
-        if let Some(books) = &mut self.0 {
-            let step = books.head(resource, node).step;
-            books.lines.push(step);
+        if let Some(records) = &mut self.0 {
+            let step = records.head(resource, node).step;
+            records.lines.push(step);
         }
     }
 
-    /// A primitive is being placed.
+    /// Records a primitive's node selection.
     pub(crate) fn choose(&mut self, resource: ResourceId, choice: Choice) {
-        if let Some(books) = &mut self.0 {
-            if books.choices.len() <= resource.index() {
-                books.choices.resize(resource.index() + 1, None);
+        if let Some(records) = &mut self.0 {
+            if records.choices.len() <= resource.index() {
+                records.choices.resize(resource.index() + 1, None);
             }
-            books.choices[resource.index()] = Some(choice);
+            records.choices[resource.index()] = Some(choice);
         }
     }
 
-    /// The orderings from here on, up to the next such mark, are of a constraint (or, empty, of none).
+    /// Attributes the orderings from index `first` up to the next mark to a constraint, or to none if the ID is
+    /// empty.
     pub(crate) fn orderings_of(&mut self, first: usize, constraint: &str) {
-        if let Some(books) = &mut self.0 {
-            books.orderings.push((first, Arc::from(constraint)));
+        if let Some(records) = &mut self.0 {
+            records.orderings.push((first, Arc::from(constraint)));
         }
     }
 }
 
-impl Books {
+impl Records {
     fn head(&mut self, resource: ResourceId, node: NodeId) -> &mut Head {
         if self.heads.len() <= resource.index() {
             self.heads.resize(resource.index() + 1, Vec::new());
@@ -322,7 +307,7 @@ impl Books {
         *self.head(resource, node) = Head { step: number, sum: Some(step.sum) };
     }
 
-    /// Enters that a node has a score now. `value` is what was given for that, if it was a sum.
+    /// Records a new score. `value` is the amount added, if known.
     fn enter(&mut self, resource: ResourceId, node: NodeId, score: i32, value: Option<i32>, cause: CauseId) {
         let head = *self.head(resource, node);
         let adds = |value: i32| head.sum.is_some_and(|sum| add(sum, value) == score);
@@ -337,7 +322,7 @@ impl Books {
         if head.sum == Some(score) {
             return;
         }
-        // The difference, or, where infinities hide it, what the sum has become.
+        // Record the difference or, if infinities hide it, the new total.
         let infinite = Score::new(i64::from(score)).is_infinite();
         let difference = if infinite { score } else { score.saturating_sub(head.sum.unwrap_or(0)) };
         match adds(difference) {
@@ -362,64 +347,69 @@ fn add(a: i32, b: i32) -> i32 {
     add_scores(a, b)
 }
 
-/// The sum of terms, as scores are added.
+/// Adds terms with score arithmetic.
 pub fn sum(terms: &[Term]) -> i32 {
     terms.iter().fold(0, |sum, term| if term.replaces { term.value } else { add(sum, term.value) })
 }
 
 impl Placement {
-    /// Enters what one node got.
-    pub(crate) fn account_term(&mut self, id: ResourceId, node: NodeId, value: i32, cause: Option<CauseId>) {
+    /// Records a term that was added to one node's score.
+    pub(crate) fn record_term(&mut self, id: ResourceId, node: NodeId, value: i32, cause: Option<CauseId>) {
         let Some(cause) = cause else { return };
         let Some(Some(allowed)) = self.resource(id).allowed.get(node.index()) else { return };
         let score = allowed.score;
-        if let Some(books) = &mut self.ledger.0 {
-            books.enter(id, node, score, Some(value), cause);
+        if let Some(records) = &mut self.ledger.0 {
+            records.enter(id, node, score, Some(value), cause);
         }
     }
 
-    /// Enters whatever has changed for a resource since the last entry.
-    pub(crate) fn account_changes(&mut self, id: ResourceId, cause: impl FnOnce() -> Cause) {
-        if self.ledger.is_kept() {
+    /// Records all changes to a resource's scores since the last entry.
+    pub(crate) fn record_changes(&mut self, id: ResourceId, cause: impl FnOnce() -> Cause) {
+        if self.ledger.is_enabled() {
             let cause = self.ledger.cause(cause);
-            self.account_differences(id, cause);
+            self.record_differences(id, cause);
         }
     }
 
-    fn account_differences(&mut self, id: ResourceId, cause: Option<CauseId>) {
-        let (Some(books), Some(cause)) = (&mut self.ledger.0, cause) else { return };
+    fn record_differences(&mut self, id: ResourceId, cause: Option<CauseId>) {
+        let (Some(records), Some(cause)) = (&mut self.ledger.0, cause) else { return };
         for (index, allowed) in self.resources[id.index()].allowed.iter().enumerate() {
             if let Some(allowed) = allowed {
-                books.enter(id, NodeId::new(index), allowed.score, None, cause);
+                records.enter(id, NodeId::new(index), allowed.score, None, cause);
             }
         }
     }
 
-    /// Enters what was written on a sheet, and whatever else may have changed.
-    pub(crate) fn account_sheet(&mut self, id: ResourceId, sheet: Sheet, cause: impl FnOnce() -> Cause) {
-        let Some(lines) = sheet.0 else { return };
+    /// Records the collected terms, and any other changes.
+    pub(crate) fn record_pending(
+        &mut self,
+        id: ResourceId,
+        pending_terms: PendingTerms,
+        cause: impl FnOnce() -> Cause,
+    ) {
+        let Some(lines) = pending_terms.0 else { return };
         let cause = self.ledger.cause(cause);
         for (node, value) in lines {
-            self.account_term(id, node, value, cause);
+            self.record_term(id, node, value, cause);
         }
-        self.account_differences(id, cause);
+        self.record_differences(id, cause);
     }
 
-    /// Enters what the wishes of those colocated with a resource came to.
-    pub(crate) fn account_dependent(&mut self, primary: ResourceId, colocation: ColocationId) {
-        if self.ledger.is_kept() {
+    /// Records the changes caused by a dependent's preferences.
+    pub(crate) fn record_dependent(&mut self, primary: ResourceId, colocation: ColocationId) {
+        if self.ledger.is_enabled() {
             let terms = self.colocation(colocation);
             let (id, of) = (terms.id.clone(), terms.dependent);
-            self.account_changes(primary, || Cause::Dependent { id, of });
+            self.record_changes(primary, || Cause::Dependent { id, of });
         }
     }
 
-    /// The scores of a resource have been shown.
-    pub(crate) fn account_lines(&mut self, cluster: &Cluster, id: ResourceId) {
-        if !self.ledger.is_kept() {
+    /// Links a resource's score lines to their terms.
+    pub(crate) fn record_lines(&mut self, cluster: &Cluster, id: ResourceId) {
+        if !self.ledger.is_enabled() {
             return;
         }
-        self.account_changes(id, || Cause::Unknown);
+        self.record_changes(id, || Cause::Unknown);
         for node in cluster.node_ids() {
             if self.resource(id).allowed.get(node.index()).is_some_and(Option::is_some) {
                 self.ledger.line(id, node);
@@ -427,9 +417,9 @@ impl Placement {
         }
     }
 
-    /// Enters how a primitive was placed.
-    pub(crate) fn account_choice(&mut self, status: &Status, id: ResourceId, by: ChoiceBy, nodes: &[NodeId]) {
-        if !self.ledger.is_kept() {
+    /// Records a primitive's candidates and the rule that selected one.
+    pub(crate) fn record_choice(&mut self, status: &Status, id: ResourceId, by: ChoiceBy, nodes: &[NodeId]) {
+        if !self.ledger.is_enabled() {
             return;
         }
         let candidate = |&node: &NodeId| {
@@ -442,17 +432,17 @@ impl Placement {
         self.ledger.choose(id, Choice { by, candidates });
     }
 
-    /// Enters what has become of an instance's wish to be promoted; a new account if it is set, not added to.
-    pub(crate) fn account_promotion(
+    /// Records a change of an instance's promotion priority. `set` discards earlier terms.
+    pub(crate) fn record_promotion(
         &mut self,
         status: &Status,
         id: ResourceId,
         set: bool,
         cause: impl FnOnce() -> Cause,
     ) {
-        let Some(books) = &mut self.ledger.0 else { return };
+        let Some(records) = &mut self.ledger.0 else { return };
         let now = status.resource(id).priority;
-        let terms = books.promotions.entry(id).or_default();
+        let terms = records.promotions.entry(id).or_default();
         if set {
             terms.clear();
         }
@@ -466,7 +456,7 @@ impl Placement {
         terms.push(Term { cause: cause(), value: if replaces { now } else { value }, replaces, sum: now });
     }
 
-    /// Enters what an instance's wish to be promoted has come to, with what its whole thinks of its node.
+    /// Completes an instance's promotion terms with the clone's terms for its node.
     pub(crate) fn close_promotion(
         &mut self,
         status: &Status,
@@ -476,16 +466,16 @@ impl Placement {
     ) {
         let total = self.resource(id).promotion_priority;
         let forced = !status.resource(id).managed && total == Score::INFINITY.value();
-        let Some(books) = &mut self.ledger.0 else { return };
-        let mut terms = books.promotions.remove(&id).unwrap_or_default();
+        let Some(records) = &mut self.ledger.0 else { return };
+        let mut terms = records.promotions.remove(&id).unwrap_or_default();
         let whole = match node {
-            Some(node) if sum(&terms) >= 0 => books.terms(books.step(clone, node)),
+            Some(node) if sum(&terms) >= 0 => records.terms(records.step(clone, node)),
             _ => Vec::new(),
         };
         let from = whole.iter().rposition(|term| term.replaces).unwrap_or(0);
         let is_own = |term: &Term| term.cause == Cause::PromotionPriority { of: id };
         if whole.iter().take(from).any(is_own) {
-            // What took its place on the whole took the instance's own with it.
+            // A replacing term on the clone also replaced the instance's own terms.
             terms.clear();
         }
         for term in whole.into_iter().skip(from).filter(|term| !is_own(term) && term.value != 0) {
@@ -501,31 +491,31 @@ impl Placement {
             };
             terms.push(Term { cause, value: total, replaces: true, sum: total });
         }
-        books.promotions.insert(id, terms);
+        records.promotions.insert(id, terms);
     }
 
-    /// The accounts of resources as they are now.
-    pub(crate) fn mark_accounts(&self, ids: impl IntoIterator<Item = ResourceId>) -> Mark {
-        let Some(books) = &self.ledger.0 else { return Mark::default() };
-        let heads = |id: ResourceId| books.heads.get(id.index()).cloned().unwrap_or_default();
-        Mark(ids.into_iter().map(|id| (id, heads(id))).collect())
+    /// Saves the ledger state of these resources.
+    pub(crate) fn checkpoint_ledger(&self, ids: impl IntoIterator<Item = ResourceId>) -> Checkpoint {
+        let Some(records) = &self.ledger.0 else { return Checkpoint::default() };
+        let heads = |id: ResourceId| records.heads.get(id.index()).cloned().unwrap_or_default();
+        Checkpoint(ids.into_iter().map(|id| (id, heads(id))).collect())
     }
 
-    /// The accounts are again as they were.
-    pub(crate) fn restore_accounts(&mut self, mark: &Mark) {
-        let Some(books) = &mut self.ledger.0 else { return };
+    /// Rolls back to a saved state.
+    pub(crate) fn restore_ledger(&mut self, mark: &Checkpoint) {
+        let Some(records) = &mut self.ledger.0 else { return };
         for (id, heads) in &mark.0 {
-            if let Some(account) = books.heads.get_mut(id.index()) {
+            if let Some(account) = records.heads.get_mut(id.index()) {
                 account.clone_from(heads);
             }
         }
     }
 
     pub(crate) fn take_reasons(&mut self, actions: &ActionGraph) -> Option<Reasons> {
-        let books = self.ledger.0.take()?;
+        let records = self.ledger.0.take()?;
         let orderings = &actions.orderings;
         let mut configured = Vec::new();
-        let mut marks = books.orderings.iter().peekable();
+        let mut marks = records.orderings.iter().peekable();
         while let Some((first, constraint)) = marks.next() {
             let end = marks.peek().map_or(orderings.len(), |(next, _)| *next);
             if constraint.is_empty() {
@@ -544,60 +534,56 @@ impl Placement {
                 });
             }
         }
-        Some(Reasons { books: *books, orderings: configured })
+        Some(Reasons { records: *records, orderings: configured })
     }
 }
 
-/// One side of an ordering that a constraint asks for.
+/// One side of a [`ConfiguredOrdering`].
 #[derive(Clone, Debug)]
 pub struct ConfiguredSide {
-    /// Whose operation; none for gates.
+    /// `None` for a gate pseudo-action.
     pub resource: Option<ResourceId>,
-    /// Which operation.
     pub task: Option<Task>,
-    /// The very action, if it is a gate (`clone-one-or-more:…`, `one-or-more:…`).
+    /// The gate pseudo-action (`clone-one-or-more:…`, `one-or-more:…`), if this side is one.
     pub action: Option<ActionId>,
 }
 
-/// An ordering that a constraint asks for.
+/// An ordering created by a configured constraint.
 #[derive(Clone, Debug)]
 pub struct ConfiguredOrdering {
-    /// The constraint.
+    /// The constraint's ID.
     pub id: Arc<str>,
-    /// What comes first.
     pub first: ConfiguredSide,
-    /// What comes then.
     pub then: ConfiguredSide,
 }
 
-/// Why all is as it is: what was entered while a schedule was made.
+/// The recorded causes of a schedule's scores, node choices and orderings.
 #[derive(Clone, Debug)]
 pub struct Reasons {
-    books: Books,
-    /// What orderings constraints ask for.
+    records: Records,
     pub orderings: Vec<ConfiguredOrdering>,
 }
 
 impl Reasons {
-    /// The terms of what a resource thinks of a node in the end; none if it knows nothing of the node.
+    /// Returns the terms of a resource's final score on a node; `None` if it has no score there.
     pub fn terms(&self, resource: ResourceId, node: NodeId) -> Option<Vec<Term>> {
-        let head = self.books.heads.get(resource.index())?.get(node.index())?;
+        let head = self.records.heads.get(resource.index())?.get(node.index())?;
         head.sum?;
-        Some(self.books.terms(head.step))
+        Some(self.records.terms(head.step))
     }
 
-    /// The terms of the score that was shown in a line of [`crate::Schedule::scores`], counting lines of allocation only.
+    /// Returns the terms of a line of [`crate::Schedule::scores`], counting allocation lines only.
     pub fn terms_of_line(&self, line: usize) -> Vec<Term> {
-        self.books.lines.get(line).map(|&step| self.books.terms(step)).unwrap_or_default()
+        self.records.lines.get(line).map(|&step| self.records.terms(step)).unwrap_or_default()
     }
 
-    /// The terms of how much an instance wants to be promoted; none if it cannot be.
+    /// Returns the terms of an instance's promotion priority; empty if it is not promotable.
     pub fn promotion(&self, instance: ResourceId) -> &[Term] {
-        self.books.promotions.get(&instance).map(Vec::as_slice).unwrap_or_default()
+        self.records.promotions.get(&instance).map(Vec::as_slice).unwrap_or_default()
     }
 
-    /// How a primitive was placed.
+    /// Returns the record of a primitive's node selection, if there was one.
     pub fn choice(&self, resource: ResourceId) -> Option<&Choice> {
-        self.books.choices.get(resource.index())?.as_ref()
+        self.records.choices.get(resource.index())?.as_ref()
     }
 }

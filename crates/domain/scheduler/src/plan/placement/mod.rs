@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The placement: score tables, assignments, and the ranking of nodes.
 
 pub(crate) mod colocations;
 pub(crate) mod instances;
 pub(crate) mod ledger;
 
 use super::Status;
-use crate::notation::merge_sort;
+use crate::parse::merge_sort;
 use crate::{Cause, Cluster, Discovery, Location, NodeId, NodeState, PlacementStrategy, ResourceId, Variant};
 use colocations::{Colocation, ColocationId};
 use ledger::{CauseId, Ledger};
@@ -57,7 +57,7 @@ pub(crate) struct ResourcePlacement {
     /// The instance's rank for promotion; higher wins.
     pub promotion_priority: i32,
     /// The agent set no promotion score; only a colocation by a shared node attribute favours the instance.
-    pub promoted_unasked: bool,
+    pub promoted_without_score: bool,
     pub promotion: Promotion,
 }
 
@@ -69,26 +69,25 @@ pub(crate) struct NodeLoad {
     pub capacity: Capacity,
 }
 
-/// What a resource thinks of a node.
+/// A resource's entry for one allowed node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Allowed {
-    /// How much it wants it. Beyond the infinities only in the middle of a sum, see `stage::colocation`.
+    /// Exceeds the infinities only while scores are merged; see `stage::assign::influence`.
     pub score: i32,
-    /// Whether it is probed there.
     pub probe: Discovery,
-    /// How many of its instances have been placed (or promoted) there so far.
+    /// Number of instances assigned to (or promoted on) the node so far.
     pub count: usize,
 }
 
-/// What a resource thinks of every node, by the node's place; none where it may not run unless told otherwise.
+/// A resource's entries, indexed by node; `None` where the resource is not allowed.
 pub type NodeTable = Vec<Option<Allowed>>;
 
-/// What a clone's promotion scores have been used for already: each only once.
+/// The once-only promotion steps that a clone has completed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Promotion {
-    /// They have been added to what instances think of the nodes.
+    /// Promotion scores have been added to the instances' node scores.
     pub scores_added: bool,
-    /// The instances have been sorted by them.
+    /// The instances have been sorted by promotion priority.
     pub sorted: bool,
 }
 
@@ -99,11 +98,11 @@ impl Promotion {
     }
 }
 
-/// How much there is of what.
+/// Amounts by utilization attribute.
 pub(crate) type Capacity = BTreeMap<Arc<str>, i64>;
 
 impl Location {
-    /// What it is as a cause of scores.
+    /// Returns the ledger cause for this constraint's scores.
     pub(crate) fn cause(&self) -> Cause {
         let id = Arc::<str>::from(self.id.as_str());
         match &self.constraint {
@@ -131,7 +130,7 @@ impl Placement {
         &mut self.resources[id.index()]
     }
 
-    /// The one node a resource (of a group: all its members that have one) is to run on, if it is one.
+    /// Returns the assigned node; for a collective, the node that all assigned children share, if any.
     pub(crate) fn assigned_node(&self, cluster: &Cluster, id: ResourceId) -> Option<NodeId> {
         let resource = cluster.resource(id);
         if resource.children.is_empty() {
@@ -151,7 +150,7 @@ impl Placement {
         }
     }
 
-    /// The nodes a resource, or what is in it, is on or shall be on, each once.
+    /// Returns the distinct current or assigned nodes of a resource and its descendants.
     pub(crate) fn locations(
         &self,
         cluster: &Cluster,
@@ -177,7 +176,7 @@ impl Placement {
         nodes
     }
 
-    /// The one node a resource is on or shall be on, if it is one.
+    /// Returns the current or assigned node, if there is exactly one.
     pub(crate) fn location(
         &self,
         cluster: &Cluster,
@@ -191,7 +190,7 @@ impl Placement {
         }
     }
 
-    /// Adds to what a resource and all in it think of a node, or of all nodes.
+    /// Adds a score for a resource and its descendants on one node or, with `None`, on all nodes.
     pub(crate) fn add_location(
         &mut self,
         cluster: &Cluster,
@@ -204,7 +203,7 @@ impl Placement {
         let cause = self.ledger.cause(cause);
         let nodes: Vec<NodeId> = match node {
             Some(node) => vec![node],
-            None => cluster.born_nodes(),
+            None => cluster.known_nodes(),
         };
         for &node in &nodes {
             self.add_node_score(cluster, status, id, node, score, cause);
@@ -232,10 +231,10 @@ impl Placement {
             let allowed = entry.get_or_insert(fresh);
             allowed.score = add_scores(allowed.score, score.value());
         }
-        self.account_term(id, node, score.value(), cause);
+        self.record_term(id, node, score.value(), cause);
     }
 
-    /// Nothing may run this resource.
+    /// Sets the resource's score to `-INFINITY` on all nodes.
     pub(crate) fn ban_everywhere(
         &mut self,
         cluster: &Cluster,
@@ -246,12 +245,12 @@ impl Placement {
         let score = Score::MINUS_INFINITY.value();
         let banned = |state: &NodeState| Allowed { score, ..state.as_allowed() };
         let nodes = cluster.nodes.iter().zip(&status.nodes);
-        let table = nodes.map(|(node, state)| (!node.unborn).then(|| banned(state))).collect();
+        let table = nodes.map(|(node, state)| (!node.reserved).then(|| banned(state))).collect();
         self.resource_mut(id).allowed = table;
-        self.account_changes(id, cause);
+        self.record_changes(id, cause);
     }
 
-    /// Applies a location to one resource; says whether it concerns it in its role.
+    /// Applies a location constraint to one resource. Returns false if the role does not match.
     pub(crate) fn apply_location_to(
         &mut self,
         status: &Status,
@@ -283,7 +282,7 @@ impl Placement {
         true
     }
 
-    /// The nodes a resource knows, the best first.
+    /// Returns a resource's allowed nodes, best first.
     pub(crate) fn sorted_allowed(
         &self,
         cluster: &Cluster,
@@ -305,7 +304,8 @@ impl Placement {
         nodes.into_iter().map(|(node, _)| node).collect()
     }
 
-    /// The order that matters where nodes are compared by their room: that is no total order.
+    /// Arranges nodes in Pacemaker's hash table order. Capacities are not totally ordered, so the input order
+    /// matters.
     pub(crate) fn in_table_order<T: Copy>(
         &self,
         cluster: &Cluster,
@@ -346,7 +346,7 @@ impl Placement {
             .then_with(by_name)
     }
 
-    /// Negative (less) if `a` has more than `b` of more things than the other way round.
+    /// Returns `Less` if `a` has more free capacity than `b` in more attributes than the reverse.
     pub(crate) fn compare_capacities(&self, a: NodeId, b: NodeId) -> Ordering {
         let (a, b) = (&self.node(a).capacity, &self.node(b).capacity);
         let mut balance = 0;
@@ -363,7 +363,7 @@ impl Placement {
         balance.cmp(&0)
     }
 
-    /// A node's attribute, as a resource sees it.
+    /// Looks up a node attribute, honouring the resource's `container-attribute-target`.
     pub(crate) fn attribute_for<'c>(
         &self,
         cluster: &'c Cluster,
@@ -384,7 +384,7 @@ impl Placement {
         )
     }
 
-    /// A node's attribute, or, of a guest, that of its host: where it is (`current`) or will be.
+    /// Looks up a node attribute or, with `of_host`, that of a guest's current or assigned host.
     fn attribute_from<'c>(
         &self,
         cluster: &'c Cluster,
@@ -404,7 +404,7 @@ impl Placement {
         cluster.node(node).attributes.get(name).map(|value| &**value)
     }
 
-    /// A node's attribute by which colocations compare nodes.
+    /// Looks up the attribute by which a colocation compares nodes.
     pub(crate) fn colocation_value<'c>(
         &self,
         cluster: &'c Cluster,
@@ -413,7 +413,7 @@ impl Placement {
         name: &str,
         resource: ResourceId,
     ) -> Option<&'c str> {
-        // Only what is in a bundle can be on its nodes, so whoever is with that is with the container.
+        // Only the bundled resource can run on a bundle node, so compare the container's host.
         let in_bundle = cluster.is_bundle_node(node)
             && cluster.resource(cluster.top_of(resource)).variant == Variant::Clone
             && cluster.is_bundled(resource);
@@ -424,7 +424,7 @@ impl Placement {
     }
 }
 
-/// The sum of two scores that may be beyond the infinities.
+/// Adds two scores, clamping each to the infinities first.
 pub(crate) fn add_scores(a: i32, b: i32) -> i32 {
     (Score::new(i64::from(a)) + Score::new(i64::from(b))).value()
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Actions and pseudo-actions of groups, clones and bundles.
 
 use super::ActionPlanner;
 use crate::{Action, ActionId, Loss, NodeId, Reason, ResourceId, Task, Variant};
@@ -7,12 +7,12 @@ use model::options::meta;
 use model::{Role, Score};
 use std::sync::Arc;
 
-/// What happens to instances.
+/// A summary of the instances' states and actions.
 #[derive(Clone, Copy, Debug, Default)]
-struct Doings {
+struct InstanceActivity {
     starting: bool,
     stopping: bool,
-    /// One of them does both.
+    /// Some instance both stops and starts.
     restarting: bool,
     active: bool,
 }
@@ -29,7 +29,7 @@ impl ActionPlanner<'_> {
             &[]
         };
         for task in [Task::Start, Task::Running, Task::Stop, Task::Stopped].iter().chain(roles) {
-            self.factory().stand_in(group, task, true, true);
+            self.factory().collective_action(group, task, true, true);
         }
     }
 
@@ -42,7 +42,7 @@ impl ActionPlanner<'_> {
     }
 
     pub(super) fn create_bundle_actions(&mut self, bundle: ResourceId) {
-        for replica in self.cluster.resource(bundle).replicas.clone() {
+        for replica in &self.cluster.resource(bundle).replicas {
             for id in [replica.ip, Some(replica.container), replica.remote].into_iter().flatten() {
                 self.create_actions(id);
             }
@@ -53,30 +53,30 @@ impl ActionPlanner<'_> {
         self.create_actions(clone);
         if self.cluster.resource(clone).promotable {
             for (task, done) in &[(Task::Promote, Task::Promoted), (Task::Demote, Task::Demoted)] {
-                self.factory().stand_in(bundle, task, true, true);
-                let done = self.factory().stand_in(bundle, done, true, true);
+                self.factory().collective_action(bundle, task, true, true);
+                let done = self.factory().collective_action(bundle, done, true, true);
                 self.actions[done].priority = Score::INFINITY.value();
             }
         }
     }
 
-    /// Makes the actions of all instances, and those that stand for all of them.
+    /// Creates the instances' actions and the collective's pseudo-actions.
     fn create_instance_actions(&mut self, collective: ResourceId, instances: &[ResourceId]) {
-        let mut doings = Doings::default();
+        let mut activity = InstanceActivity::default();
         for &instance in instances {
             self.create_actions(instance);
-            self.add_doings(instance, &mut doings);
+            self.add_activity(instance, &mut activity);
         }
-        let start = self.factory().stand_in(collective, &Task::Start, !doings.starting, true);
-        let started = self.factory().stand_in(collective, &Task::Running, !doings.starting, false);
+        let start = self.factory().collective_action(collective, &Task::Start, !activity.starting, true);
+        let started = self.factory().collective_action(collective, &Task::Running, !activity.starting, false);
         self.actions[started].priority = Score::INFINITY.value();
-        if doings.active || doings.starting {
+        if activity.active || activity.starting {
             self.actions[started].runnable = true;
         }
-        let stop = self.factory().stand_in(collective, &Task::Stop, !doings.stopping, true);
-        let stopped = self.factory().stand_in(collective, &Task::Stopped, !doings.stopping, true);
+        let stop = self.factory().collective_action(collective, &Task::Stop, !activity.stopping, true);
+        let stopped = self.factory().collective_action(collective, &Task::Stopped, !activity.stopping, true);
         self.actions[stopped].priority = Score::INFINITY.value();
-        if !doings.restarting {
+        if !activity.restarting {
             self.actions[stop].migratable = true;
         }
         if self.cluster.resource(collective).variant == Variant::Clone {
@@ -84,11 +84,11 @@ impl ActionPlanner<'_> {
         }
     }
 
-    fn add_doings(&self, id: ResourceId, doings: &mut Doings) {
+    fn add_activity(&self, id: ResourceId, activity: &mut InstanceActivity) {
         let resource = self.cluster.resource(id);
         if resource.variant != Variant::Primitive {
             for &child in &resource.children {
-                self.add_doings(child, doings);
+                self.add_activity(child, activity);
             }
             return;
         }
@@ -97,15 +97,15 @@ impl ActionPlanner<'_> {
             let action = &self.actions[action];
             match &action.task {
                 Task::Start => starting |= !action.optional && action.runnable,
-                // A stop that fencing implies is none that is carried out, but the instance is down then.
+                // A stop implied by fencing is a pseudo-action, but still stops the instance.
                 Task::Stop => stopping |= !action.optional && (action.pseudo || action.runnable),
                 _ => {}
             }
         }
-        doings.active |= !self.status.resource(id).active_on.is_empty();
-        doings.starting |= starting;
-        doings.stopping |= stopping;
-        doings.restarting |= starting && stopping;
+        activity.active |= !self.status.resource(id).active_on.is_empty();
+        activity.starting |= starting;
+        activity.stopping |= stopping;
+        activity.restarting |= starting && stopping;
     }
 
     fn create_promotable_actions(&mut self, clone: ResourceId) {
@@ -113,21 +113,21 @@ impl ActionPlanner<'_> {
         let (mut promoting, mut demoting) = (false, false);
         for &instance in &instances {
             self.create_actions(instance);
-            self.note_role_changes(instance, &mut promoting, &mut demoting);
+            self.find_role_changes(instance, &mut promoting, &mut demoting);
         }
         self.hold_back_promotions(clone, &instances);
-        self.create_promote_demote_stand_ins(clone, promoting, demoting);
-        // An instance's priority was its promotion score for a while.
+        self.create_role_pseudo_actions(clone, promoting, demoting);
+        // Role selection used the instances' priorities for promotion scores; restore them.
         let priority = self.status.resource(clone).priority;
         for instance in instances {
             self.status.resource_mut(instance).priority = priority;
         }
     }
 
-    fn note_role_changes(&self, id: ResourceId, promoting: &mut bool, demoting: &mut bool) {
+    fn find_role_changes(&self, id: ResourceId, promoting: &mut bool, demoting: &mut bool) {
         let resource = self.cluster.resource(id);
         for &child in &resource.children {
-            self.note_role_changes(child, promoting, demoting);
+            self.find_role_changes(child, promoting, demoting);
         }
         if resource.children.is_empty() {
             let required =
@@ -139,15 +139,15 @@ impl ActionPlanner<'_> {
         }
     }
 
-    /// Where an instance is promoted and cannot be demoted, as its node is just coming or going, no other one takes its place:
-    /// they would write the same data. Pacemaker promotes it all the same.
+    /// Blocks promotions that would replace a promoted instance that cannot be demoted because its node is joining or
+    /// leaving. Both would write the same data. Pacemaker promotes regardless.
     fn hold_back_promotions(&mut self, clone: ResourceId, instances: &[ResourceId]) {
         let leaves = |id| self.cluster.primitives_in(id);
         let required = |id, tasks: &[Task]| self.actions.required_actions(id, tasks);
         let is_promoted = |id: &ResourceId| self.status.resource(*id).role == Role::Promoted;
         let is_stuck = |id: &ResourceId| {
             let ends = required(*id, &[Task::Demote, Task::Stop]);
-            // A lost node is fenced before.
+            // An unclean node is fenced first.
             let can_be_lost = |node: NodeId| self.status.node(node).unclean;
             let cannot_be = |action: &Action| !action.runnable && !action.node.is_some_and(can_be_lost);
             is_promoted(id) && ends.iter().any(|&end| cannot_be(&self.actions[end]))
@@ -182,14 +182,14 @@ impl ActionPlanner<'_> {
         }
     }
 
-    /// The actions that stand for all promotions and all demotions.
-    fn create_promote_demote_stand_ins(&mut self, clone: ResourceId, promoting: bool, demoting: bool) {
-        let promote = self.factory().stand_in(clone, &Task::Promote, !promoting, true);
-        let promoted = self.factory().stand_in(clone, &Task::Promoted, !promoting, true);
+    /// Creates the clone's promote and demote pseudo-actions.
+    fn create_role_pseudo_actions(&mut self, clone: ResourceId, promoting: bool, demoting: bool) {
+        let promote = self.factory().collective_action(clone, &Task::Promote, !promoting, true);
+        let promoted = self.factory().collective_action(clone, &Task::Promoted, !promoting, true);
         self.actions[promoted].priority = Score::INFINITY.value();
         self.notifier().create_promotion_notice(clone, promote, promoted);
-        let demote = self.factory().stand_in(clone, &Task::Demote, !demoting, true);
-        let demoted = self.factory().stand_in(clone, &Task::Demoted, !demoting, true);
+        let demote = self.factory().collective_action(clone, &Task::Demote, !demoting, true);
+        let demoted = self.factory().collective_action(clone, &Task::Demoted, !demoting, true);
         self.actions[demoted].priority = Score::INFINITY.value();
         self.notifier().create_demotion_notice(clone, demote, demoted);
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Live migration actions (Pacemaker Explained, "Migrating Resources"). The ordering stage may still turn a migration
+//! into a stop and start.
 
 use super::ActionPlanner;
 use crate::action::relation;

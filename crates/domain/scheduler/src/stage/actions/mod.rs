@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Creates the resource actions that lead from the current state to the placement.
 
 mod collective;
 mod migration;
@@ -44,7 +44,7 @@ impl<'a> ActionPlanner<'a> {
         }
     }
 
-    /// Makes the actions that lead from what is to what should be.
+    /// Creates the actions that take a resource from its current to its planned state.
     fn create_actions(&mut self, id: ResourceId) {
         match self.cluster.resource(id).variant {
             Variant::Primitive => self.create_primitive_actions(id),
@@ -54,7 +54,7 @@ impl<'a> ActionPlanner<'a> {
         }
     }
 
-    /// What is removed has its fail counts forgotten.
+    /// Clears the fail counts of removed resources.
     fn clear_removed_fail_counts(&mut self) {
         if !self.cluster.options.stop_removed {
             return;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! The stops, starts, demotions and promotions of a primitive.
 
 use super::ActionPlanner;
 use crate::action::relation;
@@ -7,7 +7,7 @@ use crate::cluster::MultiplyActive;
 use crate::{ConfigIssue, NodeId, Reason, ResourceId, Task};
 use model::Role;
 
-/// One step from a role towards another.
+/// Returns the next role on the way to `goal`.
 fn step_towards(role: Role, goal: Role) -> Role {
     match (role, goal) {
         (Role::Unknown, Role::Unknown) => Role::Unknown,
@@ -33,7 +33,7 @@ enum Step {
     Promote,
 }
 
-/// What is done for one step; nothing if nothing needs to be (or can be).
+/// Returns the action for one role change; `None` if none is needed or possible.
 fn step(role: Role, next: Role) -> Option<Step> {
     match (role, next) {
         (Role::Unknown | Role::Started, Role::Stopped) => Some(Step::Stop),
@@ -74,7 +74,7 @@ impl ActionPlanner<'_> {
             && assigned == target;
         let mut multiply_active = false;
         if continuing {
-            // Only the second half is left.
+            // Only `migrate_from` remains.
         } else if source.is_some() || target.is_some() {
             need_stop = true;
             migrate = false;
@@ -85,7 +85,7 @@ impl ActionPlanner<'_> {
             multiply_active = if self.status.resource(id).needs_fencing { all > 1 } else { clean > 1 };
         }
         if multiply_active {
-            self.note_multiply_active(id, all);
+            self.report_multiply_active(id, all);
             match self.cluster.resource(id).multiply_active {
                 MultiplyActive::Restart => need_stop = true,
                 MultiplyActive::StopUnexpected => {
@@ -124,7 +124,7 @@ impl ActionPlanner<'_> {
         }
     }
 
-    /// Down from the role it has, and up to it again: optional unless something needs it.
+    /// Creates the actions from the current role down to stopped and back. They are optional unless needed.
     fn create_restart(&mut self, id: ResourceId, need_stop: bool, need_promote: bool) {
         let original = self.status.resource(id).role;
         let mut role = original;
@@ -170,7 +170,7 @@ impl ActionPlanner<'_> {
         }
     }
 
-    /// Active more than once, but here it is as it should be.
+    /// Returns whether a `stop_unexpected` recovery leaves the resource running on this node.
     fn is_expected_on(&self, id: ResourceId, node: NodeId) -> bool {
         let state = self.status.resource(id);
         state.stop_unexpected
@@ -212,14 +212,13 @@ impl ActionPlanner<'_> {
                 if !self.cluster.is_unfenced(current) {
                     let (resource, node) = (&self.cluster.resource(id).id, &self.cluster.node(current).name);
                     let issue = format!("Stopping {resource} until {node} can be unfenced");
-                    self.report.note_issue(ConfigIssue::state_error(issue).logged_by("stop_resource"));
+                    self.report.add_issue(ConfigIssue::state_error(issue).logged_by("stop_resource"));
                 }
             }
         }
     }
 
-    /// That a resource is where it should not be as well.
-    fn note_multiply_active(&mut self, id: ResourceId, count: usize) {
+    fn report_multiply_active(&mut self, id: ResourceId, count: usize) {
         let what = match self.cluster.resource(id).multiply_active {
             MultiplyActive::StopOnly => "shutting it down",
             MultiplyActive::Restart => "attempting recovery",
@@ -229,7 +228,7 @@ impl ActionPlanner<'_> {
         let resource = self.cluster.resource(id);
         let class = resource.agent.as_ref().map_or("Untyped", |agent| &*agent.class);
         let issue = format!("{class} resource {} might be active on {count} nodes ({what})", resource.id);
-        self.report.note_issue(ConfigIssue::state_error(issue).logged_by("pcmk__primitive_create_actions"));
+        self.report.add_issue(ConfigIssue::state_error(issue).logged_by("pcmk__primitive_create_actions"));
     }
 
     fn create_demotes(&mut self, id: ResourceId, optional: bool) {

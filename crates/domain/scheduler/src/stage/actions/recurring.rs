@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Schedules and cancels recurring operations.
 
 use super::ActionPlanner;
 use crate::action::relation;
-use crate::notation::{interval_ms, op_key};
+use crate::parse::{interval_ms, op_key};
 use crate::plan::actions::orderings::Side;
 use crate::{ActionId, ConfigIssue, MetaKey, NodeId, ResourceId, Task};
 use model::Role;
@@ -14,7 +14,7 @@ struct Recurring {
     name: Task,
     interval: u64,
     key: String,
-    /// Only in this role, if not unknown.
+    /// The role that this is limited to; `Unknown` means any.
     role: Role,
 }
 
@@ -60,7 +60,7 @@ impl ActionPlanner<'_> {
                 Some(id) => format!("Ignoring {id} because {name} action cannot be recurring"),
                 None => "Ignoring resource history entry without ID".to_owned(),
             };
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
             return None;
         }
         let same = |op: &&Element| {
@@ -74,7 +74,7 @@ impl ActionPlanner<'_> {
                 "Operation {second} is duplicate of {first} (do not use same name and interval combination more than once \
                  per resource)"
             );
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("is_op_dup"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("is_op_dup"));
             return None;
         }
         let role = match operation.attr("role").map(str::parse) {
@@ -84,7 +84,7 @@ impl ActionPlanner<'_> {
                 let (id, role) =
                     (operation.id().unwrap_or_default(), operation.attr("role").unwrap_or_default());
                 let issue = format!("Ignoring {id} role because {role} is not a valid role");
-                self.report.note_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
+                self.report.add_issue(ConfigIssue::error(issue).logged_by("is_recurring_history"));
                 return None;
             }
         };
@@ -159,7 +159,7 @@ impl ActionPlanner<'_> {
         }
     }
 
-    /// It runs, but not in the role the resource will have.
+    /// Cancels an active recurring operation that does not match the next role.
     fn cancel_for_role(&mut self, id: ResourceId, node: NodeId, op: &Recurring) {
         let cancel = self.factory().cancel_action(id, &op.name, op.interval, node);
         let state = self.status.resource(id);
@@ -174,7 +174,7 @@ impl ActionPlanner<'_> {
         self.actions.add_ordering(self.cluster, self.status, first, then, relation::UNRUNNABLE_FIRST_BLOCKS);
     }
 
-    /// Operations for the role `Stopped` run on all nodes where the resource is not.
+    /// Schedules an operation with `role=Stopped` on every node except the assigned one.
     fn recur_where_inactive(&mut self, id: ResourceId, assigned: Option<NodeId>, op: &Recurring) {
         if op.role != Role::Stopped || !self.status.resource(id).unique {
             return;

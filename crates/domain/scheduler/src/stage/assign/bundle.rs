@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Assigns bundles, and applies colocations with them.
 
 use super::Assigner;
-use crate::plan::colocate::Terms;
+use crate::plan::colocate::ColocationSpec;
 use crate::plan::placement::add_scores;
 use crate::plan::placement::colocations::ColocationId;
-use crate::plan::placement::instances::Fit;
+use crate::plan::placement::instances::InstanceFilter;
 use crate::{Cause, ConfigIssue, NodeId, Replica, ResourceId, Variant};
 use model::{Role, Score};
 
-/// How often a bundle may begin to be placed while it is being placed.
+/// Limit on re-entering a bundle's assignment.
 const REENTRIES: usize = 16;
 
 const REENTRIES_PER_REPLICA: usize = 4;
@@ -22,11 +22,11 @@ impl Assigner<'_> {
         self.placement.resource_mut(bundle).assigning = true;
         self.record_scores(bundle, "pcmk__bundle_assign");
         let containers = self.sort_for_assignment(&self.cluster.containers(bundle));
-        let terms = &self.cluster.resource(bundle).instances;
-        let (max, per_node) = (terms.max, terms.per_node);
+        let limits = &self.cluster.resource(bundle).instances;
+        let (max, per_node) = (limits.max, limits.per_node);
         self.assign_instances(bundle, &containers, max, per_node);
-        for replica in self.cluster.resource(bundle).replicas.clone() {
-            self.assign_replica(&replica, prefer, stop_if_fail);
+        for replica in &self.cluster.resource(bundle).replicas {
+            self.assign_replica(replica, prefer, stop_if_fail);
         }
         if let Some(clone) = self.cluster.bundled_clone(bundle) {
             let own: Vec<Option<NodeId>> =
@@ -37,7 +37,7 @@ impl Assigner<'_> {
                     allowed.score = if is_own { 0 } else { Score::MINUS_INFINITY.value() };
                 }
             }
-            self.placement.account_changes(clone, || Cause::BundleNode);
+            self.placement.record_changes(clone, || Cause::BundleNode);
             self.assign(clone, prefer, stop_if_fail);
         }
         let entry = self.placement.resource_mut(bundle);
@@ -45,8 +45,8 @@ impl Assigner<'_> {
         entry.unassigned = false;
     }
 
-    /// Whether to begin again with a bundle that is being placed: what is in it may be colocated with it, and scores are as they
-    /// are because it then is placed once more. What comes back to it for ever gets no further.
+    /// Returns whether a bundle's assignment may be re-entered. Its contents may be colocated with it, and the
+    /// expected scores depend on assigning it again; the limit ends infinite recursion.
     fn may_reenter(&mut self, bundle: ResourceId) -> bool {
         let most = REENTRIES + REENTRIES_PER_REPLICA * self.cluster.resource(bundle).replicas.len();
         self.placement.resource_mut(bundle).reentered += 1;
@@ -57,11 +57,11 @@ impl Assigner<'_> {
             "Bundle {} depends on where it is itself: not all of that is heeded",
             self.cluster.resource(bundle).id
         );
-        self.report.note_once_as(ConfigIssue::error(issue));
+        self.report.add_once(ConfigIssue::error(issue));
         false
     }
 
-    /// Places what belongs to a container that has been placed.
+    /// Assigns a replica's IP address, connection and instance, after its container.
     fn assign_replica(&mut self, replica: &Replica, prefer: Option<NodeId>, stop_if_fail: bool) {
         if let Some(ip) = replica.ip {
             self.assign(ip, prefer, stop_if_fail);
@@ -69,8 +69,8 @@ impl Assigner<'_> {
         if let Some(remote) = replica.remote {
             let host = self.placement.resource(replica.container).assigned;
             if let Some(connection) = host.and_then(|host| self.cluster.node(host).connection) {
-                // A remote node has one connection: what is in a container there is reached along it.
-                let terms = Terms {
+                // A container on a remote node is reached from the cluster node that connects that remote node.
+                let constraint = ColocationSpec {
                     id: "#replica-remote-with-host-remote",
                     score: Score::INFINITY,
                     attribute: None,
@@ -79,7 +79,7 @@ impl Assigner<'_> {
                     influence: true,
                     explicit: false,
                 };
-                self.colocations().add_colocation(remote, connection, &terms);
+                self.colocations().add_colocation(remote, connection, &constraint);
             }
             self.assign(remote, prefer, stop_if_fail);
         }
@@ -99,7 +99,7 @@ impl Assigner<'_> {
                 allowed.score = score.value();
             }
         }
-        self.placement.account_changes(child, || Cause::Container);
+        self.placement.record_changes(child, || Cause::Container);
         let clone = self.cluster.resource(child).parent;
         for (id, assigning) in clone.into_iter().map(|id| (id, true)) {
             self.placement.resource_mut(id).assigning = assigning;
@@ -119,9 +119,9 @@ impl Assigner<'_> {
         if self.placement.resource(bundle).unassigned {
             return 0;
         }
-        let terms = self.placement.colocation(colocation);
-        let (score, role) = (terms.score, terms.primary_role);
-        if self.cluster.resource(terms.dependent).variant > Variant::Group {
+        let constraint = self.placement.colocation(colocation);
+        let (score, role) = (constraint.score, constraint.primary_role);
+        if self.cluster.resource(constraint.dependent).variant > Variant::Group {
             if let Some(container) = self.compatible_container(dependent, bundle) {
                 return self.apply_colocation(dependent, container, colocation, true);
             }
@@ -132,7 +132,7 @@ impl Assigner<'_> {
         }
         let mut delta = 0;
         let mut hosts: Vec<(NodeId, i32)> = Vec::new();
-        for replica in self.cluster.resource(bundle).replicas.clone() {
+        for replica in &self.cluster.resource(bundle).replicas {
             let container = replica.container;
             if score < Score::INFINITY {
                 let one = self.apply_colocation(dependent, container, colocation, false);
@@ -149,12 +149,12 @@ impl Assigner<'_> {
             }
         }
         if score == Score::INFINITY {
-            self.keep_to_nodes(dependent, &hosts, colocation);
+            self.restrict_to_nodes(dependent, &hosts, colocation);
         }
         delta
     }
 
-    /// The host of a bundle's node; of others the node itself.
+    /// Returns a bundle node's assigned host, or else the node itself.
     fn assigned_host_of(&self, node: NodeId) -> Option<NodeId> {
         match self.cluster.launcher_of(node).filter(|_| self.cluster.is_bundle_node(node)) {
             Some(container) => self.placement.location(self.cluster, self.status, container, false),
@@ -162,9 +162,9 @@ impl Assigner<'_> {
         }
     }
 
-    /// The container on a dependent's node, or else on the best node it could have.
+    /// Finds the container on the dependent's node or, if it has none, on its best allowed node.
     fn compatible_container(&self, dependent: ResourceId, bundle: ResourceId) -> Option<ResourceId> {
-        let fit = Fit { role: Role::Unknown, current: false, attribute: None };
+        let fit = InstanceFilter { role: Role::Unknown, current: false, attribute: None };
         let containers = self.cluster.containers(bundle);
         let places: Vec<(ResourceId, NodeId)> = containers
             .into_iter()

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Assigns clones, and applies colocations with them.
 
 use super::Assigner;
 use crate::plan::placement::colocations::ColocationId;
-use crate::plan::placement::instances::Fit;
+use crate::plan::placement::instances::InstanceFilter;
 use crate::plan::placement::{add_scores, same_value};
 use crate::{Cause, ConfigIssue, NodeId, ResourceId, Variant};
 use model::{Role, Score};
@@ -30,8 +30,8 @@ impl Assigner<'_> {
         let instances = self.placement.resource(clone).children.clone();
         let sorted = self.sort_for_assignment(&instances);
         self.placement.resource_mut(clone).children.clone_from(&sorted);
-        let terms = &self.cluster.resource(clone).instances;
-        let (max, per_node) = (terms.max, terms.per_node);
+        let limits = &self.cluster.resource(clone).instances;
+        let (max, per_node) = (limits.max, limits.per_node);
         self.assign_instances(clone, &sorted, max, per_node);
         if promotable {
             self.choose_promoted(clone);
@@ -50,8 +50,9 @@ impl Assigner<'_> {
         if self.placement.resource(clone).unassigned {
             return 0;
         }
-        let terms = self.placement.colocation(colocation);
-        let (score, role, dependent_role) = (terms.score, terms.primary_role, terms.dependent_role);
+        let constraint = self.placement.colocation(colocation);
+        let (score, role, dependent_role) =
+            (constraint.score, constraint.primary_role, constraint.dependent_role);
         if self.cluster.resource(clone).promotable && role != Role::Unknown {
             if self.placement.resource(dependent).unassigned {
                 self.colocate_with_role(dependent, clone, colocation);
@@ -62,7 +63,7 @@ impl Assigner<'_> {
             }
         }
         if self.can_interleave_placement(colocation) {
-            let fit = Fit { role: Role::Unknown, current: false, attribute: None };
+            let fit = InstanceFilter { role: Role::Unknown, current: false, attribute: None };
             if let Some(instance) =
                 self.placement.compatible_instance(self.cluster, self.status, dependent, clone, &fit)
             {
@@ -82,7 +83,7 @@ impl Assigner<'_> {
                 .filter(usable)
                 .filter_map(|&id| self.placement.location(self.cluster, self.status, id, false));
             let places: Vec<(NodeId, i32)> = places.map(|node| (node, 0)).collect();
-            self.keep_to_nodes(dependent, &places, colocation);
+            self.restrict_to_nodes(dependent, &places, colocation);
             return 0;
         }
         let mut delta = 0;
@@ -93,10 +94,10 @@ impl Assigner<'_> {
         delta
     }
 
-    /// Whether each instance of the dependent only needs its neighbour.
+    /// Returns whether each dependent instance needs only the primary instance on its own node.
     fn can_interleave_placement(&mut self, colocation: ColocationId) -> bool {
-        let terms = self.placement.colocation(colocation);
-        let (dependent, primary) = (terms.dependent, terms.primary);
+        let constraint = self.placement.colocation(colocation);
+        let (dependent, primary) = (constraint.dependent, constraint.primary);
         if self.cluster.resource(dependent).variant <= Variant::Group
             || !self.cluster.resource(dependent).interleave
         {
@@ -111,15 +112,15 @@ impl Assigner<'_> {
             self.cluster.resource(dependent).id,
             self.cluster.resource(primary).id
         );
-        self.report.note_issue(ConfigIssue::error(issue));
+        self.report.add_issue(ConfigIssue::error(issue));
         false
     }
 
-    /// A dependent that is still to be placed wants to be where an instance will be in a role.
+    /// Applies a colocation with a clone's role to an unassigned dependent.
     fn colocate_with_role(&mut self, dependent: ResourceId, clone: ResourceId, colocation: ColocationId) {
-        let terms = self.placement.colocation(colocation);
-        let (score, role) = (terms.score, terms.primary_role);
-        let both_promoted = terms.dependent_role == Role::Promoted && role == Role::Promoted;
+        let constraint = self.placement.colocation(colocation);
+        let (score, role) = (constraint.score, constraint.primary_role);
+        let both_promoted = constraint.dependent_role == Role::Promoted && role == Role::Promoted;
         let mut affected: Vec<(NodeId, i32)> = Vec::new();
         for instance in self.placement.resource(clone).children.clone() {
             let Some(node) = self.placement.location(self.cluster, self.status, instance, false) else {
@@ -129,17 +130,17 @@ impl Assigner<'_> {
                 continue;
             }
             if score < Score::INFINITY {
-                self.prefer_like(dependent, node, colocation);
+                self.prefer_matching_nodes(dependent, node, colocation);
             }
             affected.push((node, self.assigned_score(instance)));
         }
-        // Unpromoted instances have to be somewhere too, so promotion alone is no reason to ban any node.
+        // Unpromoted instances need nodes too, so a colocation between promoted roles bans none.
         if score == Score::INFINITY && !both_promoted {
-            self.keep_to_nodes(dependent, &affected, colocation);
+            self.restrict_to_nodes(dependent, &affected, colocation);
         }
     }
 
-    /// How much an instance wanted the node it was given.
+    /// Returns an instance's score on its node at the time of assignment.
     fn assigned_score(&self, id: ResourceId) -> i32 {
         let resource = self.cluster.resource(id);
         let placed = |&&child: &&ResourceId| {
@@ -151,16 +152,18 @@ impl Assigner<'_> {
         }
     }
 
-    /// Adds to what a dependent thinks of all nodes that are like one.
-    fn prefer_like(&mut self, dependent: ResourceId, node: NodeId, colocation: ColocationId) {
-        let terms = self.placement.colocation(colocation).clone();
-        let (score, attribute) = (terms.score, &*terms.attribute);
+    /// Adds the colocation's score on all nodes whose attribute matches that of `node`.
+    fn prefer_matching_nodes(&mut self, dependent: ResourceId, node: NodeId, colocation: ColocationId) {
+        let constraint = self.placement.colocation(colocation).clone();
+        let (score, attribute) = (constraint.score, &*constraint.attribute);
         let value = self
             .placement
-            .colocation_value(self.cluster, self.status, node, attribute, terms.primary)
+            .colocation_value(self.cluster, self.status, node, attribute, constraint.primary)
             .map(str::to_owned);
-        let cause =
-            self.placement.ledger.cause(|| Cause::Colocation { id: terms.id.clone(), with: terms.primary });
+        let cause = self
+            .placement
+            .ledger
+            .cause(|| Cause::Colocation { id: constraint.id.clone(), with: constraint.primary });
         for other in self.cluster.node_ids() {
             let like = same_value(
                 self.placement.colocation_value(self.cluster, self.status, other, attribute, dependent),
@@ -170,21 +173,22 @@ impl Assigner<'_> {
                 && like
             {
                 allowed.score = add_scores(allowed.score, score.value());
-                self.placement.account_term(dependent, other, score.value(), cause);
+                self.placement.record_term(dependent, other, score.value(), cause);
             }
         }
     }
 
-    /// A dependent that is placed would rather be promoted where an instance will be in a role.
+    /// Applies a colocation with a clone's role to an assigned dependent's promotion priority. Returns the change.
     fn promote_with_role(
         &mut self,
         dependent: ResourceId,
         clone: ResourceId,
         colocation: ColocationId,
     ) -> i32 {
-        let terms = self.placement.colocation(colocation);
-        let (score, attribute) = (terms.score, terms.attribute.clone());
-        let fit = Fit { role: terms.primary_role, current: false, attribute: Some(&attribute) };
+        let constraint = self.placement.colocation(colocation);
+        let (score, attribute) = (constraint.score, constraint.attribute.clone());
+        let fit =
+            InstanceFilter { role: constraint.primary_role, current: false, attribute: Some(&attribute) };
         if self.placement.compatible_instance(self.cluster, self.status, dependent, clone, &fit).is_some() {
             let state = self.status.resource_mut(dependent);
             state.priority = add_scores(state.priority, score.value());

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Applies an assigned primary's location to its dependent (Pacemaker Explained, "Placing Resources Relative to other
+//! Resources").
 
 use super::Assigner;
 use crate::plan::placement::colocations::ColocationId;
@@ -7,18 +8,19 @@ use crate::plan::placement::{add_scores, same_value};
 use crate::{Cause, NodeId, ResourceId, Variant};
 use model::{Role, Score};
 
-/// What a colocation can do.
+/// The aspect of the dependent that a colocation affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Effect {
     Nothing,
-    /// Where the dependent may be.
+    /// Node scores.
     Location,
-    /// How much the dependent should be promoted.
+    /// Promotion priority.
     Role,
 }
 
 impl Assigner<'_> {
-    /// Applies a colocation to one of its two; says by how much the dependent's priority changed.
+    /// Applies a colocation, dispatching on the dependent's or the primary's variant. Returns the change in the
+    /// dependent's priority.
     pub(super) fn apply_colocation(
         &mut self,
         dependent: ResourceId,
@@ -34,12 +36,12 @@ impl Assigner<'_> {
             (Variant::Bundle, false) => self.colocate_with_bundle(dependent, primary, colocation),
             (Variant::Primitive, true) => self.apply_colocation(dependent, primary, colocation, false),
             (Variant::Primitive, false) => self.colocate_primitives(dependent, primary, colocation),
-            // Instances have the colocations of the whole, which is never asked itself.
+            // Instances inherit their collective's colocations and apply them themselves.
             (Variant::Clone | Variant::Bundle, true) => 0,
         }
     }
 
-    /// The primary is placed: limits where the dependent may be.
+    /// Applies a colocation with an assigned primitive. Returns the change in the dependent's priority.
     fn colocate_primitives(
         &mut self,
         dependent: ResourceId,
@@ -61,15 +63,15 @@ impl Assigner<'_> {
         colocation: ColocationId,
         preview: bool,
     ) -> Effect {
-        let terms = self.placement.colocation(colocation);
+        let constraint = self.placement.colocation(colocation);
         if !preview && self.placement.resource(primary).unassigned {
             return Effect::Nothing;
         }
-        let (dependent_is, primary) = (self.speaker_for_role(dependent), self.speaker_for_role(primary));
+        let (dependent_is, primary) = (self.role_holder(dependent), self.role_holder(primary));
         let in_promotable =
             self.cluster.resource(dependent_is).parent.is_some_and(|id| self.cluster.resource(id).promotable);
         let placed = !self.placement.resource(dependent_is).unassigned;
-        if terms.dependent_role >= Role::Unpromoted && in_promotable && placed {
+        if constraint.dependent_role >= Role::Unpromoted && in_promotable && placed {
             return Effect::Role;
         }
         if !preview && !self.placement.resource(dependent).unassigned {
@@ -78,14 +80,14 @@ impl Assigner<'_> {
         let dependent = dependent_is;
         let fits =
             |role: Role, id: ResourceId| role == Role::Unknown || role == self.status.resource(id).next_role;
-        if fits(terms.dependent_role, dependent) && fits(terms.primary_role, primary) {
+        if fits(constraint.dependent_role, dependent) && fits(constraint.primary_role, primary) {
             Effect::Location
         } else {
             Effect::Nothing
         }
     }
 
-    /// Whether a colocation can say where the dependent may be, once both are placed.
+    /// Returns whether a colocation will affect the dependent's location once the primary is assigned.
     pub(super) fn may_affect(
         &self,
         dependent: ResourceId,
@@ -95,32 +97,37 @@ impl Assigner<'_> {
         self.effect(dependent, primary, colocation, true) == Effect::Location
     }
 
-    /// The resource whose role counts: of a container, that of what runs in it.
-    fn speaker_for_role(&self, id: ResourceId) -> ResourceId {
+    /// Returns the resource whose role counts: for a bundle container, the instance inside.
+    fn role_holder(&self, id: ResourceId) -> ResourceId {
         self.cluster.resource_in_container(id).unwrap_or(id)
     }
 
-    /// Both are placed: the dependent should be promoted, or should not.
+    /// Adjusts an assigned dependent's promotion priority, and returns the change.
     fn colocate_role(&mut self, dependent: ResourceId, primary: ResourceId, colocation: ColocationId) -> i32 {
-        let terms = self.placement.colocation(colocation);
+        let constraint = self.placement.colocation(colocation);
         let Some(node) = self.placement.resource(dependent).assigned else { return 0 };
         let primary_node = self.placement.resource(primary).assigned;
         if primary_node.is_some()
-            && terms.primary_role != Role::Unknown
-            && terms.primary_role != self.status.resource(self.speaker_for_role(primary)).next_role
+            && constraint.primary_role != Role::Unknown
+            && constraint.primary_role != self.status.resource(self.role_holder(primary)).next_role
         {
             return 0;
         }
-        let value =
-            self.placement.colocation_value(self.cluster, self.status, node, &terms.attribute, dependent);
+        let value = self.placement.colocation_value(
+            self.cluster,
+            self.status,
+            node,
+            &constraint.attribute,
+            dependent,
+        );
         let primary_value = primary_node.and_then(|node| {
-            self.placement.colocation_value(self.cluster, self.status, node, &terms.attribute, primary)
+            self.placement.colocation_value(self.cluster, self.status, node, &constraint.attribute, primary)
         });
-        let score = terms.score.value();
-        let delta = match (same_value(value, primary_value), terms.dependent_role) {
+        let score = constraint.score.value();
+        let delta = match (same_value(value, primary_value), constraint.dependent_role) {
             (true, Role::Unpromoted) => -score,
             (true, _) => score,
-            (false, Role::Promoted) if terms.score == Score::INFINITY => -score,
+            (false, Role::Promoted) if constraint.score == Score::INFINITY => -score,
             (false, _) => return 0,
         };
         let state = self.status.resource_mut(dependent);
@@ -129,8 +136,8 @@ impl Assigner<'_> {
     }
 
     fn colocate_scores(&mut self, dependent: ResourceId, primary: ResourceId, colocation: ColocationId) {
-        let terms = self.placement.colocation(colocation);
-        let (score, attribute) = (terms.score, terms.attribute.clone());
+        let constraint = self.placement.colocation(colocation);
+        let (score, attribute) = (constraint.score, constraint.attribute.clone());
         let assigned = self.placement.resource(primary).assigned;
         if assigned.is_none() && score < Score::ZERO {
             return;
@@ -140,14 +147,14 @@ impl Assigner<'_> {
                 self.placement.colocation_value(self.cluster, self.status, node, &attribute, primary)
             })
             .map(str::to_owned);
-        let mut sheet = self.placement.ledger.sheet();
+        let mut pending_terms = self.placement.ledger.pending_terms();
         let mut nodes = self.placement.resource(dependent).allowed.clone();
         for (index, allowed) in nodes.iter_mut().enumerate() {
             let Some(allowed) = allowed else { continue };
             let node = NodeId::new(index);
             if assigned.is_none() {
                 allowed.score = add_scores(-score.value(), allowed.score);
-                sheet.add(node, -score.value());
+                pending_terms.add(node, -score.value());
                 continue;
             }
             let actual =
@@ -155,36 +162,36 @@ impl Assigner<'_> {
             if same_value(actual, value.as_deref()) {
                 if score < Score::INFINITY {
                     allowed.score = add_scores(score.value(), allowed.score);
-                    sheet.add(node, score.value());
+                    pending_terms.add(node, score.value());
                 }
             } else if score == Score::INFINITY {
                 allowed.score = Score::MINUS_INFINITY.value();
-                sheet.add(node, allowed.score);
+                pending_terms.add(node, allowed.score);
             }
         }
         if score.is_infinite() || self.status.any_available(&nodes) {
             self.placement.resource_mut(dependent).allowed = nodes;
             let id =
-                self.placement.ledger.is_kept().then(|| self.placement.colocation(colocation).id.clone());
-            self.placement.account_sheet(dependent, sheet, || Cause::Colocation {
+                self.placement.ledger.is_enabled().then(|| self.placement.colocation(colocation).id.clone());
+            self.placement.record_pending(dependent, pending_terms, || Cause::Colocation {
                 id: id.unwrap_or_default(),
                 with: primary,
             });
         }
     }
 
-    /// Forbids a dependent all nodes but these, and adds to what it thinks of these.
-    pub(super) fn keep_to_nodes(
+    /// Bans a dependent from all but the listed nodes, and adds the listed scores.
+    pub(super) fn restrict_to_nodes(
         &mut self,
         dependent: ResourceId,
         nodes: &[(NodeId, i32)],
         colocation: ColocationId,
     ) {
-        let mut sheet = self.placement.ledger.sheet();
+        let mut pending_terms = self.placement.ledger.pending_terms();
         let mut wanted: Vec<Option<i32>> = vec![None; self.cluster.nodes.len()];
         for &(node, score) in nodes {
             if let Some(slot) = wanted.get_mut(node.index()) {
-                // The last one named counts.
+                // The last entry for a node wins.
                 *slot = Some(score);
             }
         }
@@ -195,11 +202,15 @@ impl Assigner<'_> {
                 Some(score) => add_scores(allowed.score, score),
                 None => Score::MINUS_INFINITY.value(),
             };
-            sheet.add(NodeId::new(index), wanted.unwrap_or(Score::MINUS_INFINITY.value()));
+            pending_terms.add(NodeId::new(index), wanted.unwrap_or(Score::MINUS_INFINITY.value()));
         }
-        let terms = self.placement.ledger.is_kept().then(|| self.placement.colocation(colocation).clone());
-        self.placement.account_sheet(dependent, sheet, || {
-            terms.map_or(Cause::Unknown, |terms| Cause::Colocation { id: terms.id, with: terms.primary })
+        let constraint =
+            self.placement.ledger.is_enabled().then(|| self.placement.colocation(colocation).clone());
+        self.placement.record_pending(dependent, pending_terms, || {
+            constraint.map_or(Cause::Unknown, |constraint| Cause::Colocation {
+                id: constraint.id,
+                with: constraint.primary,
+            })
         });
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Assigns groups, and applies their colocations through their members.
 
 use super::Assigner;
 use crate::plan::placement::add_scores;
@@ -42,10 +42,10 @@ impl Assigner<'_> {
         node.filter(|_| self.cluster.resource(group).colocated)
     }
 
-    fn refuse_scattered(&mut self, group: ResourceId) {
+    fn report_non_colocated(&mut self, group: ResourceId) {
         let id = self.cluster.resource(group).id.clone();
         let issue = format!("{id}: Cannot perform mandatory colocation with non-colocated group");
-        self.report.note_issue(ConfigIssue::error(issue));
+        self.report.add_issue(ConfigIssue::error(issue));
     }
 
     pub(super) fn colocate_group_with(
@@ -61,7 +61,7 @@ impl Assigner<'_> {
             delta = self.apply_colocation(first, primary, colocation, true);
         } else {
             if self.placement.colocation(colocation).score == Score::INFINITY {
-                self.refuse_scattered(group);
+                self.report_non_colocated(group);
                 return 0;
             }
             for member in members {
@@ -92,7 +92,7 @@ impl Assigner<'_> {
             return member.map_or(0, |&member| self.apply_colocation(dependent, member, colocation, false));
         }
         if mandatory {
-            self.refuse_scattered(group);
+            self.report_non_colocated(group);
             return 0;
         }
         let mut delta = 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Merges the preferences of colocated resources into a resource's scores.
 
 use super::Assigner;
 use crate::plan::placement::colocations::ColocationId;
@@ -7,32 +7,32 @@ use crate::plan::placement::{NodeTable, add_scores, same_value};
 use crate::{NodeId, ResourceId, Variant};
 use model::Score;
 
-/// Marks a node whose sum went below zero where that must not count; far beyond any score.
-const SPOILT: i32 = -100_000_000;
+/// Marks a node whose sum went negative in a non-negative merge. Far outside the score range.
+const WENT_NEGATIVE: i32 = -100_000_000;
 
-/// What all following of colocations may cost in a plan, in looks at a node, and what one step costs besides these. Every way
-/// through the colocations is followed to its end, since each adds to the scores what it comes to; of a thousand resources
-/// with ten others each there are more ways than can ever be followed. A chain of 1,500 on 32 nodes takes all of this.
-pub(super) const FOLLOWING_MAX: usize = 100_000_000;
+/// The budget per schedule for following colocations, in node visits; each step also has a fixed cost. Every path
+/// contributes to the scores, and 1,000 resources with ten colocations each have too many paths to follow. A chain of
+/// 1,500 resources on 32 nodes uses the whole budget.
+pub(super) const COLOCATION_BUDGET: usize = 100_000_000;
 
-const FOLLOWING_COST: usize = 50;
+const STEP_COST: usize = 50;
 
-/// How strongly, and by which colocation, wishes are passed on.
+/// Parameters for merging one resource's scores into another's.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pull {
-    /// The colocation they come along.
+pub(crate) struct Merge {
+    /// The colocation being followed.
     pub colocation: Option<ColocationId>,
-    /// The part of a wish that counts.
+    /// The weight of the merged scores.
     pub factor: f32,
-    /// Follow colocations of the source with others, not of others with it.
+    /// Follow the source's primaries instead of its dependents.
     pub this_with: bool,
-    /// Sums that become negative do not count.
+    /// Never turn a score negative.
     pub nonnegative: bool,
-    /// Leave all as it is if no node is left.
+    /// Skip the merge if it would leave no node available.
     pub active: bool,
 }
 
-/// A resource whose wishes are being added, with how far that has come.
+/// A stack frame of the traversal.
 struct Visit {
     source: ResourceId,
     group: Option<ResourceId>,
@@ -40,60 +40,58 @@ struct Visit {
     colocations: Vec<ColocationId>,
     next: usize,
     sum: NodeTable,
-    pull: Pull,
+    merge: Merge,
 }
 
 impl Assigner<'_> {
-    /// Whether the dependent's wishes count for the primary.
+    /// Returns whether the dependent's preferences affect the primary.
     pub(super) fn has_influence(&self, colocation: ColocationId) -> bool {
         self.has_influence_on(colocation, self.placement.colocation(colocation).primary)
     }
 
-    /// Whether the dependent's wishes count for an instance of the primary.
+    /// Returns whether the dependent's preferences affect an instance of the primary.
     pub(super) fn has_influence_on(&self, colocation: ColocationId, instance: ResourceId) -> bool {
-        let terms = self.placement.colocation(colocation);
+        let constraint = self.placement.colocation(colocation);
         let state = self.status.resource(instance);
-        // A container is not moved for its connection, which moves easily.
+        // Do not move a container for its connection, which is cheap to move.
         let heavy =
-            self.cluster.resource(terms.dependent).nested && !state.failed && state.active_on.len() == 1;
-        !heavy && (terms.influence || state.active_on.is_empty())
+            self.cluster.resource(constraint.dependent).nested && !state.failed && state.active_on.len() == 1;
+        !heavy && (constraint.influence || state.active_on.is_empty())
     }
 
-    /// A resource with dependents heeds what they want.
+    /// Merges a dependent's preferences into its primary's scores.
     pub(super) fn add_dependent_scores(&mut self, colocation: ColocationId, primary: ResourceId) {
         if !self.has_influence(colocation) {
             return;
         }
-        let terms = self.placement.colocation(colocation);
-        let dependent = terms.dependent;
-        let pull = Pull {
+        let constraint = self.placement.colocation(colocation);
+        let dependent = constraint.dependent;
+        let merge = Merge {
             colocation: Some(colocation),
-            factor: terms.score.value() as f32 / Score::INFINITY.value() as f32,
+            factor: constraint.score.value() as f32 / Score::INFINITY.value() as f32,
             this_with: false,
             nonnegative: self.cluster.resource(primary).variant == Variant::Clone,
             active: true,
         };
         let mut nodes = Some(self.placement.resource(primary).allowed.clone());
-        self.add_colocated_scores(dependent, primary, &mut nodes, &pull);
+        self.add_colocated_scores(dependent, primary, &mut nodes, &merge);
         if let Some(nodes) = nodes {
             self.placement.resource_mut(primary).allowed = nodes;
-            self.placement.account_dependent(primary, colocation);
+            self.placement.record_dependent(primary, colocation);
         }
     }
 
-    /// Adds what a resource thinks of the nodes, and what those think that are colocated with it in turn. Without nodes
-    /// to start from, its own are the start.
-    ///
-    /// Chains of colocations can be long, so the way is kept on a list, not on the stack.
+    /// Merges into `nodes` the scores of `source` and, transitively, of the resources colocated with it. `None`
+    /// starts from the source's own scores. Uses an explicit stack, because chains can be long.
     pub(super) fn add_colocated_scores(
         &mut self,
         source: ResourceId,
         target: ResourceId,
         nodes: &mut Option<NodeTable>,
-        pull: &Pull,
+        merge: &Merge,
     ) {
         let mut visits: Vec<Visit> = Vec::new();
-        let mut current = self.enter(source, target, nodes.take(), pull, &mut visits);
+        let mut current = self.enter(source, target, nodes.take(), merge, &mut visits);
         while let Some(visit) = visits.last_mut() {
             if let Some(sum) = current.take() {
                 visit.sum = sum;
@@ -104,30 +102,30 @@ impl Assigner<'_> {
                 continue;
             };
             visit.next += 1;
-            let (target, pull) = (visit.target, visit.pull);
-            let terms = self.placement.colocation(colocation);
-            let other = if pull.this_with { terms.primary } else { terms.dependent };
-            let factor = pull.factor * terms.score.value() as f32 / Score::INFINITY.value() as f32;
-            if !pull.this_with && !self.has_influence(colocation) {
+            let (target, merge) = (visit.target, visit.merge);
+            let constraint = self.placement.colocation(colocation);
+            let other = if merge.this_with { constraint.primary } else { constraint.dependent };
+            let factor = merge.factor * constraint.score.value() as f32 / Score::INFINITY.value() as f32;
+            if !merge.this_with && !self.has_influence(colocation) {
                 continue;
             }
-            let further = Pull { colocation: Some(colocation), factor, active: true, ..pull };
+            let further = Merge { colocation: Some(colocation), factor, active: true, ..merge };
             let sum = visits.last_mut().map(|visit| std::mem::take(&mut visit.sum));
             current = self.enter(other, target, sum, &further, &mut visits);
         }
         *nodes = current;
     }
 
-    /// Begins a visit; what comes of it at once, if nobody has to be visited from there.
+    /// Pushes a frame for `source` and returns `None`, or returns `nodes` unchanged if the source is skipped.
     fn enter(
         &mut self,
         source: ResourceId,
         target: ResourceId,
         nodes: Option<NodeTable>,
-        pull: &Pull,
+        merge: &Merge,
         visits: &mut Vec<Visit>,
     ) -> Option<NodeTable> {
-        let Some((source, group)) = self.spokesman(source, nodes.is_none()) else { return nodes };
+        let Some((source, group)) = self.representative(source, nodes.is_none()) else { return nodes };
         if self.placement.resource(source).updating {
             return nodes;
         }
@@ -135,48 +133,48 @@ impl Assigner<'_> {
             None => (source, self.placement.resource(source).allowed.clone()),
             Some(nodes) => {
                 let mut sum = nodes.clone();
-                self.add_matching_scores(&mut sum, source, target, pull);
+                self.add_matching_scores(&mut sum, source, target, merge);
                 (target, sum)
             }
         };
         let any = self.status.any_available(&sum);
-        if !any && pull.active {
+        if !any && merge.active {
             return nodes;
         }
-        let mut colocations = match (any, pull.this_with) {
+        let mut colocations = match (any, merge.this_with) {
             (false, _) => Vec::new(),
             (true, true) => self.placement.this_with_colocations(self.cluster, self.status, source),
             (true, false) => self.placement.with_this_colocations(self.cluster, self.status, source),
         };
-        if !self.may_follow(colocations.len()) {
+        if !self.charge_budget(colocations.len()) {
             colocations.clear();
         }
         for id in group.into_iter().chain([source]) {
             self.placement.resource_mut(id).updating = true;
         }
-        visits.push(Visit { source, group, target, colocations, next: 0, sum, pull: *pull });
+        visits.push(Visit { source, group, target, colocations, next: 0, sum, merge: *merge });
         None
     }
 
-    /// Whether there is time to ask so many that are colocated with the one that is being asked.
-    fn may_follow(&mut self, count: usize) -> bool {
-        let cost = count * (FOLLOWING_COST + self.cluster.nodes.len());
-        let Some(left) = self.following_left.checked_sub(cost) else {
-            self.report.note_once(
+    /// Charges `count` colocations to the budget. Returns false if it is exhausted.
+    fn charge_budget(&mut self, count: usize) -> bool {
+        let cost = count * (STEP_COST + self.cluster.nodes.len());
+        let Some(left) = self.colocation_budget.checked_sub(cost) else {
+            self.report.warn_deprecated(
                 "Colocations are too entangled: where a resource goes no longer depends on those that are colocated with \
                  it only by way of others",
             );
             return false;
         };
-        self.following_left = left;
+        self.colocation_budget = left;
         true
     }
 
-    /// Ends the last visit.
+    /// Pops a frame and returns its scores.
     fn leave(&mut self, visits: &mut Vec<Visit>) -> Option<NodeTable> {
         let mut visit = visits.pop()?;
-        if visit.pull.nonnegative {
-            for allowed in visit.sum.iter_mut().flatten().filter(|allowed| allowed.score == SPOILT) {
+        if visit.merge.nonnegative {
+            for allowed in visit.sum.iter_mut().flatten().filter(|allowed| allowed.score == WENT_NEGATIVE) {
                 allowed.score = 1;
             }
         }
@@ -191,47 +189,50 @@ impl Assigner<'_> {
         nodes: &mut NodeTable,
         source: ResourceId,
         target: ResourceId,
-        pull: &Pull,
+        merge: &Merge,
     ) {
-        let attribute = pull.colocation.map(|id| self.placement.colocation(id).attribute.clone());
+        let attribute = merge.colocation.map(|id| self.placement.colocation(id).attribute.clone());
         let attribute = attribute.unwrap_or_else(|| std::sync::Arc::from("#uname"));
-        let wishes = self.wishes(source, pull.colocation);
+        let preferences = self.preferences(source, merge.colocation);
         let by_name = *attribute == *"#uname" && !self.uses_hosts(source, target);
         let named = |node: &crate::Node| node.attributes.contains_key("#uname");
         for (index, allowed) in nodes.iter_mut().enumerate() {
             let Some(allowed) = allowed else { continue };
             let score = if by_name && self.cluster.nodes.get(index).is_some_and(named) {
-                // The common case: a node's name is its own.
-                let wish = wishes.get(index).and_then(Option::as_ref).map(|wish| wish.score);
-                wish.filter(|_| self.status.nodes.get(index).is_some_and(|node| node.is_available()))
+                // Fast path: a node name matches only that node.
+                let preference =
+                    preferences.get(index).and_then(Option::as_ref).map(|preference| preference.score);
+                preference.filter(|_| self.status.nodes.get(index).is_some_and(|node| node.is_available()))
             } else {
-                self.best_matching(&wishes, &attribute, NodeId::new(index), source, target)
+                self.best_matching(&preferences, &attribute, NodeId::new(index), source, target)
             };
             let score = score.unwrap_or(Score::MINUS_INFINITY.value()).max(Score::MINUS_INFINITY.value());
-            if pull.factor < 0.0 && score < 0 && !self.heeds_refusal(score, pull) {
+            if merge.factor < 0.0 && score < 0 && !self.is_attracted_by_ban(score, merge) {
                 continue;
             }
-            if allowed.score == SPOILT {
+            if allowed.score == WENT_NEGATIVE {
                 continue;
             }
-            let delta = scaled(score, pull.factor);
+            let delta = scaled(score, merge.factor);
             let new = add_scores(delta, allowed.score);
-            if pull.nonnegative && new < 0 && allowed.score > 0 {
-                allowed.score = SPOILT;
-            } else if !(pull.nonnegative && new < 0 && allowed.score == 0) {
+            if merge.nonnegative && new < 0 && allowed.score > 0 {
+                allowed.score = WENT_NEGATIVE;
+            } else if !(merge.nonnegative && new < 0 && allowed.score == 0) {
                 allowed.score = new;
             }
         }
     }
 
-    /// What a resource thinks of the nodes, its group's wishes included where a constraint names it itself.
-    fn wishes(&mut self, source: ResourceId, colocation: Option<ColocationId>) -> NodeTable {
+    /// Returns a resource's scores. For a group member that the constraint names explicitly, includes the group's
+    /// location constraints.
+    fn preferences(&mut self, source: ResourceId, colocation: Option<ColocationId>) -> NodeTable {
         let parent = self.cluster.resource(source).parent.filter(|&parent| {
             let parent = self.cluster.resource(parent);
             parent.variant == Variant::Group && parent.children.first() != Some(&source)
         });
-        let terms = colocation.map(|id| self.placement.colocation(id));
-        let named = terms.is_some_and(|terms| terms.dependent == source && terms.explicit);
+        let constraint = colocation.map(|id| self.placement.colocation(id));
+        let named =
+            constraint.is_some_and(|constraint| constraint.dependent == source && constraint.explicit);
         let Some(parent) = parent.filter(|_| named) else {
             return self.placement.resource(source).allowed.clone();
         };
@@ -242,7 +243,7 @@ impl Assigner<'_> {
         std::mem::replace(&mut self.placement.resource_mut(source).allowed, before)
     }
 
-    /// Whether the hosts of guests count instead of these, for one of two resources.
+    /// Returns whether either resource looks up attributes on a guest's host.
     fn uses_hosts(&self, a: ResourceId, b: ResourceId) -> bool {
         [a, b]
             .into_iter()
@@ -251,57 +252,60 @@ impl Assigner<'_> {
 
     fn best_matching(
         &self,
-        wishes: &NodeTable,
+        preferences: &NodeTable,
         attribute: &str,
         like: NodeId,
         source: ResourceId,
         target: ResourceId,
     ) -> Option<i32> {
         let value = self.placement.colocation_value(self.cluster, self.status, like, attribute, target);
-        let fits = wishes.iter().enumerate().filter_map(|(index, wish)| {
+        let fits = preferences.iter().enumerate().filter_map(|(index, preference)| {
             let node = NodeId::new(index);
             let fits = self.status.node(node).is_available()
                 && same_value(
                     self.placement.colocation_value(self.cluster, self.status, node, attribute, source),
                     value,
                 );
-            wish.as_ref().filter(|_| fits).map(|wish| wish.score)
+            preference.as_ref().filter(|_| fits).map(|preference| preference.score)
         });
         fits.max()
     }
 
-    /// A refusal of those one avoids is a reason to come only if they have nowhere else to be and would move for it.
-    fn heeds_refusal(&self, score: i32, pull: &Pull) -> bool {
-        let Some(colocation) = pull.colocation else { return true };
-        let terms = self.placement.colocation(colocation);
-        let sticky = self.status.resource(terms.primary).stickiness.value() >= -score;
-        let allowed = self.placement.resource(terms.dependent).allowed.iter().flatten();
+    /// Returns whether an anti-colocated dependent's negative score attracts the primary. That requires influence, a
+    /// single node left for the dependent, and a score that outweighs the primary's stickiness.
+    fn is_attracted_by_ban(&self, score: i32, merge: &Merge) -> bool {
+        let Some(colocation) = merge.colocation else { return true };
+        let constraint = self.placement.colocation(colocation);
+        let sticky = self.status.resource(constraint.primary).stickiness.value() >= -score;
+        let allowed = self.placement.resource(constraint.dependent).allowed.iter().flatten();
         let only_one = allowed.filter(|allowed| allowed.score >= 0).take(2).count() == 1;
         !sticky && self.has_influence(colocation) && only_one
     }
 
-    /// Who speaks for a resource about nodes: a group has a member do it. Nobody while it is being asked already.
-    fn spokesman(&self, id: ResourceId, from_itself: bool) -> Option<(ResourceId, Option<ResourceId>)> {
+    /// Returns the resource whose scores represent `id`, and the group if it is one. `None` if the group is already
+    /// being merged.
+    fn representative(&self, id: ResourceId, from_itself: bool) -> Option<(ResourceId, Option<ResourceId>)> {
         if !self.cluster.is_group(id) {
             return Some((id, None));
         }
         if self.placement.resource(id).updating {
             return None;
         }
-        self.group_spokesman(id, from_itself).map(|member| (member, Some(id)))
+        self.group_representative(id, from_itself).map(|member| (member, Some(id)))
     }
 
-    /// The member that speaks for the group: the last one depends on all others, on the first one all others depend.
-    fn group_spokesman(&self, group: ResourceId, from_itself: bool) -> Option<ResourceId> {
+    /// Returns the member that represents a group: the last depends on all others, and all others depend on the
+    /// first.
+    fn group_representative(&self, group: ResourceId, from_itself: bool) -> Option<ResourceId> {
         let members = &self.cluster.resource(group).children;
         if from_itself { members.last() } else { members.first() }.copied()
     }
 }
 
-/// The part of a score that counts, rounded away from zero; a wish never becomes none.
+/// Scales a score, rounding halves away from zero. A nonzero product never rounds to zero.
 fn scaled(score: i32, factor: f32) -> i32 {
     let scaled = factor * score as f32;
-    // A cast cuts off what is beyond an i32.
+    // The cast saturates.
     let delta = f64::from(scaled) + if scaled < 0.0 { -0.5 } else { 0.5 };
     match delta as i32 {
         0 if score != 0 && factor > 0.0 => 1,

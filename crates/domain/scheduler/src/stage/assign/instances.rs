@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Distributes clone instances and bundle containers over the nodes.
 
 use super::Assigner;
-use super::influence::Pull;
-use crate::notation::merge_sort;
+use super::influence::Merge;
+use crate::parse::merge_sort;
 use crate::plan::placement::instances::instance_number;
 use crate::plan::placement::{Allowed, NodeTable};
 use crate::{Cause, NodeId, ResourceId};
@@ -11,20 +11,20 @@ use model::Score;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-/// What instances are compared by, as far as it does not depend on the other one.
+/// An instance's precomputed sort key.
 struct Rank {
     active_count: usize,
-    /// Active where it may not be.
+    /// Active on a node where it is not allowed.
     misplaced: bool,
     priority: i32,
-    /// The node it is active on, if it may be there.
+    /// The current node, if allowed.
     node: Option<NodeId>,
-    /// That node can run something.
+    /// The current node can run resources.
     available: bool,
-    /// How many instances the whole has on that node; none if it may not be there.
+    /// The collective's instance count on the current node; `None` if it is not allowed there.
     count: Option<usize>,
     failed: bool,
-    /// The node's score with the wishes of those it is colocated with.
+    /// The current node's score, including colocations.
     colocated: i32,
     number: i64,
 }
@@ -57,12 +57,12 @@ fn compare(a: &Rank, b: &Rank) -> Ordering {
 }
 
 impl Assigner<'_> {
-    /// Puts instances into the order in which they are placed: those first that have most to lose.
+    /// Sorts instances for assignment, with those that have the best claim to their current node first.
     pub(super) fn sort_for_assignment(&mut self, instances: &[ResourceId]) -> Vec<ResourceId> {
         self.sort_instances(instances, |_, _, _| Ordering::Equal)
     }
 
-    /// As `sort_for_assignment`, but for what another comparison says first.
+    /// Like `sort_for_assignment`, with `first` as the primary comparison.
     pub(super) fn sort_instances(
         &mut self,
         instances: &[ResourceId],
@@ -99,13 +99,13 @@ impl Assigner<'_> {
         }
     }
 
-    /// What the whole that an instance belongs to thinks of a node.
+    /// Returns the parent's entry for a node.
     fn top_allowed(&self, id: ResourceId, node: NodeId) -> Option<&Allowed> {
         let holder = self.cluster.resource(id).parent.unwrap_or(id);
         self.placement.resource(holder).allowed.get(node.index()).and_then(Option::as_ref)
     }
 
-    /// A node's score with the wishes of all that an instance is colocated with.
+    /// Returns a node's score merged with the preferences of an instance's colocated resources.
     fn colocated_score(&mut self, id: ResourceId, node: NodeId) -> i32 {
         let base = self.status.node(node).score.value();
         let (this_with, with_this) = (
@@ -122,17 +122,17 @@ impl Assigner<'_> {
         let mut nodes = Some(table);
         for (colocations, as_dependent) in [(this_with, true), (with_this, false)] {
             for colocation in colocations {
-                let terms = self.placement.colocation(colocation);
-                let other = if as_dependent { terms.primary } else { terms.dependent };
-                let pull = Pull {
+                let constraint = self.placement.colocation(colocation);
+                let other = if as_dependent { constraint.primary } else { constraint.dependent };
+                let merge = Merge {
                     colocation: Some(colocation),
-                    factor: terms.score.value() as f32 / Score::INFINITY.value() as f32,
+                    factor: constraint.score.value() as f32 / Score::INFINITY.value() as f32,
                     this_with: false,
                     nonnegative: !as_dependent,
                     active: false,
                 };
                 if as_dependent || self.has_influence_on(colocation, id) {
-                    self.add_colocated_scores(other, id, &mut nodes, &pull);
+                    self.add_colocated_scores(other, id, &mut nodes, &merge);
                 }
             }
         }
@@ -140,7 +140,7 @@ impl Assigner<'_> {
         nodes.get(node.index()).and_then(Option::as_ref).map_or(base, |allowed| allowed.score)
     }
 
-    /// Places instances: first those that can stay where they are, then the others, as long as there may be more.
+    /// Assigns up to `max` instances, beginning with those that can stay on their current node.
     pub(super) fn assign_instances(
         &mut self,
         collective: ResourceId,
@@ -181,7 +181,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Forgets how many instances are where; says how many nodes can run any.
+    /// Resets the per-node instance counts, and returns the number of available nodes.
     pub(super) fn reset_counts(&mut self, collective: ResourceId) -> usize {
         for allowed in self.placement.resource_mut(collective).allowed.iter_mut().flatten() {
             allowed.count = 0;
@@ -190,7 +190,7 @@ impl Assigner<'_> {
         known.filter(|(allowed, node)| allowed.is_some() && node.is_available()).count()
     }
 
-    /// The node an instance is on, if it would best stay there.
+    /// Returns an instance's current node if the instance should try to stay there.
     fn node_to_keep(&self, instance: ResourceId, optimal: usize) -> Option<NodeId> {
         if !self.placement.resource(instance).unassigned || self.status.resource(instance).failed {
             return None;
@@ -201,9 +201,9 @@ impl Assigner<'_> {
         (state.is_available() && state.score >= Score::ZERO && !full).then_some(node)
     }
 
-    /// Tries to place an instance where it is. Where that fails because another node is better, that node is taken to
-    /// have got an instance, and the next try is made without it: so every node gets as many as it deserves, and those
-    /// that are there already. Says whether the instance stays.
+    /// Tries to assign an instance to its current node, and returns whether that succeeded. If a better node wins,
+    /// reserves an instance for that node and retries. Each node thus gets its share, and active instances do not
+    /// swap nodes.
     fn assign_early(
         &mut self,
         instance: ResourceId,
@@ -221,7 +221,7 @@ impl Assigner<'_> {
         let parent_table = self.placement.resource(parent).allowed.clone();
         let tried = saved.iter().map(|&(id, _)| id);
         let (mark, parent_mark) =
-            (self.placement.mark_accounts(tried), self.placement.mark_accounts([parent]));
+            (self.placement.checkpoint_ledger(tried), self.placement.checkpoint_ledger([parent]));
         let mut chosen = None;
         for _ in 0..available {
             chosen = self.assign_instance(instance, Some(current), per_node);
@@ -231,7 +231,7 @@ impl Assigner<'_> {
             for (id, table) in &saved {
                 self.placement.resource_mut(*id).allowed.clone_from(table);
             }
-            self.placement.restore_accounts(&mark);
+            self.placement.restore_ledger(&mark);
             if chosen.is_none() {
                 self.placement.resource_mut(instance).unassigned = true;
                 break;
@@ -240,7 +240,7 @@ impl Assigner<'_> {
             chosen = None;
         }
         self.placement.resource_mut(parent).allowed = parent_table;
-        self.placement.restore_accounts(&parent_mark);
+        self.placement.restore_ledger(&parent_mark);
         self.count_instance(instance, chosen);
         chosen.is_some()
     }
@@ -276,7 +276,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// An instance cannot have a node that cannot run anything, that the whole must avoid, or that has enough already.
+    /// Bans an instance from nodes that are unavailable, banned for the collective, or at their instance limit.
     fn ban_full_nodes(&mut self, instance: ResourceId, per_node: usize) {
         let removed = self.status.resource(instance).removed;
         for node in self.cluster.node_ids() {
@@ -302,7 +302,7 @@ impl Assigner<'_> {
             allowed.score = Score::MINUS_INFINITY.value();
             let of = self.cluster.resource(id).parent.unwrap_or(id);
             let cause = self.placement.ledger.cause(|| Cause::InstanceLimit { of });
-            self.placement.account_term(id, node, Score::MINUS_INFINITY.value(), cause);
+            self.placement.record_term(id, node, Score::MINUS_INFINITY.value(), cause);
         }
     }
 }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Assigns resources to nodes and selects the instances to promote. Every variant ends in `primitive`.
+//!
+//! This stage creates no actions, but updates the existing ones of a resource that gets no node.
 
 mod bundle;
 mod clone;
@@ -14,11 +16,11 @@ mod utilization;
 use crate::plan::colocate::ColocationBuilder;
 use crate::plan::{ActionGraph, Placement, Report, Status};
 use crate::{Cluster, NodeId, ResourceId, ScoreLine, Variant};
-use influence::FOLLOWING_MAX;
+use influence::COLOCATION_BUDGET;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// How far the way to the primaries of a colocation may lead before they are placed beforehand.
+/// The longest colocation chain that is assigned recursively.
 const ASSIGN_DEPTH_MAX: usize = 100;
 
 pub(crate) struct Assigner<'a> {
@@ -28,7 +30,7 @@ pub(crate) struct Assigner<'a> {
     actions: &'a mut ActionGraph,
     report: &'a mut Report,
     /// Remaining budget for following colocation chains.
-    following_left: usize,
+    colocation_budget: usize,
 }
 
 impl<'a> Assigner<'a> {
@@ -39,19 +41,19 @@ impl<'a> Assigner<'a> {
         actions: &'a mut ActionGraph,
         report: &'a mut Report,
     ) -> Self {
-        Self { cluster, status, placement, actions, report, following_left: FOLLOWING_MAX }
+        Self { cluster, status, placement, actions, report, colocation_budget: COLOCATION_BUDGET }
     }
 
     pub(super) fn assign_resources(&mut self) {
         self.read_capacities();
         self.sort_resources();
         self.record_capacities("Original");
-        // Connections first: where they go decides which nodes there are for the others.
+        // Connections go first, because they determine which remote nodes are available.
         for connections in [true, false] {
             for resource in self.placement.top.clone() {
                 if self.cluster.resource(resource).remote_connection == connections {
                     let target = self.status.resource(resource).migration_target.filter(|_| connections);
-                    self.assign_far_primaries(resource);
+                    self.assign_long_chain(resource);
                     self.assign(resource, target, true);
                 }
             }
@@ -59,7 +61,7 @@ impl<'a> Assigner<'a> {
         self.record_capacities("Remaining");
     }
 
-    /// Places a resource; says where, if that is one node.
+    /// Assigns a resource. Returns the node for a primitive or colocated group that got one.
     fn assign(&mut self, id: ResourceId, prefer: Option<NodeId>, stop_if_fail: bool) -> Option<NodeId> {
         match self.cluster.resource(id).variant {
             Variant::Primitive => self.assign_primitive(id, prefer, stop_if_fail),
@@ -75,9 +77,8 @@ impl<'a> Assigner<'a> {
         }
     }
 
-    /// A resource is placed after those it is colocated with, which are placed on the way. If that way is long, they are
-    /// placed beforehand, the farthest first.
-    fn assign_far_primaries(&mut self, id: ResourceId) {
+    /// Bounds the recursion over primaries: assigns an overlong colocation chain iteratively, from its far end.
+    fn assign_long_chain(&mut self, id: ResourceId) {
         let mut seen = BTreeSet::from([id]);
         let mut order = Vec::new();
         let (mut path, mut deepest) = (vec![(id, self.waits_for(id))], 0);
@@ -102,7 +103,7 @@ impl<'a> Assigner<'a> {
         }
     }
 
-    /// The resources that have to be placed before one, the last one first.
+    /// Returns the unassigned children and primaries that must be assigned first, in reverse order.
     fn waits_for(&self, id: ResourceId) -> Vec<ResourceId> {
         let own = self
             .placement
@@ -116,7 +117,7 @@ impl<'a> Assigner<'a> {
         primaries
     }
 
-    /// Records what a resource and all in it think of the nodes.
+    /// Adds score lines for a resource and its descendants.
     fn record_scores(&mut self, id: ResourceId, by: &'static str) {
         let resource = self.cluster.resource(id);
         if self.status.resource(id).removed {
@@ -137,7 +138,7 @@ impl<'a> Assigner<'a> {
             })
             .collect();
         self.report.scores.extend(lines);
-        self.placement.account_lines(self.cluster, id);
+        self.placement.record_lines(self.cluster, id);
         for child in self.placement.resource(id).children.clone() {
             self.record_scores(child, by);
         }

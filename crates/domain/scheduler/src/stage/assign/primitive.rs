@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Assigns a primitive: applies its colocations and role, selects the best node, and records the result.
 
 use super::Assigner;
 use crate::plan::placement::colocations::ColocationId;
@@ -36,22 +36,22 @@ impl Assigner<'_> {
             let state = self.status.resource_mut(id);
             state.next_role = state.role;
             let node = self.status.current_node(self.cluster, id);
-            self.placement.account_choice(self.status, id, ChoiceBy::Unmanaged, &[]);
+            self.placement.record_choice(self.status, id, ChoiceBy::Unmanaged, &[]);
             self.assign_to(id, node, true, stop_if_fail);
         } else if self.cluster.options.stop_all {
-            self.placement.account_choice(self.status, id, ChoiceBy::StopAll, &[]);
+            self.placement.record_choice(self.status, id, ChoiceBy::StopAll, &[]);
             self.assign_to(id, None, true, stop_if_fail);
         } else {
             self.assign_best_node(id, prefer, stop_if_fail);
         }
         self.placement.resource_mut(id).assigning = false;
         if let Some(node) = self.cluster.remote_node_of(id) {
-            self.note_connection_placed(id, node);
+            self.update_remote_node(id, node);
         }
         self.placement.resource(id).assigned
     }
 
-    /// First the colocations that must be kept, then those that should.
+    /// Applies mandatory colocations, then optional ones.
     fn apply_colocations(&mut self, id: ResourceId) {
         let this_with = self.placement.this_with_colocations(self.cluster, self.status, id);
         let with_this = self.placement.with_this_colocations(self.cluster, self.status, id);
@@ -70,22 +70,22 @@ impl Assigner<'_> {
     }
 
     fn apply_this_with(&mut self, colocation: ColocationId, id: ResourceId) {
-        let terms = self.placement.colocation(colocation);
-        let (primary, score) = (terms.primary, terms.score);
-        let may_yield =
-            terms.dependent_role >= Role::Promoted || score < Score::ZERO && score > Score::MINUS_INFINITY;
+        let constraint = self.placement.colocation(colocation);
+        let (primary, score) = (constraint.primary, constraint.score);
+        let may_yield = constraint.dependent_role >= Role::Promoted
+            || score < Score::ZERO && score > Score::MINUS_INFINITY;
         let before = may_yield
-            .then(|| (self.placement.resource(id).allowed.clone(), self.placement.mark_accounts([id])));
+            .then(|| (self.placement.resource(id).allowed.clone(), self.placement.checkpoint_ledger([id])));
         if self.placement.resource(primary).unassigned {
             self.assign(primary, None, true);
         }
         self.apply_colocation(id, primary, colocation, true);
-        // Better apart from a wish than nowhere.
+        // Drop the colocation rather than leave the resource without a node.
         if let Some((before, mark)) = before
             && !self.status.any_available(&self.placement.resource(id).allowed)
         {
             self.placement.resource_mut(id).allowed = before;
-            self.placement.restore_accounts(&mark);
+            self.placement.restore_ledger(&mark);
         }
     }
 
@@ -111,7 +111,7 @@ impl Assigner<'_> {
         let current = self.status.current_node(self.cluster, id);
         let nodes = self.placement.sorted_allowed(self.cluster, self.status, id, current);
         let Some(&best) = nodes.first() else {
-            self.placement.account_choice(self.status, id, ChoiceBy::Order, &nodes);
+            self.placement.record_choice(self.status, id, ChoiceBy::Order, &nodes);
             self.assign_to(id, None, false, stop_if_fail);
             return;
         };
@@ -132,8 +132,8 @@ impl Assigner<'_> {
         });
         if preferred.is_none() && !in_unique_clone && score(best) > 0 && self.status.node(best).is_available()
         {
-            // Among equals, stay. (Unique instances that could have stayed have been placed by now; the others had
-            // better not crowd together where another one runs.)
+            // On a tie, prefer the current node. Unique instances are exempt: those that could stay have already been
+            // assigned, and the rest should spread out.
             let running = current.filter(|&node| {
                 self.status.node(node).is_available() && self.status.node(node).score >= Score::ZERO
             });
@@ -145,17 +145,17 @@ impl Assigner<'_> {
                 }
             }
         }
-        self.placement.account_choice(self.status, id, by, &nodes);
+        self.placement.record_choice(self.status, id, by, &nodes);
         self.assign_to(id, Some(chosen), false, stop_if_fail);
     }
 
-    /// Notes down where a primitive is to run, or that it is not to.
+    /// Records a primitive's assignment to a node, or to none. Without `force`, an unusable node counts as none.
     fn assign_to(&mut self, id: ResourceId, node: Option<NodeId>, force: bool, stop_if_fail: bool) {
         let mut node = node;
         if let Some(wanted) = node.filter(|_| !force) {
             let allowed = self.placement.resource(id).allowed.get(wanted.index()).and_then(Option::as_ref);
             let negative = allowed.is_none_or(|allowed| allowed.score < 0);
-            // A guest is taken to come up.
+            // Assume that a guest comes up.
             let guest = self.cluster.node(wanted).kind == NodeKind::Guest;
             if negative || !guest && !self.status.node(wanted).is_available() {
                 if stop_if_fail {
@@ -170,7 +170,7 @@ impl Assigner<'_> {
             Some(node) => {
                 let own = self.status.node(node).score.value();
                 let allowed = self.placement.resource(id).allowed.get(node.index()).and_then(Option::as_ref);
-                // What is left where it is has not chosen the node, so what it thinks of it is not passed on.
+                // A forced assignment is no preference, so its score does not propagate.
                 let score = allowed.filter(|_| !force).map_or(own, |allowed| allowed.score);
                 let entry = self.placement.resource_mut(id);
                 entry.assigned = Some(node);
@@ -184,7 +184,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Places a resource and all in it on a node, or nowhere, whatever they think of that; says whether that is new.
+    /// Assigns a resource and its descendants regardless of scores. Returns whether anything changed.
     pub(crate) fn force_assign(&mut self, id: ResourceId, node: Option<NodeId>) -> bool {
         if self.cluster.resource(id).children.is_empty() {
             let changed = self.placement.resource(id).assigned != node;
@@ -195,7 +195,7 @@ impl Assigner<'_> {
         children.into_iter().fold(false, |changed, child| self.force_assign(child, node) | changed)
     }
 
-    /// Takes back the placement of a resource and all in it.
+    /// Reverts the assignment of a resource and its descendants.
     pub(super) fn unassign(&mut self, id: ResourceId) {
         self.placement.resource_mut(id).unassigned = true;
         for child in self.placement.resource(id).children.clone() {
@@ -208,7 +208,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// What cannot run anywhere has to be stopped, and nothing else can be done with it.
+    /// Requires the stops of a resource that has no node, and makes its starts and monitors unrunnable.
     fn stop_unplaced(&mut self, id: ResourceId) {
         self.status.resource_mut(id).next_role = Role::Stopped;
         for index in 0..self.actions.resource(id).actions.len() {
@@ -227,8 +227,8 @@ impl Assigner<'_> {
         }
     }
 
-    /// With its connection placed, a remote or guest node can run resources; without, it can not any more.
-    fn note_connection_placed(&mut self, connection: ResourceId, node: NodeId) {
+    /// Marks a remote or guest node online if its connection was assigned, and as shutting down otherwise.
+    fn update_remote_node(&mut self, connection: ResourceId, node: NodeId) {
         let stopped = self.status.resource(connection).next_role == Role::Stopped;
         let placed = self.placement.resource(connection).assigned.is_some() && !stopped;
         let state = self.status.node_mut(node);

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Selects the instances to promote (Pacemaker Explained, "Determining Which Instance is Promoted").
 
 use super::Assigner;
-use super::influence::Pull;
-use crate::notation::{base_name, parse_score};
+use super::influence::Merge;
+use crate::parse::{base_name, parse_score};
 use crate::plan::placement::add_scores;
 use crate::{Cause, ConfigIssue, Location, NodeId, QuorumPolicy, ResourceId, ScoreLine};
 use model::{Role, Score};
 
 impl Assigner<'_> {
-    /// An instance rather goes where it could be promoted.
+    /// Adds positive promotion scores to the instances' node scores.
     pub(super) fn add_promotion_scores(&mut self, clone: ResourceId) {
         if std::mem::replace(&mut self.placement.resource_mut(clone).promotion.scores_added, true) {
             return;
@@ -28,7 +28,7 @@ impl Assigner<'_> {
                     && score > 0
                 {
                     allowed.score = add_scores(allowed.score, score);
-                    self.placement.account_term(instance, node, score, cause);
+                    self.placement.record_term(instance, node, score, cause);
                 }
                 let state = self.status.resource_mut(instance);
                 state.priority = state.priority.max(score);
@@ -36,7 +36,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// An instance's promotion score on a node (of a group: the sum of its members'), and whether any is set.
+    /// Returns an instance's promotion score on a node, summed over a group's members, and whether any is set.
     fn promotion_score(&self, id: ResourceId, node: NodeId) -> (i32, bool) {
         let resource = self.cluster.resource(id);
         if !resource.children.is_empty() {
@@ -60,7 +60,7 @@ impl Assigner<'_> {
         self.placement.attribute_for(self.cluster, self.status, node, &format!("master-{name}"), id, current)
     }
 
-    /// Whether a promotion score says something of this very instance: instances that are all the same share one.
+    /// Returns whether a node's promotion score applies to this instance. Anonymous instances share one attribute.
     fn promotion_score_counts(&self, id: ResourceId, node: NodeId) -> bool {
         let resource = self.cluster.resource(id);
         let is_allowed = || {
@@ -88,7 +88,7 @@ impl Assigner<'_> {
         (nothing_known || known_here) && is_allowed()
     }
 
-    /// Decides which instances are promoted, once they are placed.
+    /// Selects the instances to promote, after assignment.
     pub(super) fn choose_promoted(&mut self, clone: ResourceId) {
         self.reset_counts(clone);
         for instance in self.placement.resource(clone).children.clone() {
@@ -103,46 +103,47 @@ impl Assigner<'_> {
 
     fn set_promotion_priority(&mut self, clone: ResourceId, instance: ResourceId) {
         if self.status.current_role(self.cluster, instance) == Role::Started {
-            self.call_unpromoted(instance);
+            self.set_started_to_unpromoted(instance);
         }
         if self.placement.locations(self.cluster, self.status, instance, false).len() > 1 {
             let issue = format!("Cannot promote non-colocated child {}", self.cluster.resource(instance).id);
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
         }
         let Some(node) = self.placement.location(self.cluster, self.status, instance, false) else { return };
         let next_role = self.status.next_role(self.cluster, instance);
-        let mut is_silent = false;
+        let mut has_no_score = false;
         match next_role {
             Role::Started | Role::Unknown => {
-                // Without any score, a location for the role alone can make an instance worth promoting.
+                // Default to -1, so that a location constraint for the role can still promote the instance.
                 let (score, set) = self.promotion_score(instance, node);
-                is_silent = !set;
+                has_no_score = !set;
                 self.status.resource_mut(instance).priority = if set { score } else { -1 };
                 let cause = || if set { Cause::PromotionScore } else { Cause::PromotionUnset };
-                self.placement.account_promotion(self.status, instance, true, cause);
+                self.placement.record_promotion(self.status, instance, true, cause);
             }
             Role::Unpromoted | Role::Stopped => {
                 self.status.resource_mut(instance).priority = Score::MINUS_INFINITY.value();
                 self.placement
-                    .account_promotion(self.status, instance, true, || Cause::Role { role: next_role });
+                    .record_promotion(self.status, instance, true, || Cause::Role { role: next_role });
             }
             Role::Promoted => self
                 .placement
-                .account_promotion(self.status, instance, true, || Cause::Role { role: next_role }),
+                .record_promotion(self.status, instance, true, || Cause::Role { role: next_role }),
         }
         for of in [instance, clone] {
             self.add_promoted_locations(instance, of, node);
         }
         for colocation in self.placement.this_with_colocations(self.cluster, self.status, instance) {
-            let terms = self.placement.colocation(colocation);
-            let (primary, by_attribute) = (terms.primary, *terms.attribute != *"#uname");
+            let constraint = self.placement.colocation(colocation);
+            let (primary, by_attribute) = (constraint.primary, *constraint.attribute != *"#uname");
             let before = self.status.resource(instance).priority;
             self.apply_colocation(instance, primary, colocation, true);
             let is_wanted = before < 0 && self.status.resource(instance).priority > 0;
-            self.placement.resource_mut(instance).promoted_unasked |= is_silent && by_attribute && is_wanted;
-            if self.placement.ledger.is_kept() {
+            self.placement.resource_mut(instance).promoted_without_score |=
+                has_no_score && by_attribute && is_wanted;
+            if self.placement.ledger.is_enabled() {
                 let id = self.placement.colocation(colocation).id.clone();
-                self.placement.account_promotion(self.status, instance, false, || Cause::Colocation {
+                self.placement.record_promotion(self.status, instance, false, || Cause::Colocation {
                     id,
                     with: primary,
                 });
@@ -154,19 +155,19 @@ impl Assigner<'_> {
             if promoted { Score::INFINITY.value() } else { priority };
     }
 
-    fn call_unpromoted(&mut self, id: ResourceId) {
+    fn set_started_to_unpromoted(&mut self, id: ResourceId) {
         let state = self.status.resource_mut(id);
         if state.role == Role::Started {
             state.role = Role::Unpromoted;
         }
         for &child in &self.cluster.resource(id).children {
-            self.call_unpromoted(child);
+            self.set_started_to_unpromoted(child);
         }
     }
 
-    /// Adds what locations say of an instance's being promoted on its node, the last one first.
+    /// Adds the promoted-role location scores of `of` to an instance's priority, last constraint first.
     fn add_promoted_locations(&mut self, instance: ResourceId, of: ResourceId, node: NodeId) {
-        // What is said of a bundle's roles is said of what is in it.
+        // A bundle's role constraints apply to the bundled clone.
         let bundle =
             self.cluster.resource(of).parent.filter(|&id| self.cluster.bundled_clone(id) == Some(of));
         let says = |location: &&Location| {
@@ -186,9 +187,9 @@ impl Assigner<'_> {
         for (score, index) in scores {
             let state = self.status.resource_mut(instance);
             state.priority = add_scores(state.priority, score.value());
-            if self.placement.ledger.is_kept() {
+            if self.placement.ledger.is_enabled() {
                 let cause = self.cluster.locations[index].cause();
-                self.placement.account_promotion(self.status, instance, false, || cause);
+                self.placement.record_promotion(self.status, instance, false, || cause);
             }
         }
     }
@@ -207,26 +208,26 @@ impl Assigner<'_> {
             {
                 allowed.score = add_scores(priority, allowed.score);
                 let cause = self.placement.ledger.cause(|| Cause::PromotionPriority { of: instance });
-                self.placement.account_term(clone, node, priority, cause);
+                self.placement.record_term(clone, node, priority, cause);
             }
         }
         for colocation in self.placement.with_this_colocations(self.cluster, self.status, clone) {
-            let terms = self.placement.colocation(colocation);
-            if terms.primary_role != Role::Promoted || !self.has_influence(colocation) {
+            let constraint = self.placement.colocation(colocation);
+            if constraint.primary_role != Role::Promoted || !self.has_influence(colocation) {
                 continue;
             }
-            let pull = Pull {
+            let merge = Merge {
                 colocation: Some(colocation),
-                factor: terms.score.value() as f32 / Score::INFINITY.value() as f32,
+                factor: constraint.score.value() as f32 / Score::INFINITY.value() as f32,
                 this_with: false,
                 nonnegative: true,
                 active: true,
             };
-            let dependent = terms.dependent;
+            let dependent = constraint.dependent;
             let mut nodes = Some(self.placement.resource(clone).allowed.clone());
-            self.add_colocated_scores(dependent, clone, &mut nodes, &pull);
+            self.add_colocated_scores(dependent, clone, &mut nodes, &merge);
             self.placement.resource_mut(clone).allowed = nodes.unwrap_or_default();
-            self.placement.account_dependent(clone, colocation);
+            self.placement.record_dependent(clone, colocation);
         }
         if self.placement.resource(clone).promotion_barred {
             self.placement.add_location(
@@ -243,11 +244,11 @@ impl Assigner<'_> {
             self.placement.resource_mut(instance).promotion_priority = priority;
         }
         let sorted = self.sort_instances(&instances, |this, a, b| {
-            // Of several nodes that are alike, rather one whose agent can do it.
+            // Among equivalent nodes, prefer one on which the agent set a promotion score.
             let rank = |id: ResourceId| {
                 let entry = this.placement.resource(id);
                 let role = this.status.current_role(this.cluster, id);
-                (entry.promotion_priority, role, !entry.promoted_unasked)
+                (entry.promotion_priority, role, !entry.promoted_without_score)
             };
             rank(b).cmp(&rank(a))
         });
@@ -326,7 +327,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Where an instance can be promoted, if it can: all of it, where it is, and with room for one more.
+    /// Returns an instance's node if all of its members can be promoted there within `promoted-node-max`.
     fn node_to_promote_on(&self, clone: ResourceId, id: ResourceId) -> Option<NodeId> {
         let resource = self.cluster.resource(id);
         if resource.children.iter().any(|&child| self.node_to_promote_on(clone, child).is_none()) {
@@ -346,7 +347,7 @@ impl Assigner<'_> {
         (!(full && managed)).then_some(node)
     }
 
-    /// Whether something can be promoted on a node; on a guest only if that will run.
+    /// Returns whether a node is available and, for a guest, whether its launcher is assigned.
     fn is_available_for_promotion(&self, node: NodeId) -> bool {
         let runs = |launcher: ResourceId| {
             self.placement.location(self.cluster, self.status, launcher, false).is_some()

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Capacity checks and the assignment order (Pacemaker Explained, "Utilization and Placement Strategy").
 
 use super::Assigner;
-use super::influence::Pull;
-use crate::notation::{integer, merge_sort};
+use super::influence::Merge;
+use crate::parse::{integer, merge_sort};
 use crate::plan::placement::colocations::ColocationId;
 use crate::plan::placement::{Capacity, NodeTable};
 use crate::{Cause, ConfigIssue, NodeId, Parameters, ResourceId, ScoreLine, Variant};
@@ -28,28 +28,28 @@ fn in_table_order(amounts: Vec<(Arc<str>, Arc<str>)>) -> Vec<(Arc<str>, Arc<str>
     order.into_iter().filter_map(|place| amounts.get(place).cloned()).collect()
 }
 
-/// Whether `have` is at least as much as `need`, of everything.
+/// Returns whether `have` covers `need` in every attribute.
 fn is_enough(have: &Capacity, need: &Capacity) -> bool {
     need.iter().all(|(name, &needed)| have.get(name).copied().unwrap_or(0) >= needed)
 }
 
 impl Assigner<'_> {
-    /// What every node has before anything is placed.
+    /// Initializes each node's free capacity.
     pub(super) fn read_capacities(&mut self) {
-        self.note_odd_amounts();
+        self.check_amounts();
         for (node, load) in self.cluster.nodes.iter().zip(&mut self.placement.nodes) {
             add(&mut load.capacity, &node.utilization, 1);
         }
     }
 
-    /// A resource takes its share of a node, or gives it back.
+    /// Consumes (`sign` 1) or releases (`sign` -1) a resource's utilization on a node.
     pub(super) fn take_capacity(&mut self, id: ResourceId, node: NodeId, sign: i64) {
         let amounts = &self.cluster.resource(id).utilization;
         add(&mut self.placement.node_mut(node).capacity, amounts, -sign);
     }
 
-    /// Amounts that are none count as nothing, where utilization counts at all.
-    fn note_odd_amounts(&mut self) {
+    /// Warns of non-numeric utilization values, which count as zero.
+    fn check_amounts(&mut self) {
         if !self.cluster.uses_utilization() {
             return;
         }
@@ -62,11 +62,11 @@ impl Assigner<'_> {
         let issues: BTreeSet<String> =
             odd.map(|value| format!("Using 0 for utilization instead of invalid value '{value}'")).collect();
         for issue in issues {
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by("utilization_value"));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by("utilization_value"));
         }
     }
 
-    /// Shows what the nodes have, but for those in bundles, which have nothing of their own.
+    /// Adds a capacity line for each node except bundle nodes, which have no capacity of their own.
     pub(super) fn record_capacities(&mut self, comment: &str) {
         if !self.report.record_utilization {
             return;
@@ -74,7 +74,7 @@ impl Assigner<'_> {
         for id in self.cluster.node_ids().filter(|&id| !self.cluster.is_bundle_node(id)).collect::<Vec<_>>() {
             let node = self.cluster.node(id);
             let shown = |(name, &left): (&Arc<str>, &i64)| {
-                // As long as nothing was taken of it, it is what was configured, whether that is a number or not.
+                // Show an unchanged amount as configured, even if it is not a number.
                 let configured = node.utilization.get(name).filter(|text| amount(text) == left);
                 (name.clone(), configured.cloned().unwrap_or_else(|| left.to_string().into()))
             };
@@ -84,7 +84,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// Shows what a resource takes of the node it was placed on.
+    /// Adds a utilization line for an assignment.
     pub(super) fn record_utilization_of(&mut self, id: ResourceId, node: NodeId) {
         if self.report.record_utilization {
             let resource = self.cluster.resource(id);
@@ -99,7 +99,7 @@ impl Assigner<'_> {
         }
     }
 
-    /// A resource and all that have to be on its node.
+    /// Returns a resource and all that mandatory colocations tie to its node.
     fn colocated_resources(&self, origin: ResourceId) -> BTreeSet<ResourceId> {
         let mut found = BTreeSet::new();
         let mut open = vec![origin];
@@ -125,7 +125,7 @@ impl Assigner<'_> {
                 if resource.variant == Variant::Clone
                     && self.cluster.resource(other).variant != Variant::Clone
                 {
-                    // With which instance it will be cannot be known.
+                    // The instance that the dependent will join is not yet known.
                     continue;
                 }
                 if mandatory(colocation) && self.may_affect(other, id, colocation) {
@@ -150,7 +150,7 @@ impl Assigner<'_> {
                 self.add_needs_of_instances(id, all, needs);
                 return;
             }
-            // All replicas are alike, and only containers take room.
+            // Replicas are identical, and only containers use capacity.
             Variant::Bundle => {
                 if let Some(replica) = resource.replicas.first() {
                     self.add_needs(replica.container, all, needs);
@@ -167,14 +167,14 @@ impl Assigner<'_> {
         }
     }
 
-    /// Whether all members of a group are on one node: an instance's always count as such.
+    /// Returns whether a group's members share a node. Those of a cloned group always count as doing so.
     fn is_together(&self, group: ResourceId) -> bool {
         let resource = self.cluster.resource(group);
         let in_clone = resource.parent.is_some_and(|id| self.cluster.resource(id).variant == Variant::Clone);
         resource.colocated || in_clone
     }
 
-    /// Of a clone the instances concerned count; if none is, one of them.
+    /// Adds the utilization of the colocated instances or, if there are none, of one instance.
     fn add_needs_of_instances(&self, clone: ResourceId, all: &BTreeSet<ResourceId>, needs: &mut Capacity) {
         let instances = &self.placement.resource(clone).children;
         let mut concerned = false;
@@ -191,8 +191,8 @@ impl Assigner<'_> {
         }
     }
 
-    /// Keeps a resource off nodes that have no room for it. If no node has room for all that have to be together, says
-    /// which has most.
+    /// Bans a resource from nodes with insufficient capacity. If no node fits all colocated resources, returns the
+    /// one with the most capacity.
     pub(super) fn ban_insufficient(&mut self, id: ResourceId) -> Option<NodeId> {
         if !self.cluster.uses_utilization() {
             return None;
@@ -222,7 +222,7 @@ impl Assigner<'_> {
         for &node in &nodes {
             if !is_enough(&self.placement.node(node).capacity, &needs) {
                 let free =
-                    self.placement.ledger.is_kept().then(|| self.placement.node(node).capacity.clone());
+                    self.placement.ledger.is_enabled().then(|| self.placement.node(node).capacity.clone());
                 self.placement.add_location(
                     self.cluster,
                     self.status,
@@ -242,7 +242,7 @@ impl Assigner<'_> {
         most.filter(|_| !any)
     }
 
-    /// The most important resources first, then those that would rather stay, then those that want nodes most.
+    /// Sorts resources for assignment: by priority, then by score on the current node, then by the other scores.
     pub(super) fn sort_resources(&mut self) {
         if !self.cluster.uses_utilization() {
             return;
@@ -251,22 +251,25 @@ impl Assigner<'_> {
             self.cluster.node_ids().map(|node| (node, self.status.node(node).score.value())).collect();
         let nodes =
             merge_sort(&nodes, &|a, b| self.placement.compare_nodes(self.cluster, self.status, *a, *b, None));
-        let pull = Pull { colocation: None, factor: 1.0, this_with: true, nonnegative: false, active: false };
+        let merge =
+            Merge { colocation: None, factor: 1.0, this_with: true, nonnegative: false, active: false };
         let mut ranks = BTreeMap::new();
         for id in self.placement.top.clone() {
-            let mut wishes: Option<NodeTable> = None;
-            self.add_colocated_scores(id, id, &mut wishes, &pull);
-            let wish = |node: Option<NodeId>| {
-                let allowed =
-                    wishes.as_ref().zip(node).and_then(|(table, node)| table.get(node.index())?.as_ref());
+            let mut preferences: Option<NodeTable> = None;
+            self.add_colocated_scores(id, id, &mut preferences, &merge);
+            let preference = |node: Option<NodeId>| {
+                let allowed = preferences
+                    .as_ref()
+                    .zip(node)
+                    .and_then(|(table, node)| table.get(node.index())?.as_ref());
                 Reverse(allowed.map_or(Score::MINUS_INFINITY.value(), |allowed| allowed.score))
             };
-            let all: Vec<_> = nodes.iter().map(|&(node, _)| wish(Some(node))).collect();
+            let all: Vec<_> = nodes.iter().map(|&(node, _)| preference(Some(node))).collect();
             ranks.insert(
                 id,
                 (
                     Reverse(self.status.resource(id).priority),
-                    wish(self.status.current_node(self.cluster, id)),
+                    preference(self.status.current_node(self.cluster, id)),
                     all,
                 ),
             );
@@ -280,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_of_what_is_needed_has_to_be_there() {
+    fn capacity_must_cover_every_attribute() {
         let capacity = |pairs: &[(&str, i64)]| -> Capacity {
             pairs.iter().map(|&(name, amount)| (Arc::from(name), amount)).collect()
         };

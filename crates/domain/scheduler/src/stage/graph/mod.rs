@@ -1,31 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Builds the transition graph from the required, runnable actions. Instance notifications are created here, once all
+//! other actions are final.
 
 mod attributes;
 
 use crate::action::notify::Notifier;
-use crate::notation::{integer, op_key};
+use crate::parse::{integer, op_key};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{
     Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeKind, Options, QuorumPolicy, Relation,
     ResourceId, Task, Variant,
 };
-use attributes::Words;
+use attributes::SharedStrings;
 use graph::{ActionKind, GraphOptions, GraphResource, Input, NodeRef, Synapse, TransitionGraph};
 use model::options::cluster as option;
 use std::sync::Arc;
 
-/// The graph so far, and what its parts share.
-struct Making {
+/// The synapses built so far, and the values that they share.
+struct PartialGraph {
     synapses: Vec<Synapse>,
-    /// By the place of the action: what names it wherever it is a trigger.
+    /// Each action's identity, shared by all inputs that refer to it. Indexed by action.
     identities: Vec<Option<Arc<Input>>>,
-    /// By the place of the resource.
+    /// Indexed by resource.
     resources: Vec<Option<Arc<GraphResource>>>,
-    words: Words,
-    /// There is nothing to manage, and so nobody is fenced.
-    is_all_kept: bool,
+    strings: SharedStrings,
+    /// No resource is managed, so no node is fenced.
+    all_unmanaged: bool,
 }
 
 pub(crate) struct GraphBuilder<'a> {
@@ -50,22 +51,22 @@ impl<'a> GraphBuilder<'a> {
     }
 
     pub(super) fn create_graph(&mut self, options: &Options) -> TransitionGraph {
-        let mut making = Making {
+        let mut partial = PartialGraph {
             synapses: Vec::new(),
             identities: vec![None; self.actions.len()],
             resources: vec![None; self.cluster.resources.len()],
-            words: Words::new(options.feature_set),
-            is_all_kept: !self.status.has_managed_resources(self.cluster),
+            strings: SharedStrings::new(options.feature_set),
+            all_unmanaged: !self.status.has_managed_resources(self.cluster),
         };
         for &resource in &self.placement.top {
-            self.add_resource_actions(resource, &mut making);
+            self.add_resource_actions(resource, &mut partial);
         }
-        self.note_maintenance();
+        self.add_maintenance_update();
         for index in (0..self.actions.len()).rev() {
-            self.note_stop_that_holds_up(ActionId::new(index));
-            self.add_to_graph(ActionId::new(index), &mut making);
+            self.report_blocked_shutdown(ActionId::new(index));
+            self.add_to_graph(ActionId::new(index), &mut partial);
         }
-        TransitionGraph { options: self.graph_options(options), synapses: making.synapses }
+        TransitionGraph { options: self.graph_options(options), synapses: partial.synapses }
     }
 
     fn graph_options(&self, options: &Options) -> GraphOptions {
@@ -85,13 +86,13 @@ impl<'a> GraphBuilder<'a> {
         }
     }
 
-    /// A node cannot go before all on it is stopped: if something cannot be, somebody has to be told, or waits for ever.
-    fn note_stop_that_holds_up(&mut self, id: ActionId) {
+    /// Reports an unrunnable stop that would otherwise block a node's shutdown silently.
+    fn report_blocked_shutdown(&mut self, id: ActionId) {
         let action = &self.actions[id];
         let (Some(resource), Some(node)) = (action.resource, action.node) else { return };
-        let heeded = self.cluster.quorate || self.cluster.options.quorum_policy == QuorumPolicy::Ignore;
+        let acts = self.cluster.quorate || self.cluster.options.quorum_policy == QuorumPolicy::Ignore;
         let (state, node_state) = (self.status.resource(resource), self.status.node(node));
-        if action.task != Task::Stop || action.optional || action.runnable || !heeded {
+        if action.task != Task::Stop || action.optional || action.runnable || !acts {
             return;
         }
         if !node_state.shutdown || state.maintenance {
@@ -106,17 +107,17 @@ impl<'a> GraphBuilder<'a> {
             if state.failed { " failed" } else { "" },
             action.key
         );
-        self.report.note_issue(ConfigIssue::standstill(issue).logged_by("pcmk__create_graph"));
+        self.report.add_issue(ConfigIssue::critical(issue).logged_by("pcmk__create_graph"));
     }
 
-    fn add_resource_actions(&mut self, id: ResourceId, making: &mut Making) {
+    fn add_resource_actions(&mut self, id: ResourceId, partial: &mut PartialGraph) {
         if self.cluster.resource(id).variant == Variant::Bundle {
-            // Its own actions stand for others', and are added with all that are of no resource.
+            // The bundle's own pseudo-actions are added later, with the cluster actions.
             let clone = self.cluster.bundled_clone(id);
             let replicas = self.cluster.resource(id).replicas.clone();
             let parts = replicas.into_iter().flat_map(|r| [r.ip, Some(r.container), r.remote]);
             for part in clone.into_iter().chain(parts.flatten()) {
-                self.add_resource_actions(part, making);
+                self.add_resource_actions(part, partial);
             }
             return;
         }
@@ -127,19 +128,19 @@ impl<'a> GraphBuilder<'a> {
             }
             self.notifier().create_notifications(id);
             for &child in &self.placement.resource(id).children {
-                self.add_resource_actions(child, making);
+                self.add_resource_actions(child, partial);
             }
         }
         for index in (0..self.actions.resource(id).actions.len()).rev() {
             let action = self.actions.resource(id).actions[index];
-            self.add_to_graph(action, making);
+            self.add_to_graph(action, partial);
         }
         for &child in &self.placement.resource(id).children {
-            self.add_resource_actions(child, making);
+            self.add_resource_actions(child, partial);
         }
     }
 
-    fn add_to_graph(&mut self, id: ActionId, making: &mut Making) {
+    fn add_to_graph(&mut self, id: ActionId, partial: &mut PartialGraph) {
         if self.actions[id].in_graph {
             return;
         }
@@ -147,11 +148,11 @@ impl<'a> GraphBuilder<'a> {
         if !self.actions.belongs_in_graph(self.status, id) {
             return;
         }
-        if let Some(place) = self.misplaced(id, making) {
+        if let Some(place) = self.misplaced(id, partial) {
             let action = &self.actions[id];
             let issue =
                 format!("Skipping action {} ({}) because it was {place} (bug?)", action.key, action.id);
-            self.report.note_issue(ConfigIssue::state_error(issue).logged_by("should_add_action_to_graph"));
+            self.report.add_issue(ConfigIssue::state_error(issue).logged_by("should_add_action_to_graph"));
             return;
         }
         self.actions[id].in_graph = true;
@@ -159,15 +160,15 @@ impl<'a> GraphBuilder<'a> {
         for at in (0..self.actions[id].before.len()).rev() {
             if self.actions.is_input_graphed(self.cluster, self.status, self.placement, id, at) {
                 self.actions[id].before[at].graphed = true;
-                inputs.push(self.shared_identity(self.actions[id].before[at].action, making));
+                inputs.push(self.shared_identity(self.actions[id].before[at].action, partial));
             }
         }
         let priority =
             self.actions[id].resource.map_or(0, |resource| self.status.resource(resource).priority);
         let priority = priority.max(self.actions[id].priority);
-        let action = self.graph_action(id, making);
-        let number = i32::try_from(making.synapses.len()).unwrap_or(i32::MAX);
-        making.synapses.push(Synapse {
+        let action = self.graph_action(id, partial);
+        let number = i32::try_from(partial.synapses.len()).unwrap_or(i32::MAX);
+        partial.synapses.push(Synapse {
             id: number,
             priority: priority.max(0),
             actions: vec![action],
@@ -175,15 +176,15 @@ impl<'a> GraphBuilder<'a> {
         });
     }
 
-    /// Why nobody could carry an action out, if so.
-    fn misplaced(&self, id: ActionId, making: &Making) -> Option<&'static str> {
+    /// Returns the reason that no node can execute the action, if any.
+    fn misplaced(&self, id: ActionId, partial: &PartialGraph) -> Option<&'static str> {
         let action = &self.actions[id];
         if action.pseudo || matches!(action.task, Task::Fence | Task::Shutdown) {
             return None;
         }
         let Some(node) = action.node else { return Some("not assigned to a node") };
         let state = self.status.node(node);
-        let is_kept = making.is_all_kept && state.lacks_only_quorum && action.task == Task::Monitor;
+        let is_kept = partial.all_unmanaged && state.lacks_only_quorum && action.task == Task::Monitor;
         let guest = self.cluster.node(node).kind == NodeKind::Guest && !state.remote_reset;
         match (action.on_dc || guest, state.online, state.unclean) {
             (true, ..) | (false, true, false) => None,
@@ -193,7 +194,7 @@ impl<'a> GraphBuilder<'a> {
         }
     }
 
-    /// Remote and guest nodes whose maintenance mode changed: their states are to say so.
+    /// Returns the remote and guest nodes whose recorded maintenance mode must be updated.
     fn maintenance_changes(&self) -> Vec<(String, bool)> {
         let changed = self.cluster.nodes.iter().zip(&self.status.nodes).filter(|(node, state)| {
             node.kind != NodeKind::Cluster && state.maintenance != state.remote_maintenance
@@ -201,19 +202,19 @@ impl<'a> GraphBuilder<'a> {
         changed.map(|(node, state)| (node.id.to_string(), state.maintenance)).collect()
     }
 
-    fn note_maintenance(&mut self) {
+    fn add_maintenance_update(&mut self) {
         if !self.maintenance_changes().is_empty() {
             let update = self.actions.pseudo_action(&Task::MaintenanceNodes);
             self.actions[update].always_in_graph = true;
         }
     }
 
-    fn shared_identity(&self, id: ActionId, making: &mut Making) -> Arc<Input> {
-        // Notifications are made while the graph is.
-        if making.identities.len() <= id.index() {
-            making.identities.resize(self.actions.len(), None);
+    fn shared_identity(&self, id: ActionId, partial: &mut PartialGraph) -> Arc<Input> {
+        // Building the graph creates notification actions.
+        if partial.identities.len() <= id.index() {
+            partial.identities.resize(self.actions.len(), None);
         }
-        let known = &mut making.identities[id.index()];
+        let known = &mut partial.identities[id.index()];
         Arc::clone(known.get_or_insert_with(|| Arc::new(self.identity(id))))
     }
 
@@ -251,8 +252,8 @@ impl<'a> GraphBuilder<'a> {
         }
     }
 
-    fn graph_action(&mut self, id: ActionId, making: &mut Making) -> graph::Action {
-        let identity = self.shared_identity(id, making);
+    fn graph_action(&mut self, id: ActionId, partial: &mut PartialGraph) -> graph::Action {
+        let identity = self.shared_identity(id, partial);
         if let (Some(node), Some(_)) = (self.actions[id].node, &identity.node) {
             let (name, node_id) =
                 (Arc::clone(&self.cluster.node(node).name), Arc::clone(&self.cluster.node(node).id));
@@ -260,14 +261,14 @@ impl<'a> GraphBuilder<'a> {
             meta.insert(MetaKey::OnNode.name(), name);
             meta.insert(MetaKey::OnNodeUuid.name(), node_id);
         }
-        let attributes = self.graph_attributes(id, &mut making.words);
+        let attributes = self.graph_attributes(id, &mut partial.strings);
         let action = &self.actions[id];
         let resource = action.resource.filter(|_| !action.pseudo);
         let downed = action.node.filter(|_| identity.node.is_some());
         let downed = downed.and_then(|node| self.downed_by(action, node));
         let maintenance = (action.task == Task::MaintenanceNodes).then(|| self.maintenance_changes());
         let shared_resource = |id: ResourceId| {
-            let known = &mut making.resources[id.index()];
+            let known = &mut partial.resources[id.index()];
             Arc::clone(known.get_or_insert_with(|| Arc::new(self.graph_resource(id))))
         };
         graph::Action {
@@ -303,7 +304,7 @@ impl<'a> GraphBuilder<'a> {
         }
     }
 
-    /// Since when a resource is locked to the node of an action, if it is to stay so.
+    /// Returns the shutdown lock's start time if the action must preserve the lock.
     fn lock_for(&self, resource: ResourceId, action: &Action) -> Option<i64> {
         let state = self.status.resource(resource);
         let node = action.node.filter(|&node| state.lock_node == Some(node))?;
@@ -335,10 +336,10 @@ impl<'a> GraphBuilder<'a> {
         }
     }
 
-    /// Puts what comes before an action into the order of numbers, each once.
+    /// Sorts an action's predecessors by ID and merges duplicates.
     fn deduplicate_inputs(&mut self, id: ActionId) {
         let mut inputs = std::mem::take(&mut self.actions[id].before);
-        // Relations are looked at from the end, so the lowest number goes there.
+        // Relations are iterated in reverse, so the lowest ID goes last.
         inputs.sort_by_key(|relation| std::cmp::Reverse(relation.action));
         let mut merged: Vec<Relation> = Vec::with_capacity(inputs.len());
         for input in inputs {
@@ -350,7 +351,7 @@ impl<'a> GraphBuilder<'a> {
         self.actions[id].before = merged;
     }
 
-    /// The cluster node through which an action on a remote or guest node is done.
+    /// Returns the cluster node that relays an action to a remote or guest node.
     fn router_of(&self, action: &Action) -> Option<NodeId> {
         let node = action.node.filter(|_| action.task != Task::Fence)?;
         let connection = self.cluster.node(node).connection?;
@@ -368,7 +369,7 @@ impl<'a> GraphBuilder<'a> {
             Task::Notify => &Task::from(action.meta(MetaKey::NotifyOperation).unwrap_or_default()),
             task => task,
         };
-        // What has to be done before the connection moves is done where it still is.
+        // Actions that precede the connection's move go through its current node.
         let before =
             matches!(task, Task::Cancel | Task::Stop | Task::Demote | Task::MigrateFrom | Task::MigrateTo);
         if before && !half_migrated { began } else { ended }
@@ -383,8 +384,8 @@ impl<'a> GraphBuilder<'a> {
     }
 }
 
-/// An action's key in drawings. Notifications are told apart by the action they follow there (`promoted`), not by what
-/// they are about.
+/// Returns an action's key for dot output, where a notification is named after the action that it follows
+/// (`promoted`).
 pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String {
     let told = matches!(action.task, Task::Notify | Task::Notified);
     match (told, action.meta(MetaKey::NotifyKeyType), action.meta(MetaKey::NotifyKeyOperation)) {
@@ -393,7 +394,7 @@ pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String
     }
 }
 
-/// An action's key with the name its resource goes by in the history.
+/// Returns an action's key with the resource's history ID.
 fn history_key(action: &Action, history_id: &str, task: &str) -> String {
     match (&action.task, action.meta(MetaKey::NotifyType), action.meta(MetaKey::NotifyOperation)) {
         (Task::Notify, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),

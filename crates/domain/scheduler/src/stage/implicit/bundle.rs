@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Implicit constraints between a bundle, its replicas and its clone.
 
 use super::ImplicitConstraints;
 use crate::action::relation;
-use crate::plan::colocate::Terms;
+use crate::plan::colocate::ColocationSpec;
 use crate::{Replica, ResourceId, Task};
 use model::Score;
 
 impl ImplicitConstraints<'_> {
     pub(super) fn add_bundle_constraints(&mut self, bundle: ResourceId) {
-        for replica in self.cluster.resource(bundle).replicas.clone() {
-            self.add_replica_constraints(bundle, &replica);
+        for replica in &self.cluster.resource(bundle).replicas {
+            self.add_replica_constraints(bundle, replica);
         }
         let Some(clone) = self.cluster.bundled_clone(bundle) else { return };
         self.order_bundle_with_clone(bundle, clone, [&Task::Start, &Task::Running]);
@@ -47,7 +47,7 @@ impl ImplicitConstraints<'_> {
             self.add_internal_constraints(ip);
             self.order(ip, &Task::Start, container, &Task::Start, UNRUNNABLE_FIRST_BLOCKS | GUEST_ALLOWED);
             self.order(container, &Task::Stop, ip, &Task::Stop, THEN_IMPLIES_FIRST | GUEST_ALLOWED);
-            let terms = Terms {
+            let spec = ColocationSpec {
                 id: "#ip-with-container",
                 score: Score::INFINITY,
                 attribute: None,
@@ -56,7 +56,7 @@ impl ImplicitConstraints<'_> {
                 influence: true,
                 explicit: false,
             };
-            self.colocations().add_colocation(ip, container, &terms);
+            self.colocations().add_colocation(ip, container, &spec);
         }
         if let Some(remote) = replica.remote {
             self.add_internal_constraints(remote);

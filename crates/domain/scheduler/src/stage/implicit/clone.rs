@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Implicit orderings between a clone and its instances.
 
 use super::ImplicitConstraints;
 use crate::action::relation;
@@ -30,7 +30,7 @@ impl ImplicitConstraints<'_> {
             self.order(instance, &Task::Start, clone, &Task::Running, FIRST_IMPLIES_THEN_GRAPHED);
             self.order(clone, &Task::Stop, instance, &Task::Stop, THEN_IMPLIES_FIRST_GRAPHED);
             self.order(instance, &Task::Stop, clone, &Task::Stopped, FIRST_IMPLIES_THEN_GRAPHED);
-            // As only some may have to start or stop, each is ordered with every later one.
+            // Any subset of the instances may start or stop, so order each with every later one.
             for &later in instances.iter().skip(index + 1).filter(|_| ordered) {
                 self.order(instance, &Task::Start, later, &Task::Start, ORDERED);
                 self.order(later, &Task::Stop, instance, &Task::Stop, ORDERED);
@@ -62,7 +62,7 @@ impl ImplicitConstraints<'_> {
         }
     }
 
-    /// What is stopped, started, demoted and promoted in one transition is so in this order.
+    /// Orders a collective's pseudo-actions as demote, stop, start, promote.
     pub(super) fn order_promotion_restarts(&mut self, collective: ResourceId) {
         for (first, then) in &[
             (Task::Stopped, Task::Start),

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Implicit constraints of a group: members share a node, start in order and stop in reverse.
 
 use super::ImplicitConstraints;
 use crate::action::relation;
-use crate::plan::colocate::Terms;
+use crate::plan::colocate::ColocationSpec;
 use crate::{ResourceId, Task};
 use model::Score;
 
@@ -75,7 +75,7 @@ impl ImplicitConstraints<'_> {
                 self.order(first, &Task::Start, member, &Task::Start, up);
                 self.order(member, &Task::Stop, previous, &Task::Stop, ORDERED | INTERMEDIATE_STOP);
                 if member_active && self.status.resource(previous).active_on.is_empty() {
-                    // A member that was put before one that runs already.
+                    // A new member was inserted before an active one.
                     let flags = THEN_IMPLIES_FIRST | UNRUNNABLE_FIRST_BLOCKS;
                     let stopped = self.first_to_be_stopped(group, member);
                     self.order(stopped, &Task::Stop, previous, &Task::Start, flags);
@@ -95,15 +95,15 @@ impl ImplicitConstraints<'_> {
         }
     }
 
-    /// What is not managed and runs where another member does: it is left alone, whatever its neighbours do. What is blocked
-    /// after a failure holds them up.
+    /// Returns whether a member is unmanaged and active on the same nodes as `beside`, so that orderings skip it. A
+    /// blocked member is not skipped.
     fn is_left_running(&self, member: ResourceId, beside: ResourceId) -> bool {
         let (state, beside) = (self.status.resource(member), self.status.resource(beside));
         !state.managed && !state.blocked && !state.active_on.is_empty() && state.active_on == beside.active_on
     }
 
-    /// Who has to be stopped before a new member that was put before one that runs is started: that one, or, if it is left alone,
-    /// the next behind it that is not. If all are, none can be, and the new one waits.
+    /// Returns the member to stop before starting one inserted ahead of `from`: the first that is not left running.
+    /// If there is none, returns `from`, which blocks the new member.
     fn first_to_be_stopped(&self, group: ResourceId, from: ResourceId) -> ResourceId {
         let members =
             self.cluster.resource(group).children.iter().copied().skip_while(|&member| member != from);
@@ -112,7 +112,7 @@ impl ImplicitConstraints<'_> {
             .unwrap_or(from)
     }
 
-    /// Who is to be started before the one behind a member: that member, or, if it is left alone, a new one before it.
+    /// Returns the member to start before `member`: `previous` or, if that is left running, a new member ahead of it.
     fn last_to_be_started(&self, group: ResourceId, previous: ResourceId, member: ResourceId) -> ResourceId {
         let before =
             self.cluster.resource(group).children.iter().copied().take_while(|&member| member != previous);
@@ -123,7 +123,7 @@ impl ImplicitConstraints<'_> {
     }
 
     fn colocate_members(&mut self, member: ResourceId, previous: ResourceId) {
-        let terms = Terms {
+        let spec = ColocationSpec {
             id: "#group-members",
             score: Score::INFINITY,
             attribute: None,
@@ -132,6 +132,6 @@ impl ImplicitConstraints<'_> {
             influence: self.status.resource(member).critical,
             explicit: false,
         };
-        self.colocations().add_colocation(member, previous, &terms);
+        self.colocations().add_colocation(member, previous, &spec);
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Adds the orderings, colocations and bans that each resource's variant implies.
 
 mod bundle;
 mod clone;
@@ -38,7 +38,6 @@ impl<'a> ImplicitConstraints<'a> {
         }
     }
 
-    /// Makes the constraints that follow from what it is.
     fn add_internal_constraints(&mut self, id: ResourceId) {
         match self.cluster.resource(id).variant {
             Variant::Primitive => self.add_primitive_constraints(id),

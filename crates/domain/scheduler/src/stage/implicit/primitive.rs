@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Implicit constraints of a primitive: restarts, unfencing, launchers and utilization.
 
 use super::ImplicitConstraints;
 use crate::action::relation;
 use crate::plan::actions::orderings::Side;
-use crate::plan::colocate::Terms;
+use crate::plan::colocate::ColocationSpec;
 use crate::{ActionId, Cause, NodeId, ResourceId, Task};
 use model::{Flaw, Role, Score, flaw};
 
-/// How much a bundle's connection wants to be where its container is.
+/// The score that colocates a bundle's connection with its container.
 const NESTED_SCORE: i64 = 10_000;
 
 impl ImplicitConstraints<'_> {
@@ -46,7 +46,7 @@ impl ImplicitConstraints<'_> {
         }
     }
 
-    /// Connections, fence devices and what makes guests stay on cluster nodes.
+    /// Bans a connection, fence device or guest launcher from remote and guest nodes.
     fn avoid_remote_nodes(&mut self, id: ResourceId) {
         for node in self.cluster.node_ids() {
             let reached = self.cluster.node(node).connection.is_some();
@@ -55,18 +55,19 @@ impl ImplicitConstraints<'_> {
             {
                 allowed.score = Score::MINUS_INFINITY.value();
                 let cause = self.placement.ledger.cause(|| Cause::ClusterNodesOnly);
-                self.placement.account_term(id, node, Score::MINUS_INFINITY.value(), cause);
+                self.placement.record_term(id, node, Score::MINUS_INFINITY.value(), cause);
             }
         }
     }
 
-    /// What runs in a container is where that is, and while that is. What is told to run in a guest runs on that node.
+    /// Colocates and orders a resource with its launcher. If the launcher provides a guest node, confines the
+    /// resource to that node instead.
     fn bind_to_container(&mut self, id: ResourceId, container: ResourceId) {
         let guest = if self.cluster.resource(id).remote_connection {
             if !self.cluster.resource(id).nested {
                 self.avoid_remote_nodes(container);
             }
-            // If the container's history was deleted, its probe may spare the connection's recovery.
+            // If the container's history was erased, its probe may make the connection's recovery unnecessary.
             self.order(container, &Task::Monitor, id, &Task::Stop, relation::ORDERED);
             None
         } else if self.cluster.resource(container).remote_connection {
@@ -82,17 +83,17 @@ impl ImplicitConstraints<'_> {
                 {
                     allowed.score = Score::MINUS_INFINITY.value();
                     let cause = self.placement.ledger.cause(|| Cause::Container);
-                    self.placement.account_term(id, node, Score::MINUS_INFINITY.value(), cause);
+                    self.placement.record_term(id, node, Score::MINUS_INFINITY.value(), cause);
                 }
             }
             return;
         }
-        // A bundle's connection would best be where its container is, but the container may be on a remote node.
+        // Optional for a bundle's connection, because the container may be on a remote node.
         let score = if self.cluster.resource(id).nested { Score::new(NESTED_SCORE) } else { Score::INFINITY };
         let up = relation::FIRST_IMPLIES_THEN | relation::UNRUNNABLE_FIRST_BLOCKS;
         self.order(container, &Task::Start, id, &Task::Start, up);
         self.order(id, &Task::Stop, container, &Task::Stop, relation::THEN_IMPLIES_FIRST);
-        let terms = Terms {
+        let spec = ColocationSpec {
             id: "#resource-with-container",
             score,
             attribute: None,
@@ -101,7 +102,7 @@ impl ImplicitConstraints<'_> {
             influence: true,
             explicit: false,
         };
-        self.colocations().add_colocation(id, container, &terms);
+        self.colocations().add_colocation(id, container, &spec);
     }
 
     fn order_restart_vs_unfencing(&mut self, id: ResourceId, node: NodeId) {
@@ -120,7 +121,7 @@ impl ImplicitConstraints<'_> {
         self.actions.add_ordering(self.cluster, self.status, gate, start, flags);
     }
 
-    /// Nothing starts on a node before what leaves it has made room.
+    /// Orders starts on a node after the stops that free its capacity.
     fn order_after_load_stopped(&mut self, id: ResourceId) {
         if !self.cluster.uses_utilization() || self.cluster.resource(id).utilization.is_empty() {
             return;

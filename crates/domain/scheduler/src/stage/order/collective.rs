@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Applies orderings of groups, clones and bundles to their children, including interleaving.
 
 use super::Orderer;
 use super::propagate::{Change, Filter};
 use crate::action::relation;
-use crate::plan::placement::instances::Fit;
+use crate::plan::placement::instances::InstanceFilter;
 use crate::{ActionId, NodeId, ResourceId, Task, Variant};
 use model::Role;
 
 impl Orderer<'_> {
-    /// An ordering changed a group's action: its members' actions of the same task are looked at in the same way.
+    /// Applies an ordering of a group's action to its members' actions with the same task.
     pub(super) fn update_group_members(
         &mut self,
         first: ActionId,
@@ -29,7 +29,7 @@ impl Orderer<'_> {
         change
     }
 
-    /// An ordering of actions that stand for all instances.
+    /// Applies an ordering to the action of a clone or bundle, and to its instances.
     pub(super) fn update_ordered_instances(
         &mut self,
         first: ActionId,
@@ -69,7 +69,7 @@ impl Orderer<'_> {
         if first_of == then_of || !collective(first_of) || !collective(then_of) {
             return false;
         }
-        // Whoever depends says whether it depends on all or on its neighbour.
+        // The dependent's `interleave` setting decides.
         let key = &self.actions[then].key;
         let down = key.ends_with("_stop_0") || key.ends_with("_demote_0");
         self.cluster.resource(if down { first_of } else { then_of }).interleave
@@ -89,14 +89,14 @@ impl Orderer<'_> {
         let then_task = self.actions[then].task.clone();
         let key = self.actions[first].key.clone();
         let current = key.ends_with("_stopped_0") || key.ends_with("_demoted_0");
-        let fit = Fit { role: Role::Unknown, current, attribute: None };
+        let fit = InstanceFilter { role: Role::Unknown, current, attribute: None };
         for instance in self.placement.instances(self.cluster, collective) {
             let Some(partner) =
                 self.placement.compatible_instance(self.cluster, self.status, instance, first_of, &fit)
             else {
                 let needs = relation::UNRUNNABLE_FIRST_BLOCKS | relation::FIRST_IMPLIES_THEN;
                 if !current && filter.kind.intersects(needs) {
-                    // Nothing there that it needs: it cannot be up either.
+                    // The instance has no partner on its node, so it cannot be active.
                     change.then |= self.assigner().force_assign(instance, None);
                 }
                 continue;
@@ -117,8 +117,8 @@ impl Orderer<'_> {
         change
     }
 
-    /// The action of an instance that an ordering of the whole is about. Of a bundle that is the container's, or that of
-    /// what runs in it: others need the service, not its container, but a container itself may need others.
+    /// Finds the instance action that a collective's ordering refers to. In a bundle, other resources wait for the
+    /// bundled service, whereas it is the container that waits for others.
     fn instance_action(
         &self,
         action: ActionId,

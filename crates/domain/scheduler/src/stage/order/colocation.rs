@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Propagates unrunnable starts and promotions along mandatory colocations.
 
 use super::Orderer;
-use super::propagate::PutOff;
+use super::propagate::DeferredUpdate;
 use crate::{ActionId, Reason, ResourceId, Task};
 use model::{Role, Score};
 
 impl Orderer<'_> {
-    /// Something cannot be started: those that have to be with it cannot either.
+    /// Blocks the mandatory colocation dependents of an unrunnable start or promotion.
     pub(super) fn block_colocation_dependents(&mut self, id: ActionId) {
         if self.is_too_deep() {
-            self.put_off.push(PutOff::Block(id));
+            self.deferred.push(DeferredUpdate::Block(id));
             return;
         }
         self.update_depth += 1;
         self.block_dependents_once(id);
         self.update_depth -= 1;
-        self.catch_up();
+        self.run_deferred();
     }
 
     pub(super) fn block_dependents_once(&mut self, id: ActionId) {
@@ -38,12 +38,13 @@ impl Orderer<'_> {
         }
         let reason = Reason::Colocation { with: self.cluster.resource(resource).id.clone() };
         for colocation in self.placement.with_this_colocations(self.cluster, self.status, top) {
-            let terms = self.placement.colocation(colocation);
-            if terms.score < Score::INFINITY || !is_start && terms.primary_role != Role::Promoted {
+            let constraint = self.placement.colocation(colocation);
+            if constraint.score < Score::INFINITY || !is_start && constraint.primary_role != Role::Promoted {
                 continue;
             }
-            let blocked = if terms.dependent_role == Role::Promoted { &Task::Promote } else { &Task::Start };
-            self.block_action(terms.dependent, blocked, &reason);
+            let blocked =
+                if constraint.dependent_role == Role::Promoted { &Task::Promote } else { &Task::Start };
+            self.block_action(constraint.dependent, blocked, &reason);
         }
     }
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Resolves orderings into relations between actions, propagates their effects, and disables invalid ones.
+//!
+//! The placement changes in one case: an interleaved instance without a partner loses its node.
 
 mod collective;
 mod colocation;
@@ -9,12 +11,12 @@ mod propagate;
 use super::assign::Assigner;
 use crate::action::factory::ActionFactory;
 use crate::action::relation;
-use crate::notation::{op_key, parse_op_key};
+use crate::parse::{op_key, parse_op_key};
 use crate::plan::actions::orderings::Ordering;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task, Variant};
 use model::Role;
-use propagate::PutOff;
+use propagate::DeferredUpdate;
 use std::collections::BTreeSet;
 
 pub(crate) struct Orderer<'a> {
@@ -27,7 +29,7 @@ pub(crate) struct Orderer<'a> {
     /// Current recursion depth of action updates.
     update_depth: usize,
     /// Updates deferred because the depth limit was reached.
-    put_off: Vec<PutOff>,
+    deferred: Vec<DeferredUpdate>,
 }
 
 impl<'a> Orderer<'a> {
@@ -39,7 +41,7 @@ impl<'a> Orderer<'a> {
         cache: &'a mut ConfigCache,
         report: &'a mut Report,
     ) -> Self {
-        Self { cluster, status, placement, actions, cache, report, update_depth: 0, put_off: Vec::new() }
+        Self { cluster, status, placement, actions, cache, report, update_depth: 0, deferred: Vec::new() }
     }
 
     pub(super) fn apply_orderings(&mut self) {
@@ -65,8 +67,8 @@ impl<'a> Orderer<'a> {
         self.disable_invalid_orderings();
     }
 
-    /// Actions that there are only because something comes after them have no node yet. They are where their resource goes,
-    /// or comes from, if they stop it.
+    /// Gives a node to actions that were created only for an ordering: the current node for stops, otherwise the
+    /// assigned one.
     pub(super) fn place_actions(&mut self) {
         for index in 0..self.actions.len() {
             let action = &self.actions[ActionId::new(index)];
@@ -92,7 +94,7 @@ impl<'a> Orderer<'a> {
         }
     }
 
-    /// The resource's actions of a key; if the key is another's, its own of the same operation.
+    /// Finds a resource's actions by key, or else by the key's task and interval.
     fn find_by_task(&mut self, id: ResourceId, key: &str) -> Vec<ActionId> {
         let found = self.actions.find_actions(id, key, None);
         if !found.is_empty() {
@@ -162,8 +164,8 @@ impl<'a> Orderer<'a> {
         }
     }
 
-    /// What runs in a guest is not ordered with what makes the guest, but as follows from that. And a migration to a node
-    /// that would have to wait for itself does not wait.
+    /// Disables configured orderings between a guest's resources and its launcher, and load orderings that would make
+    /// a migration wait for itself.
     fn disable_invalid_orderings(&mut self) {
         for index in (0..self.actions.len()).rev() {
             let id = ActionId::new(index);
@@ -198,13 +200,13 @@ impl<'a> Orderer<'a> {
                 let first = first.resource.map(|id| self.cluster.resource(id).id.clone()).unwrap_or_default();
                 let then = &self.cluster.resource(launcher).id;
                 let issue = format!("Invalid ordering constraint between {first} and {then}");
-                self.report.note_issue(ConfigIssue::warning(issue).logged_by("ordering_is_invalid"));
+                self.report.add_issue(ConfigIssue::warning(issue).logged_by("ordering_is_invalid"));
                 self.actions[id].before[at].flags = relation::NONE;
             }
         }
     }
 
-    /// Whether what comes before an action, by one of its relations, comes after it as well.
+    /// Returns whether predecessor `at` depends on the action itself.
     fn leads_back(&mut self, start: ActionId, at: usize) -> bool {
         let mut seen = BTreeSet::new();
         let mut open = vec![(start, at)];

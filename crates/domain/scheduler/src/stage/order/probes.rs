@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Orders stops, restarts and promotions after probes.
 
 use super::Orderer;
 use crate::action::relation;
-use crate::plan::placement::instances::Fit;
+use crate::plan::placement::instances::InstanceFilter;
 use crate::{ActionId, MetaKey, NodeId, Relation, ResourceId, Task, Variant};
 use model::Role;
 use std::collections::BTreeSet;
 
-/// From so many orderings on, probes are no more ordered before stops that cannot come because nothing runs: where
-/// thousands of starts follow each other these would be as many as their square, and only a drawing of all that is not to
-/// be done would show them.
-const ENTANGLED: usize = 20_000;
+/// The number of orderings from which probes are no longer ordered before stops if nothing is active. Long start
+/// chains would need quadratically many relations, which only the dot output of optional actions shows.
+const PROBE_ORDERING_LIMIT: usize = 20_000;
 
 impl Orderer<'_> {
-    /// Whatever would come after a start comes after the probe that decides about that start.
+    /// Orders actions after the probes whose results could change them.
     pub(super) fn order_probes(&mut self) {
-        if self.actions.orderings.len() < ENTANGLED || self.may_restart_anything() {
+        if self.actions.orderings.len() < PROBE_ORDERING_LIMIT || self.may_restart_anything() {
             for resource in self.placement.top.clone() {
                 self.order_restarts_after_probes(resource);
             }
@@ -31,11 +30,11 @@ impl Orderer<'_> {
         }
     }
 
-    /// What is found running may be promoted already: no other instance is promoted before that is known. One that has to be
-    /// started first waits for the probes anyway. Pacemaker promotes it at once.
+    /// Orders promotions after the clone's probes, which may find a promoted instance. An instance that must start
+    /// first already waits for them. Pacemaker promotes immediately.
     ///
-    /// A probe that cannot be made yet holds nothing back if the node is known to have been down: a fail-over must not wait for the
-    /// machine that was fenced.
+    /// An unrunnable probe blocks nothing if its node is known to have been down: failover must not wait for the
+    /// fenced node.
     fn order_promotions_after_probes(&mut self, clone: ResourceId) {
         let instances = self.placement.resource(clone).children.clone();
         let leaves: Vec<ResourceId> =
@@ -91,7 +90,7 @@ impl Orderer<'_> {
         }
     }
 
-    /// Follows what has to be done after a probe, each action once, and has it wait where it would restart something.
+    /// Visits each action that follows a probe once, and orders the restarts among them after the probe.
     fn order_restarts_after_probe(&mut self, probed: ResourceId, probe: ActionId, then: ActionId) {
         let mut seen = BTreeSet::from([then]);
         self.order_reverse_after_probe(probed, probe, then);
@@ -134,8 +133,8 @@ impl Orderer<'_> {
         }
     }
 
-    /// A probe that cannot be done keeps the instances of its clone that are not active from starting: there might be too
-    /// many of them. (Those that are active must not stop for it, so the clone's own start is not kept.)
+    /// Lets an unrunnable probe block the starts of its clone's inactive instances, which could exceed the limit. The
+    /// clone's own start stays runnable, so that active instances do not stop.
     fn order_starts_after_failed_probe(&mut self, probe: ActionId, after: Relation) {
         let start = &self.actions[after.action];
         let Some(clone) = start.resource.filter(|&id| self.cluster.resource(id).variant > Variant::Group)
@@ -162,18 +161,19 @@ impl Orderer<'_> {
         }
     }
 
-    /// Of an interleaved clone only the instance on the same node matters: whether it is one, and that instance.
+    /// Returns `None` unless the action belongs to an interleaved clone, and otherwise the instance on the probed
+    /// resource's node, if any.
     fn neighbour_of(&self, probed: ResourceId, action: ActionId) -> Option<Option<ResourceId>> {
         let clone = self.actions[action].resource?;
         if self.cluster.resource(clone).variant <= Variant::Group || !self.cluster.resource(clone).interleave
         {
             return None;
         }
-        let fit = Fit { role: Role::Unknown, current: false, attribute: None };
+        let fit = InstanceFilter { role: Role::Unknown, current: false, attribute: None };
         Some(self.placement.compatible_instance(self.cluster, self.status, probed, clone, &fit))
     }
 
-    /// From a stand-in's action the way leads on to the actions of those it stands for.
+    /// Returns whether the traversal continues from a collective's pseudo-action to this child action.
     fn passes_into_member(
         &self,
         probed: ResourceId,
@@ -195,7 +195,7 @@ impl Orderer<'_> {
         })
     }
 
-    /// What is ordered after a stop is ordered after the probes that may lead to that stop.
+    /// Orders the successors of a stop after the probes that may lead to that stop.
     fn order_probes_before_stops_followers(&mut self) {
         for index in 0..self.actions.orderings.len() {
             let ordering = self.actions.orderings[index].clone();

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Propagates the required, runnable and migratable flags along relations (Pacemaker Explained, "Specifying the Order
+//! in which Resources Should Start/Stop").
 
 use super::Orderer;
 use crate::action::{Flags, relation};
@@ -7,19 +8,19 @@ use crate::{ActionId, Loss, NodeId, Reason, RelationKind, ResourceId, Task, Vari
 use model::Role;
 use std::ops::BitOrAssign;
 
-/// How deep one update may lead to another at once; what is deeper is done after it.
+/// The recursion limit for updates; deeper ones are deferred.
 const UPDATE_DEPTH_MAX: usize = 200;
 
-/// What was put off because too much was under way.
+/// An update deferred by the recursion limit.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum PutOff {
-    /// To look at what comes before an action.
+pub(crate) enum DeferredUpdate {
+    /// Re-evaluate the action's predecessors.
     Update(ActionId),
-    /// To block those that have to be with what cannot start.
+    /// Block the action's colocation dependents.
     Block(ActionId),
 }
 
-/// Which of two ordered actions changed.
+/// The sides of an ordering that an update changed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Change {
     pub first: bool,
@@ -33,46 +34,46 @@ impl BitOrAssign for Change {
     }
 }
 
-/// What is looked at, and in view of which kind of ordering.
+/// The relation to apply, and the flags that it may change.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Filter {
-    /// First's properties, as this ordering sees them.
+    /// The flags of `first` as seen by this ordering.
     pub flags: Flags,
     /// Whether `optional` may change.
     pub optional: bool,
     /// Whether `runnable` may change.
     pub runnable: bool,
-    /// One kind, see `action::relation`.
+    /// A single property.
     pub kind: RelationKind,
 }
 
 impl Orderer<'_> {
-    /// Looks at all that comes before an action, and lets it change the action, and that others.
+    /// Applies all relations with an action's predecessors, and propagates any changes.
     pub(super) fn update_for_orderings(&mut self, then: ActionId) {
         if self.is_too_deep() {
-            self.put_off.push(PutOff::Update(then));
+            self.deferred.push(DeferredUpdate::Update(then));
             return;
         }
         self.update_depth += 1;
         self.update_once(then);
         self.update_depth -= 1;
-        self.catch_up();
+        self.run_deferred();
     }
 
     pub(super) fn is_too_deep(&self) -> bool {
         self.update_depth >= UPDATE_DEPTH_MAX
     }
 
-    /// Does what was put off, once nothing else is under way.
-    pub(super) fn catch_up(&mut self) {
+    /// Runs the deferred updates once the recursion has unwound.
+    pub(super) fn run_deferred(&mut self) {
         if self.update_depth > 0 {
             return;
         }
         self.update_depth = 1;
-        while let Some(next) = self.put_off.pop() {
+        while let Some(next) = self.deferred.pop() {
             match next {
-                PutOff::Update(action) => self.update_once(action),
-                PutOff::Block(action) => self.block_dependents_once(action),
+                DeferredUpdate::Update(action) => self.update_once(action),
+                DeferredUpdate::Block(action) => self.block_dependents_once(action),
             }
         }
         self.update_depth = 0;
@@ -89,7 +90,7 @@ impl Orderer<'_> {
         }
         for index in (0..self.actions[then].before.len()).rev() {
             change.first = false;
-            let Some(first) = self.consider(then, index, &mut change) else { continue };
+            let Some(first) = self.update_relation(then, index, &mut change) else { continue };
             if change.first {
                 for index in (0..self.actions[first].after.len()).rev() {
                     let next = self.actions[first].after[index].action;
@@ -113,8 +114,8 @@ impl Orderer<'_> {
         }
     }
 
-    /// One relation of an action with one before it; says which action was really meant by that.
-    fn consider(&mut self, then: ActionId, index: usize, change: &mut Change) -> Option<ActionId> {
+    /// Applies one relation. Returns the effective `first` action; `None` if the relation was disabled.
+    fn update_relation(&mut self, then: ActionId, index: usize, change: &mut Change) -> Option<ActionId> {
         let relation = self.actions[then].before[index];
         let mut first = relation.action;
         let (first_resource, then_resource) = (self.actions[first].resource, self.actions[then].resource);
@@ -148,14 +149,14 @@ impl Orderer<'_> {
             let then_flags = self.flags_for_ordering(then, first_node);
             *change |= self.apply_relation(first, then, index, first_flags, then_flags);
         } else if self.actions.order_actions(first, then, relation.flags) {
-            // What was pushed is behind the place that is being looked at.
+            // The new relation was appended, so `index` remains valid.
             change.then = true;
             self.actions[then].before[index].flags = relation::NONE;
         }
         Some(first)
     }
 
-    /// The node of an action; of a group's start, where the group is to run.
+    /// Returns an action's node; for a group's start, the group's assigned node.
     fn effective_node(&self, id: ActionId) -> Option<NodeId> {
         let action = &self.actions[id];
         match action.resource {
@@ -169,8 +170,8 @@ impl Orderer<'_> {
         }
     }
 
-    /// An action's properties, in view of where the other side of an ordering is. Of a clone only what is done there has
-    /// to be done because of it, but it can be done if it can be anywhere.
+    /// Returns an action's flags relative to the other side's node. A clone's action is required only if it is on
+    /// that node, but runnable if it is on any.
     fn flags_for_ordering(&mut self, id: ActionId, node: Option<NodeId>) -> Flags {
         let flags = self.actions.action_flags(self.cluster, self.placement, id, None);
         let clone =
@@ -182,7 +183,8 @@ impl Orderer<'_> {
         Flags { runnable: there.runnable || flags.runnable, ..there }
     }
 
-    /// What comes after a group's start really comes after all of it is started, and all are told of it.
+    /// Maps a collective's action to its completion, such as `running` for `start`, or to the confirmed
+    /// post-notification.
     fn finished_action(&self, id: ActionId, resource: ResourceId) -> ActionId {
         let variant = self.cluster.resource(resource).variant;
         if variant < Variant::Group || self.actions[id].key.contains("notify") {
@@ -278,13 +280,13 @@ impl Orderer<'_> {
         change
     }
 
-    /// The start of something that is active and cannot be started is not to come: it is being stopped.
+    /// Returns whether an active resource's start is unrunnable, which means that it is stopping.
     fn is_stopping(&self, start: ActionId, flags: Flags) -> bool {
         let active = |id: ResourceId| !self.status.resource(id).active_on.is_empty();
         !flags.runnable && self.actions[start].resource.is_some_and(active)
     }
 
-    /// Relations of fencing, shutdown and gates.
+    /// Applies a relation to a fencing, shutdown or gate action.
     fn update_without_resource(
         &mut self,
         first: ActionId,
@@ -358,8 +360,8 @@ impl Orderer<'_> {
         change
     }
 
-    /// Takes a loss from an action, because of another.
-    fn take(&mut self, id: ActionId, loss: Loss, because: ActionId) {
+    /// Clears a flag of an action, and records `because` as the reason.
+    fn clear_flag(&mut self, id: ActionId, loss: Loss, because: ActionId) {
         let action = &mut self.actions[id];
         let has = match loss {
             Loss::Optional => &mut action.optional,
@@ -381,7 +383,7 @@ impl Orderer<'_> {
         self.actions[id].set_reason(Some(reason), false);
     }
 
-    /// One kind of ordering between two actions.
+    /// Applies one relation property to two actions.
     pub(super) fn update_ordered(&mut self, first: ActionId, then: ActionId, filter: &Filter) -> Change {
         let first_before = (self.actions[first].flags(), self.actions[first].always_in_graph);
         let then_before = (self.actions[then].flags(), self.actions[then].always_in_graph);
@@ -391,33 +393,33 @@ impl Orderer<'_> {
             relation::ASYMMETRIC => self.apply_asymmetric(first, then),
             relation::THEN_IMPLIES_FIRST if !was_then.optional => {
                 if filter.optional && !flags.optional && was_first.optional {
-                    self.take(first, Loss::Optional, then);
+                    self.clear_flag(first, Loss::Optional, then);
                 }
                 if flags.migratable && !self.actions[then].migratable {
-                    self.take(first, Loss::Migratable, then);
+                    self.clear_flag(first, Loss::Migratable, then);
                 }
             }
             relation::PROMOTED_THEN_IMPLIES_FIRST => self.apply_promoted(first, then, filter),
             relation::UNMIGRATABLE_THEN_BLOCKS if filter.optional => {
                 if !(was_then.migratable && was_then.runnable) {
-                    self.take(first, Loss::Runnable, then);
+                    self.clear_flag(first, Loss::Runnable, then);
                 }
                 if !was_then.optional {
-                    self.take(first, Loss::Optional, then);
+                    self.clear_flag(first, Loss::Optional, then);
                 }
             }
             relation::FIRST_ELSE_THEN if filter.optional && !was_first.runnable => {
-                self.take(then, Loss::Migratable, first);
+                self.clear_flag(then, Loss::Migratable, first);
                 self.actions[then].pseudo = false;
             }
             relation::UNRUNNABLE_FIRST_BLOCKS if filter.runnable && was_then.runnable && !flags.runnable => {
-                self.take(then, Loss::Runnable, first);
-                self.take(then, Loss::Migratable, first);
+                self.clear_flag(then, Loss::Runnable, first);
+                self.clear_flag(then, Loss::Migratable, first);
             }
             relation::FIRST_IMPLIES_THEN
                 if filter.optional && was_then.optional && !flags.optional && !was_first.migratable =>
             {
-                self.take(then, Loss::Optional, first);
+                self.clear_flag(then, Loss::Optional, first);
             }
             relation::INTERMEDIATE_STOP => self.apply_restart(first, then, filter),
             _ => {}
@@ -446,22 +448,22 @@ impl Orderer<'_> {
                 _ => {}
             }
         }
-        self.take(then, Loss::Optional, first);
-        self.take(then, Loss::Runnable, first);
+        self.clear_flag(then, Loss::Optional, first);
+        self.clear_flag(then, Loss::Runnable, first);
     }
 
     fn apply_promoted(&mut self, first: ActionId, then: ActionId, filter: &Filter) {
         let action = &self.actions[then];
         let promoted = action.resource.is_some_and(|id| self.status.resource(id).role == Role::Promoted);
         if promoted && filter.optional && !action.optional {
-            self.take(first, Loss::Optional, then);
+            self.clear_flag(first, Loss::Optional, then);
             if self.actions[first].migratable && !self.actions[then].migratable {
-                self.take(first, Loss::Migratable, then);
+                self.clear_flag(first, Loss::Migratable, then);
             }
         }
     }
 
-    /// A start that has to be done needs the stop before it.
+    /// Requires the stop of a restart if the start is required or unrunnable.
     fn apply_restart(&mut self, first: ActionId, then: ActionId, filter: &Filter) {
         let (first_action, then_action) = (&self.actions[first], &self.actions[then]);
         let required = filter.optional && !then_action.optional;
@@ -473,16 +475,16 @@ impl Orderer<'_> {
             return;
         }
         if first_action.runnable {
-            self.take(first, Loss::Optional, then);
+            self.clear_flag(first, Loss::Optional, then);
         }
         if !self.actions[then].optional {
-            self.take(first, Loss::Optional, then);
+            self.clear_flag(first, Loss::Optional, then);
         }
         if !self.actions[then].migratable {
-            self.take(first, Loss::Migratable, then);
+            self.clear_flag(first, Loss::Migratable, then);
         }
         if !self.actions[first].optional && !self.actions[first].runnable {
-            self.take(then, Loss::Runnable, first);
+            self.clear_flag(then, Loss::Runnable, first);
         }
     }
 }

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Schedules probes wherever a resource's state is unknown.
+//!
+//! Assignments do not change, but clones are re-sorted by instance number and lose the nodes that exclusive discovery
+//! rules out.
 
 mod unprobed;
 
@@ -37,15 +40,17 @@ impl<'a> Prober<'a> {
         if !self.cluster.options.startup_probes {
             return;
         }
-        // In maintenance nobody is fenced. A node that would be, for want of quorum, may be shut down instead, and nobody
-        // would know what it has left running.
-        let is_all_kept = !self.status.has_managed_resources(self.cluster);
+        // No node is fenced in maintenance mode. One that only lacks quorum may be shut down instead, so probe it to
+        // learn what it leaves running.
+        let all_unmanaged = !self.status.has_managed_resources(self.cluster);
         for node in self.cluster.node_ids() {
-            if !self.status.node(node).online && self.status.is_cut_off(self.cluster, self.placement, node) {
+            if !self.status.node(node).online
+                && self.status.is_connection_unrecoverable(self.cluster, self.placement, node)
+            {
                 self.factory().fence_node(node, FenceReason::ConnectionLost, false);
             }
             let state = self.status.node(node);
-            let is_lost = state.unclean && !(is_all_kept && state.lacks_only_quorum);
+            let is_lost = state.unclean && !(all_unmanaged && state.lacks_only_quorum);
             if !state.online || is_lost || state.discovery_disabled {
                 continue;
             }
@@ -56,7 +61,7 @@ impl<'a> Prober<'a> {
         self.guard_unprobed_resources();
     }
 
-    /// Probes a resource on a node, if need be; says whether.
+    /// Schedules a probe of a resource on a node if needed. Returns whether it did.
     fn probe(&mut self, id: ResourceId, node: NodeId) -> bool {
         match self.cluster.resource(id).variant {
             Variant::Clone => return self.probe_clone(id, node),
@@ -98,7 +103,7 @@ impl<'a> Prober<'a> {
             return false;
         }
         let probe = self.probe_action(id, node);
-        // What a probe of an instance finds may make the start of any instance of the clone one too many.
+        // Any instance's probe may show that starting another would exceed the limit.
         let top = self.cluster.top_of(id);
         let gated = if self.cluster.resource(top).variant == Variant::Clone { top } else { id };
         let mut flags = relation::ORDERED;
@@ -122,7 +127,7 @@ impl<'a> Prober<'a> {
         ids.iter().fold(false, |any, &id| self.probe(id, node) | any)
     }
 
-    /// Connections, fence devices and what makes guests cannot be behind a connection.
+    /// Returns false for connections and fence devices, and for guest launchers on a guest node.
     fn can_be_behind_connection(&self, id: ResourceId, node: NodeId) -> bool {
         let guest_in_guest =
             self.cluster.node(node).kind == NodeKind::Guest && self.cluster.guest_connection_of(id).is_some();
@@ -131,13 +136,14 @@ impl<'a> Prober<'a> {
             && !guest_in_guest
     }
 
-    /// Whether something is probed on a guest: nothing runs there if that does not, and nothing will after its stop.
+    /// Returns false if the guest is stopped or stopping, and then orders the resource's start after the launcher's
+    /// probe or stop.
     fn is_guest_to_be_probed(&mut self, node: NodeId, launcher: ResourceId, id: ResourceId) -> bool {
         let top = self.cluster.top_of(id);
         let state = self.status.resource(launcher);
         let assigned = self.placement.resource(launcher).assigned;
         if state.role == Role::Stopped {
-            // Whether it really is stopped, its own probe tells.
+            // The launcher's own probe confirms that it is stopped.
             if assigned.is_some_and(|node| !state.known_on.contains(&node)) {
                 self.actions.order(
                     self.cluster,
@@ -174,14 +180,14 @@ impl<'a> Prober<'a> {
         true
     }
 
-    /// Of instances that are all the same one probe tells about all.
+    /// Probes every instance of a unique clone, or one instance of an anonymous clone.
     fn probe_clone(&mut self, clone: ResourceId, node: NodeId) -> bool {
         if self.placement.resource(clone).exclusive_probes {
             let entry = self.placement.resource_mut(clone).allowed.get_mut(node.index());
             if let Some(entry) = entry
                 && entry.as_ref().is_none_or(|allowed| allowed.probe != Discovery::Exclusive)
             {
-                // Instances are not told of nodes they can never be on.
+                // Keep the node out of the list that notifications pass to instances.
                 *entry = None;
                 return false;
             }
@@ -211,7 +217,7 @@ impl<'a> Prober<'a> {
             any |= child.is_some_and(|child| self.probe(child, node));
             if self.probe(replica.container, node) {
                 any = true;
-                // Where only one may be, no other starts before it is known whether one is there already.
+                // With one replica per host, no other may start until this probe has completed.
                 for other in replicas.iter().filter(|other| alone && other.container != replica.container) {
                     let first = Side::operation(self.cluster, replica.container, &Task::Monitor);
                     let then = Side::operation(self.cluster, other.container, &Task::Start);
@@ -228,7 +234,7 @@ impl<'a> Prober<'a> {
                 && self.probe(remote, node)
                 && let Some(probe) = self.actions.find_first_action(remote, &Task::Monitor, Some(node))
             {
-                // Where the connection would be is only known once the container is somewhere.
+                // The connection's address is known only after the container has started.
                 any = true;
                 let first = Side::operation(self.cluster, replica.container, &Task::Start);
                 let then = Side::action(self.actions, probe);

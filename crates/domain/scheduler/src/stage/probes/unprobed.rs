@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Guards resources that may be active on a remote or guest node although their history there was erased (rule L9 of
+//! `docs/protocol.md`).
+//!
+//! Only Systole's controller marks such entries, so inputs that Pacemaker wrote are unaffected.
 
 use super::Prober;
 use crate::action::relation;
 use crate::{FenceReason, NodeId, ResourceId, Task};
 
 impl Prober<'_> {
-    /// Keeps the unprobed resources of unreachable nodes from being started elsewhere. Needs the other probes scheduled.
+    /// Keeps the unprobed resources of unreachable nodes from being started elsewhere. Needs the other probes
+    /// scheduled.
     pub(super) fn guard_unprobed_resources(&mut self) {
         for node in self.cluster.node_ids() {
             let state = self.status.node(node);
@@ -38,8 +42,8 @@ impl Prober<'_> {
         }
     }
 
-    /// A guest is not probed while its container seems stopped or is stopping. Pacemaker waits only for the container's probe on
-    /// its assigned node, which need not be where it runs.
+    /// A guest is not probed while its container seems stopped or is stopping. Pacemaker waits only for the
+    /// container's probe on its assigned node, which need not be where it runs.
     fn order_after_container(&mut self, launcher: ResourceId, unprobed: &[ResourceId]) {
         for &id in unprobed {
             for (first, then) in &[

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks `rsc_colocation` into pairs of resources (Pacemaker Explained, "Placing Resources Relative to other
+//! Resources").
 
 use super::ConstraintReader;
 use super::sets::Set;
-use crate::notation::{flag, parse_bool, parse_score};
-use crate::plan::colocate::Terms;
+use crate::parse::{flag, parse_bool, parse_score};
+use crate::plan::colocate::ColocationSpec;
 use crate::{ConfigIssue, ResourceId};
 use model::Score;
 use xml::Element;
@@ -15,7 +16,7 @@ impl ConstraintReader<'_> {
         if is_tag("rsc") && is_tag("with-rsc") {
             let issue =
                 format!("Ignoring constraint '{id}' because two templates or tags cannot be colocated");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         }
         let expanded =
@@ -23,13 +24,13 @@ impl ConstraintReader<'_> {
         let Some(score) = xml.attr("score").map_or(Some(Score::ZERO), parse_score) else {
             let score = xml.attr("score").unwrap_or_default();
             let issue = format!("Ignoring colocation {id} because '{score}' is not a valid score");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
         let influence = xml.attr("influence");
         if influence.is_some_and(|value| parse_bool(value).is_none()) {
             let issue = format!("Constraint '{id}' has invalid value for influence (using default)");
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_influence"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_influence"));
         }
         if expanded.child("resource_set").is_none() {
             self.unpack_simple_colocation(xml, id, score, influence);
@@ -53,16 +54,16 @@ impl ConstraintReader<'_> {
     fn unpack_simple_colocation(&mut self, xml: &Element, id: &str, score: Score, influence: Option<&str>) {
         let (Some(dependent), Some(primary)) = (xml.attr("rsc"), xml.attr("with-rsc")) else {
             let issue = format!("Ignoring colocation '{id}' without rsc and with-rsc");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
-        let Some(dependent) = self.constrained(id, dependent) else { return };
-        let Some(primary) = self.constrained(id, primary) else { return };
+        let Some(dependent) = self.resolve_reference(id, dependent) else { return };
+        let Some(primary) = self.resolve_reference(id, primary) else { return };
         if flag(xml, "symmetrical") == Some(true) {
             let issue = "The colocation constraint 'symmetrical' attribute has been removed";
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by("unpack_simple_colocation"));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_simple_colocation"));
         }
-        let terms = Terms {
+        let spec = ColocationSpec {
             id,
             score,
             attribute: xml.attr("node-attribute"),
@@ -71,10 +72,10 @@ impl ConstraintReader<'_> {
             influence: self.influence(dependent, influence),
             explicit: true,
         };
-        self.colocations().add_colocation(dependent, primary, &terms);
+        self.colocations().add_colocation(dependent, primary, &spec);
     }
 
-    /// The members of one set with each other.
+    /// Colocates the members of a set with each other.
     fn colocate_set(&mut self, id: &str, set: &Set, score: Score, influence: Option<&str>) {
         let own = set.xml.attr("score");
         let Some(score) = own.map_or(Some(score), parse_score) else {
@@ -83,7 +84,7 @@ impl ConstraintReader<'_> {
                 set.id,
                 own.unwrap_or_default()
             );
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_colocation_set"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_colocation_set"));
             return;
         };
         if score == Score::ZERO {
@@ -91,7 +92,7 @@ impl ConstraintReader<'_> {
         }
         let with_previous = set.xml.attr("ordering").is_none_or(|word| word.eq_ignore_ascii_case("group"));
         if !with_previous {
-            self.report.note_once(format!(
+            self.report.warn_deprecated(format!(
                 "Support for 'ordering' other than 'group' in resource_set (such as {}) is deprecated and will be removed \
                  in a future release",
                 set.id
@@ -101,7 +102,7 @@ impl ConstraintReader<'_> {
             return;
         }
         let role = set.xml.attr("role");
-        let terms = |reader: &Self, member: ResourceId| Terms {
+        let spec = |reader: &Self, member: ResourceId| ColocationSpec {
             id: &set.id,
             score,
             attribute: None,
@@ -114,33 +115,33 @@ impl ConstraintReader<'_> {
         let known: Vec<(&String, ResourceId)> = known.collect();
         if let Some((name, _)) = set.names.get(known.len()) {
             let issue = format!("Ignoring {name} and later resources in set {}: No such resource", set.id);
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_colocation_set"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_colocation_set"));
         }
         if score > Score::ZERO {
             for pair in known.windows(2) {
                 let &[(_, other), (_, member)] = pair else { continue };
-                let terms = terms(self, member);
+                let spec = spec(self, member);
                 let (dependent, primary) = if with_previous { (member, other) } else { (other, member) };
-                self.colocations().add_colocation(dependent, primary, &terms);
+                self.colocations().add_colocation(dependent, primary, &spec);
             }
             return;
         }
         for &(_, member) in &known {
-            let terms = terms(self, member);
-            // Those before it. (One that is there for its instances is not called as it is named, and gets all.)
+            let spec = spec(self, member);
+            // Take the preceding members. A clone referenced by its primitive's ID matches no name, and takes all.
             let before = known.iter().take_while(|(name, _)| **name != *self.cluster.resource(member).id);
             for (_, other) in before.copied().collect::<Vec<_>>() {
-                self.colocations().add_colocation(member, other, &terms);
+                self.colocations().add_colocation(member, other, &spec);
             }
         }
     }
 
-    /// One set with the next.
+    /// Colocates a set with the next one.
     fn colocate_sets(&mut self, id: &str, set: &Set, next: &Set, score: Score, influence: Option<&str>) {
         if score == Score::ZERO {
             return;
         }
-        // Of a set that is no mere collection only the end that touches the other set counts, and has to exist.
+        // For a sequential set, only the member next to the other set counts, and it must exist.
         let touching = |set: &Set, at_end: bool| match set.sequential {
             Some(false) => Some(set.members()),
             _ => {
@@ -153,12 +154,12 @@ impl ConstraintReader<'_> {
                 "Ignoring colocation of set {} with set {} because a resource was not found",
                 set.id, next.id
             );
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("colocate_rsc_sets"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("colocate_rsc_sets"));
             return;
         };
         for &dependent in &dependents {
             for &primary in &primaries {
-                let terms = Terms {
+                let spec = ColocationSpec {
                     id,
                     score,
                     attribute: None,
@@ -167,7 +168,7 @@ impl ConstraintReader<'_> {
                     influence: self.influence(dependent, influence),
                     explicit: true,
                 };
-                self.colocations().add_colocation(dependent, primary, &terms);
+                self.colocations().add_colocation(dependent, primary, &spec);
             }
         }
     }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks `rsc_location` and evaluates its rules (Pacemaker Explained, "Deciding Which Nodes a Resource Can Run
+//! On").
 
 use super::ConstraintReader;
-use crate::notation::{RuleNews, evaluate_rule, parse_score, resolve, rule_input};
+use crate::parse::{RuleEffects, evaluate_rule, parse_score, resolve, rule_input};
 use crate::{ConfigIssue, Discovery, Location, NodeId, ResourceId};
 use model::{Role, Score};
 use rules::{Input, Pattern, Submatches, role_of, score_of};
@@ -18,7 +19,7 @@ fn role_filter(text: Option<&str>) -> Option<Role> {
     }
 }
 
-/// How a constraint names its resources: by a set with terms of its own, or by a pattern.
+/// Context from the resource set or pattern that selected a resource.
 #[derive(Default)]
 struct Named<'a> {
     role: Option<&'a str>,
@@ -44,7 +45,7 @@ impl ConstraintReader<'_> {
             return;
         }
         if let Some(name) = xml.attr("rsc")
-            && let Some(resource) = self.constrained(id, name)
+            && let Some(resource) = self.resolve_reference(id, name)
         {
             self.add_location_constraint(xml, id, resource, &Named::default());
         }
@@ -53,7 +54,7 @@ impl ConstraintReader<'_> {
         }
     }
 
-    /// A constraint for all resources whose ids are like a pattern, or, after a `!`, are not.
+    /// Applies a constraint to all resources whose IDs match a pattern or, with a leading `!`, do not.
     fn unpack_pattern(&mut self, xml: &Element, id: &str, pattern: &str) {
         let (pattern, invert) = match pattern.strip_prefix('!') {
             Some(pattern) => (pattern, true),
@@ -62,7 +63,7 @@ impl ConstraintReader<'_> {
         let Ok(parsed) = Pattern::parse(pattern) else {
             let issue =
                 format!("Ignoring constraint '{id}' because rsc-pattern has invalid value '{pattern}'");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
         for resource in self.cluster.top.clone() {
@@ -89,7 +90,7 @@ impl ConstraintReader<'_> {
                 Some(_) => ("role", role.unwrap_or_default()),
             };
             let issue = format!("Ignoring location constraint {id} because '{value}' is not a valid {what}");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
         self.push_location(xml, id, resource, role, vec![(node, score)]);
@@ -101,12 +102,12 @@ impl ConstraintReader<'_> {
         let constraint = xml.id().unwrap_or_default();
         let Some(rule_id) = rule.id() else {
             let issue = format!("Ignoring location constraint '{constraint}' because its rule has no id");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
         let plain = Input { submatches: named.found.as_ref(), ..rule_input(self.cluster.now, &cib) };
         let (Ok(role), Ok(score)) = (role_of(rule, &plain), score_of(rule, &plain)) else {
-            self.report.note_issue(ConfigIssue::error(wrong_terms(
+            self.report.add_issue(ConfigIssue::error(invalid_rule_message(
                 constraint,
                 rule_id,
                 rule,
@@ -120,11 +121,11 @@ impl ConstraintReader<'_> {
             let issue = format!(
                 "Ignoring location constraint '{constraint}' because rule '{rule_id}' has invalid boolean-op '{join}'"
             );
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         }
         let mut nodes: Vec<(NodeId, Score)> = Vec::new();
-        let mut news = RuleNews::since(self.report.recheck_by);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
         for node in self.cluster.node_ids() {
             let parameters = self.resolver().parameters(resource, Some(node));
             let input = Input {
@@ -133,12 +134,12 @@ impl ConstraintReader<'_> {
                 meta: Some(&self.cluster.resource(resource).meta),
                 ..plain
             };
-            if evaluate_rule(rule, &input, &mut news) {
+            if evaluate_rule(rule, &input, &mut effects) {
                 nodes.extend(score.value(&input).map(|score| (node, score)));
             }
         }
-        self.report.heed(news);
-        // They are told in this order.
+        self.report.absorb(effects);
+        // Tools list the nodes in this order.
         nodes.reverse();
         self.push_location(xml, rule_id, resource, role.unwrap_or(Role::Unknown), nodes);
     }
@@ -160,7 +161,7 @@ impl ConstraintReader<'_> {
             }
             Some(other) => {
                 let issue = format!("Invalid resource-discovery value {other} in location constraint");
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 Discovery::Always
             }
         };
@@ -176,8 +177,8 @@ impl ConstraintReader<'_> {
     }
 }
 
-/// Why a rule with such a role, or such a score, does not count.
-fn wrong_terms(constraint: &str, id: &str, rule: &Element, role_is_wrong: bool) -> String {
+/// Returns the message for a rule with an invalid role or score.
+fn invalid_rule_message(constraint: &str, id: &str, rule: &Element, role_is_wrong: bool) -> String {
     if role_is_wrong {
         let role = rule.attr("role").unwrap_or_default();
         return format!(

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks constraints, expanding sets, tags and templates.
 
 mod colocation;
 mod location;
@@ -38,7 +38,7 @@ impl<'a> ConstraintReader<'a> {
         for element in section.elements() {
             let Some(id) = element.id() else {
                 let issue = format!("Ignoring <{}> constraint without id", element.name());
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 continue;
             };
             self.placement.ledger.orderings_of(self.actions.orderings.len(), id);
@@ -49,28 +49,28 @@ impl<'a> ConstraintReader<'a> {
                 "rsc_ticket" => self.unpack_ticket_constraint(element, id),
                 other => {
                     let issue = format!("Unsupported constraint type: {other}");
-                    self.report.note_issue(ConfigIssue::error(issue));
+                    self.report.add_issue(ConfigIssue::error(issue));
                 }
             }
         }
         self.placement.ledger.orderings_of(self.actions.orderings.len(), "");
     }
 
-    /// The resource a constraint names; says so if there is none.
-    fn constrained(&mut self, constraint: &str, name: &str) -> Option<ResourceId> {
-        let found = self.constrained_quietly(name);
+    /// Resolves a resource reference, and reports an unknown one.
+    fn resolve_reference(&mut self, constraint: &str, name: &str) -> Option<ResourceId> {
+        let found = self.find_reference(name);
         if found.is_none() {
-            self.note_unknown(name);
+            self.report_unknown(name);
             let issue =
                 format!("Ignoring constraint '{constraint}' because '{name}' is not a valid resource or tag");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
         }
         found
     }
 
-    /// The same, without a word if there is none.
-    fn constrained_quietly(&self, name: &str) -> Option<ResourceId> {
-        // A name that instances go by in histories stands for all of them.
+    /// Resolves a resource reference without reporting.
+    fn find_reference(&self, name: &str) -> Option<ResourceId> {
+        // The history ID of an instance refers to its clone.
         let known = self.status.resource_known_as(self.cluster, name)?;
         Some(if self.cluster.resource_named(name) == Some(known) {
             known
@@ -79,9 +79,9 @@ impl<'a> ConstraintReader<'a> {
         })
     }
 
-    fn note_unknown(&mut self, name: &str) {
+    fn report_unknown(&mut self, name: &str) {
         let issue = format!("No resource, template, or tag named '{name}'");
-        self.report.note_issue(ConfigIssue::warning(issue).logged_by("find_constraint_tag"));
+        self.report.add_issue(ConfigIssue::warning(issue).logged_by("find_constraint_tag"));
     }
 
     fn colocations(&mut self) -> ColocationBuilder<'_> {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks `rsc_order` into pairs of operations (Pacemaker Explained, "Specifying the Order in which Resources Should
+//! Start/Stop").
 
 use super::ConstraintReader;
 use super::sets::Set;
 use crate::action::relation;
-use crate::notation::{flag, integer, is_true, parse_score};
+use crate::parse::{flag, integer, is_true, parse_score};
 use crate::plan::actions::orderings::Side;
 use crate::{ConfigIssue, RelationKind, ResourceId, Task, Variant};
 use model::Score;
@@ -111,11 +112,11 @@ impl ConstraintReader<'_> {
         let (Some(first), Some(then)) = (xml.attr("first"), xml.attr("then")) else {
             let missing = if xml.attr("first").is_none() { "first" } else { "then" };
             let issue = format!("Ignoring constraint '{id}' without {missing}");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
-        let Some(first) = self.constrained(id, first) else { return };
-        let Some(then) = self.constrained(id, then) else { return };
+        let Some(first) = self.resolve_reference(id, first) else { return };
+        let Some(then) = self.resolve_reference(id, then) else { return };
         let first_action = &xml.attr("first-action").map_or(Task::Start, Task::from);
         let then_action = &xml.attr("then-action").map_or_else(|| first_action.clone(), Task::from);
         self.check_kind(xml, id);
@@ -125,7 +126,7 @@ impl ConstraintReader<'_> {
             && self.cluster.resource(first).variant == Variant::Clone
             && !self.cluster.resource(first).meta.contains_key(meta::CLONE_MIN.name())
         {
-            self.report.note_once(
+            self.report.warn_deprecated(
                 "Support for require-all in ordering constraints is deprecated and will be removed in a future release (use \
                  clone-min clone meta-attribute instead)",
             );
@@ -145,15 +146,15 @@ impl ConstraintReader<'_> {
             }
             _ => {
                 let issue = format!("Cannot invert constraint '{id}' (please specify inverse manually)");
-                self.report.note_issue(ConfigIssue::warning(issue));
+                self.report.add_issue(ConfigIssue::warning(issue));
             }
         }
     }
 
-    /// What is wrong or deprecated in how strict an ordering is.
+    /// Reports an invalid or deprecated `kind`, `score` or `symmetrical`.
     fn check_kind(&mut self, xml: &Element, id: &str) {
         match xml.attr("kind") {
-            None if xml.attr("score").is_some() => self.report.note_once(
+            None if xml.attr("score").is_some() => self.report.warn_deprecated(
                 "Support for 'score' in rsc_order is deprecated and will be removed in a future release (use 'kind' instead)",
             ),
             None | Some("Mandatory" | "Optional") => {}
@@ -161,18 +162,18 @@ impl ConstraintReader<'_> {
                 if flag(xml, "symmetrical") == Some(true) {
                     let issue =
                         format!("Ignoring symmetrical for '{id}' because not valid with kind of 'Serialize'");
-                    self.report.note_issue(ConfigIssue::warning(issue).logged_by("get_ordering_symmetry"));
+                    self.report.add_issue(ConfigIssue::warning(issue).logged_by("get_ordering_symmetry"));
                 }
             }
             Some(other) => {
                 let issue =
                     format!("Resetting 'kind' for constraint {id} to 'Mandatory' because '{other}' is not valid");
-                self.report.note_issue(ConfigIssue::error(issue).logged_by("get_ordering_type"));
+                self.report.add_issue(ConfigIssue::error(issue).logged_by("get_ordering_type"));
             }
         }
     }
 
-    /// What undoes an action. Of one that nothing undoes it is said, for every place that needs it.
+    /// Returns the inverse task. Warns on every call if there is none.
     fn inverse(&mut self, action: &Task) -> Option<&'static Task> {
         let inverse = invert(action);
         if inverse.is_none() {
@@ -182,7 +183,7 @@ impl ConstraintReader<'_> {
         inverse
     }
 
-    /// How many instances are enough; zero: all that there shall be.
+    /// Returns the number of instances that must be runnable; zero means all.
     fn minimum_before(&self, first: ResourceId, xml: &Element) -> usize {
         let resource = self.cluster.resource(first);
         if resource.variant != Variant::Clone {
@@ -194,7 +195,7 @@ impl ConstraintReader<'_> {
         }
     }
 
-    /// Some instances of a clone are enough for what comes then.
+    /// Orders `then` after a minimum number of a clone's instances.
     fn order_some_before(
         &mut self,
         id: &str,
@@ -223,7 +224,7 @@ impl ConstraintReader<'_> {
         );
     }
 
-    /// The members of one set among each other.
+    /// Orders the members of a set.
     fn order_within(&mut self, set: &Set, parent: Kind, parent_symmetrical: Option<&str>) {
         let members = set.members();
         if members.len() < 2 {
@@ -257,7 +258,7 @@ impl ConstraintReader<'_> {
         }
     }
 
-    /// One set before the next.
+    /// Orders a set before the next one.
     fn order_sets(&mut self, set: &Set, next: &Set, kind: Kind, symmetry: Symmetry) {
         let inverse = symmetry == Symmetry::Inverse;
         let mut action = |set: &Set| {
@@ -272,7 +273,7 @@ impl ConstraintReader<'_> {
             self.order_any_before(set, &first_action, next, &then_action, flags);
             return;
         }
-        // Of a sequential set only the end that touches the other set is ordered.
+        // For a sequential set, only the member next to the other set is ordered.
         let touching = |set: &Set, at_end: bool| {
             let members = set.members();
             let one = if at_end { members.last() } else { members.first() };
@@ -290,7 +291,7 @@ impl ConstraintReader<'_> {
         }
     }
 
-    /// Any one of a set is enough for the next.
+    /// Orders the next set after any one member of this set (`require-all=false`).
     fn order_any_before(
         &mut self,
         set: &Set,

@@ -1,30 +1,29 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Parses resource sets, and converts tag and template references into sets.
 
 use super::ConstraintReader;
-use crate::notation::{flag, resolve};
+use crate::parse::{flag, resolve};
 use crate::{ConfigIssue, ResourceId};
 use xml::Element;
 
-/// A set taken apart.
+/// A parsed `resource_set`.
 pub(super) struct Set {
     pub id: String,
     pub xml: Element,
-    /// What is in it, as it is named there. There may be no such resource: the names of instances are known only while these
-    /// have a history.
+    /// Each reference and its resource, if found. The ID of a cloned primitive resolves only while it has a history.
     pub names: Vec<(String, Option<ResourceId>)>,
     pub sequential: Option<bool>,
 }
 
 impl Set {
-    /// Those that exist.
+    /// Returns the references that resolved.
     pub fn members(&self) -> Vec<ResourceId> {
         self.names.iter().filter_map(|(_, resource)| *resource).collect()
     }
 }
 
 impl ConstraintReader<'_> {
-    /// What a tag or template stands for, if a name is one.
+    /// Expands a tag or template; `None` if the name is neither.
     fn tagged(&self, name: &str) -> Option<Vec<String>> {
         if self.cluster.resource_named(name).is_some() || self.cluster.by_history.contains_key(name) {
             return None;
@@ -33,13 +32,12 @@ impl ConstraintReader<'_> {
         Some(references.iter().map(|reference| reference.to_string()).collect())
     }
 
-    /// Whether a name stands for a set of resources.
     pub(super) fn is_tag(&self, name: &str) -> bool {
         self.tagged(name).is_some()
     }
 
-    /// Replaces tags in a constraint's sets, and attributes that name tags, by sets. `attributes` are those that name
-    /// resources, each with the attribute that goes with it and what that is called in a set.
+    /// Expands a constraint's tag references into sets. Each entry of `attributes` holds an attribute that names a
+    /// resource, its role or action attribute, and the latter's name in a set.
     pub(super) fn expand_tags(
         &mut self,
         xml: &Element,
@@ -69,7 +67,7 @@ impl ConstraintReader<'_> {
         out
     }
 
-    /// Replaces tags in sets; `None` if one of the sets names what does not exist: then no tag anywhere in them is known.
+    /// Expands tags within sets. Returns `None`, expanding nothing, if any reference is unknown.
     fn expand_tags_in_sets(&mut self, xml: &Element) -> Option<Element> {
         let mut out = xml.clone();
         for set in out.elements_mut().filter(|child| child.name() == "resource_set") {
@@ -83,13 +81,13 @@ impl ConstraintReader<'_> {
                 }
             }
             for name in &members {
-                if self.constrained_quietly(name).is_none() {
-                    self.note_unknown(name);
+                if self.find_reference(name).is_none() {
+                    self.report_unknown(name);
                     let id = xml.id().unwrap_or_default();
                     let issue = format!(
                         "Ignoring resource sets for constraint '{id}' because '{name}' is not a valid resource or tag"
                     );
-                    self.report.note_issue(ConfigIssue::error(issue).logged_by("pcmk__expand_tags_in_sets"));
+                    self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__expand_tags_in_sets"));
                     return None;
                 }
             }
@@ -101,24 +99,24 @@ impl ConstraintReader<'_> {
         Some(out)
     }
 
-    /// The sets of a constraint, up to one that refers to what is none.
+    /// Parses a constraint's sets, up to the first unresolvable `id-ref`.
     pub(super) fn sets(&mut self, xml: &Element) -> Vec<Set> {
         let cib = self.cluster.cib.clone();
         let resolved = xml.elements_named("resource_set").map_while(|element| resolve(element, &cib));
-        let take_apart = |element: &Element| {
+        let parse_set = |element: &Element| {
             let names = element.elements_named("resource_ref").filter_map(Element::id);
-            let names = names.map(|name| (name.to_owned(), self.constrained_quietly(name))).collect();
+            let names = names.map(|name| (name.to_owned(), self.find_reference(name))).collect();
             let id = element.id()?.to_owned();
             Some(Set { id, xml: element.clone(), names, sequential: flag(element, "sequential") })
         };
-        resolved.filter_map(take_apart).collect()
+        resolved.filter_map(parse_set).collect()
     }
 
-    /// Those of a set that come before the first that does not exist, and whether there is none.
+    /// Returns the members before the first unknown one, and whether all were known.
     pub(super) fn members_until_unknown(&mut self, set: &Set) -> (Vec<ResourceId>, bool) {
         let known = set.names.iter().map_while(|(_, resource)| *resource).collect::<Vec<_>>();
         let Some((name, _)) = set.names.get(known.len()) else { return (known, true) };
-        self.report.note_issue(ConfigIssue::error(format!("{}: No resource found for {name}", set.id)));
+        self.report.add_issue(ConfigIssue::error(format!("{}: No resource found for {name}", set.id)));
         (known, false)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks `rsc_ticket` (Pacemaker Explained, "Multi-Site Clusters and Tickets"). `stage::scores` applies the loss
+//! policies.
 
 use super::ConstraintReader;
 use crate::{ConfigIssue, ResourceId};
@@ -7,7 +8,7 @@ use model::Role;
 use std::sync::Arc;
 use xml::Element;
 
-/// `loss-policy`: what becomes of what runs when its ticket is lost.
+/// `loss-policy`: the response for active resources when their ticket is revoked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum LossPolicy {
     Stop,
@@ -18,7 +19,7 @@ pub(crate) enum LossPolicy {
 
 /// A constraint on a ticket, for one resource.
 #[derive(Clone, Debug)]
-pub(crate) struct TicketTerms {
+pub(crate) struct TicketConstraint {
     pub constraint: Arc<str>,
     pub ticket: Arc<str>,
     pub granted: bool,
@@ -31,7 +32,7 @@ impl ConstraintReader<'_> {
     pub(super) fn unpack_ticket_constraint(&mut self, xml: &Element, id: &str) {
         let Some(name) = xml.attr("ticket").filter(|name| !name.is_empty()) else {
             let issue = format!("Ignoring constraint '{id}' without ticket specified");
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return;
         };
         let ticket = self.cluster.tickets.entry(Arc::from(name)).or_default();
@@ -52,10 +53,10 @@ impl ConstraintReader<'_> {
         } else {
             let Some(name) = xml.attr("rsc") else {
                 let issue = format!("Ignoring constraint '{id}' without resource");
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 return;
             };
-            let Some(resource) = self.constrained(id, name) else { return };
+            let Some(resource) = self.resolve_reference(id, name) else { return };
             vec![(resource, xml.attr("rsc-role").map(str::to_owned))]
         };
         for (resource, role) in bound {
@@ -65,14 +66,14 @@ impl ConstraintReader<'_> {
                 Some(_) => {
                     let role = role.as_deref().unwrap_or_default();
                     let issue = format!("Ignoring constraint {id}: Invalid role '{role}'");
-                    self.report.note_issue(ConfigIssue::error(issue));
+                    self.report.add_issue(ConfigIssue::error(issue));
                     continue;
                 }
             };
             let policy = self.loss_policy(policy, role, name);
             let (constraint, ticket) = (Arc::from(id), Arc::from(name));
-            let terms = TicketTerms { constraint, ticket, granted, standby, role, policy };
-            self.cluster.ticket_terms.push((resource, terms));
+            let entry = TicketConstraint { constraint, ticket, granted, standby, role, policy };
+            self.cluster.ticket_constraints.push((resource, entry));
         }
     }
 
@@ -83,7 +84,7 @@ impl ConstraintReader<'_> {
                 let issue = format!(
                     "Resetting 'loss-policy' for ticket '{ticket}' to 'stop' because fencing is not configured"
                 );
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 LossPolicy::Stop
             }
             Some("freeze") => LossPolicy::Freeze,

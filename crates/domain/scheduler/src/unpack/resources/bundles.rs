@@ -1,47 +1,48 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Expands a bundle into implicit resources and nodes (Pacemaker Explained, "Bundles"). Their parameters are compared
+//! with recorded digests, so even whitespace matters.
 
 use super::ResourceReader;
 use super::connections::{Connection, block, operation};
-use crate::notation::{integer, parse_bool};
+use crate::parse::{integer, parse_bool};
 use crate::plan::placement::{Allowed, NodeTable};
-use crate::{Cause, ConfigIssue, Discovery, InstanceTerms, NodeId, NodeKind, Replica, ResourceId};
+use crate::{Cause, ConfigIssue, Discovery, InstanceLimits, NodeId, NodeKind, Replica, ResourceId};
 use model::Score;
 use model::options::meta;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::{Element, Node};
 
-/// Where the key to containers is, outside and inside.
+/// The authentication key's path on the host and in the container.
 const KEY_FILE: &str = "/etc/pacemaker/authkey";
 
-/// Where containers keep their logs outside.
+/// The host directory for container logs.
 const LOG_DIR: &str = "/var/log/pacemaker/bundles";
 
-/// What runs in a container if nothing else is configured.
+/// The default `run-command`.
 const EXECUTOR: &str = "/usr/sbin/pacemaker-remoted";
 
-/// The port that is connected to if no other is configured.
+/// The default `control-port`.
 const PORT: &str = meta::REMOTE_PORT.default_text();
 
-/// How much what is in a container wants to be there.
+/// A bundled instance's score on its bundle node.
 const INNER_SCORE: i32 = 500;
 
-/// How many replicas are made in all bundles together: so many for each configured node, but within these limits. Each
-/// replica is a node too, of which every resource thinks something, so memory and time grow with their square; time even
-/// faster where one bundle has more than there is room for, as every start that cannot be is weighed against all others.
+/// The limit on all bundles' replicas per configured node, clamped to `REPLICAS_WITHIN`. Each replica is also a node
+/// with a score for every resource, so memory and time grow quadratically. Time grows faster still if replicas cannot
+/// be placed, because each unrunnable start is checked against all others.
 const REPLICAS_PER_NODE: usize = 5;
 
 const REPLICAS_WITHIN: (usize, usize) = (100, 1_000);
 
-/// How many replicas all bundles of a CIB may have together.
+/// Returns the limit on the total number of replicas.
 pub(crate) fn replicas_max(cib: &Element) -> usize {
     let nodes = cib.descend(&["configuration", "nodes"]).map_or(0, |nodes| nodes.children().len());
     let (least, most) = REPLICAS_WITHIN;
     (nodes * REPLICAS_PER_NODE).clamp(least, most)
 }
 
-/// A directory that a container sees.
+/// A storage mapping.
 struct Mount<'a> {
     source: &'a str,
     target: &'a str,
@@ -50,27 +51,27 @@ struct Mount<'a> {
     own: bool,
 }
 
-/// What a bundle says of its containers.
-struct Terms<'a> {
+/// A bundle's container settings.
+struct BundleConfig<'a> {
     prefix: &'a str,
     agent: &'static str,
     launcher: &'a Element,
     network: Option<&'a Element>,
     promoted_max: usize,
     replicas: usize,
-    /// As many replicas are configured.
+    /// The configured number of replicas, before the limit.
     wanted: usize,
     per_host: usize,
     primitive: Option<&'a Element>,
 }
 
-/// A number that is at least so much.
+/// Parses a count, with `least` as minimum and default.
 fn at_least(value: Option<&str>, least: usize) -> usize {
     let value = value.and_then(integer).and_then(|n| usize::try_from(n).ok());
     value.unwrap_or(least).max(least)
 }
 
-/// The address after one; IPv6 is not counted on.
+/// Returns the next IPv4 address; `None` for IPv6 or at the end of the range.
 fn next_address(address: &str) -> Option<String> {
     let mut parts = address.splitn(4, '.');
     let mut octet = || {
@@ -89,9 +90,9 @@ fn sanitized(id: String) -> String {
     id.replace([':', '#'], ".")
 }
 
-impl<'a> Terms<'a> {
-    /// Reads a bundle, of which not more than `left` replicas may be made; none if it is of no known kind.
-    fn read(bundle: &'a Element, left: &mut usize) -> Option<Terms<'a>> {
+impl<'a> BundleConfig<'a> {
+    /// Parses a bundle and deducts its replicas from `left`. Returns `None` for an unknown container type.
+    fn read(bundle: &'a Element, left: &mut usize) -> Option<BundleConfig<'a>> {
         let known = ["docker", "podman"];
         let (agent, launcher) = known.iter().find_map(|&agent| Some((agent, bundle.child(agent)?)))?;
         let promoted_max = at_least(launcher.attr("promoted-max"), 0);
@@ -102,7 +103,7 @@ impl<'a> Terms<'a> {
         let prefix = bundle.id()?;
         let replicas = wanted.min(*left);
         *left -= replicas;
-        Some(Terms {
+        Some(BundleConfig {
             prefix,
             agent,
             launcher,
@@ -119,12 +120,11 @@ impl<'a> Terms<'a> {
         self.network?.attr(name)
     }
 
-    /// What is in the containers can be reached: at addresses of their own, or at a port of the host.
+    /// Returns whether the containers have their own addresses or a control port on the host.
     fn is_reachable(&self) -> bool {
         self.network("ip-range-start").is_some() || self.network("control-port").is_some()
     }
 
-    /// The replicas' addresses.
     fn addresses(&self) -> Vec<Option<String>> {
         let Some(start) = self.network("ip-range-start") else { return vec![None; self.replicas] };
         let mut last: Option<String> = None;
@@ -135,7 +135,7 @@ impl<'a> Terms<'a> {
         (0..self.replicas).map(|_| next()).collect()
     }
 
-    /// What each container is told of all others: their names and addresses.
+    /// Returns the options that give each container the names and addresses of all replicas.
     fn host_options(&self, addresses: &[Option<String>]) -> String {
         let add = self.network("add-host").and_then(parse_bool).unwrap_or(true);
         let known = addresses.iter().enumerate().filter_map(|(n, address)| Some((n, address.as_deref()?)));
@@ -146,15 +146,15 @@ impl<'a> Terms<'a> {
         known.map(one).collect()
     }
 
-    /// The name of a replica's node: if that is taken, one that nobody would take.
+    /// Returns a replica's node name, or an internal name if that is taken.
     fn node_name(&self, number: usize, instance: &str, taken: impl Fn(&str) -> bool) -> String {
         let name = format!("{}-{number}", self.prefix);
         if taken(&name) { format!("pcmk-internal-{instance}-remote-{number}") } else { name }
     }
 
-    /// The clone of what is in the containers.
+    /// Builds the implicit clone of the bundled primitive.
     fn clone_xml(&self, primitive: &Element) -> Element {
-        // Promotable clones are called as they were when there was another word for them.
+        // A promotable clone's ID keeps the legacy suffix.
         let suffix = if self.promoted_max > 0 { "master" } else { "clone" };
         let (replicas, per_host) = (self.replicas.to_string(), self.per_host.to_string());
         let promoted_max = self.promoted_max.to_string();
@@ -173,7 +173,7 @@ impl<'a> Terms<'a> {
         clone
     }
 
-    /// The configured mounts, and those that what runs inside cannot do without.
+    /// Returns the configured mounts, plus the key and log mounts that a bundled primitive needs.
     fn mounts(&self, bundle: &'a Element, issues: &mut Vec<ConfigIssue>) -> Vec<Mount<'a>> {
         let mut mounts = Vec::new();
         let mut log = true;
@@ -197,7 +197,7 @@ impl<'a> Terms<'a> {
         mounts
     }
 
-    /// The ports that are mapped: outside and inside.
+    /// Returns the port mappings as (host, container).
     fn ports(&self, issues: &mut Vec<ConfigIssue>) -> Vec<(&'a str, &'a str)> {
         let mut ports = Vec::new();
         for mapping in self.network.into_iter().flat_map(|n| n.elements_named("port-mapping")) {
@@ -220,7 +220,7 @@ impl<'a> Terms<'a> {
         ports
     }
 
-    /// The options with which a container is started, and the directories that have to be there for it.
+    /// Returns the container's `run_opts` and `mount_points`.
     fn run_options(&self, shared: &Shared<'_>, number: usize, address: Option<&str>) -> (String, String) {
         let mut options = String::new();
         let mut directories: Vec<String> = Vec::new();
@@ -258,7 +258,7 @@ impl<'a> Terms<'a> {
             }
         }
         for more in [self.launcher.attr("options"), Some(&*shared.hosts)].into_iter().flatten() {
-            // Also what is empty: definitions have always been so.
+            // An empty value still adds a space, which recorded digests depend on.
             options.push_str(&format!(" {more}"));
         }
         (options, directories.join(","))
@@ -305,7 +305,7 @@ impl<'a> Terms<'a> {
         let connection = Connection {
             name,
             container,
-            // Without an address of its own it is at the container's host, wherever that is.
+            // Without its own address, the replica is reached through the container's host.
             address: Some(address.unwrap_or("#uname")),
             port: Some(self.network("control-port").unwrap_or(PORT)),
             ..Connection::default()
@@ -314,84 +314,87 @@ impl<'a> Terms<'a> {
     }
 }
 
-/// What all replicas have in common.
+/// Settings shared by all replicas.
 struct Shared<'a> {
     mounts: Vec<Mount<'a>>,
     ports: Vec<(&'a str, &'a str)>,
     hosts: String,
 }
 
-/// The names of a bundle's nodes; `taken` are the ids of resources before it, `left` the replicas that may be made.
+/// Returns a bundle's node names. `taken` holds the IDs of earlier resources, and `left` the remaining replica
+/// budget.
 pub(crate) fn node_names(bundle: &Element, taken: &BTreeSet<String>, left: &mut usize) -> Vec<String> {
-    let Some(terms) = Terms::read(bundle, left).filter(Terms::is_reachable) else { return Vec::new() };
-    let Some(inner) = terms.primitive.and_then(Element::id) else { return Vec::new() };
-    let name = |number| terms.node_name(number, &format!("{inner}:{number}"), |name| taken.contains(name));
-    (0..terms.replicas).map(name).collect()
+    let Some(config) = BundleConfig::read(bundle, left).filter(BundleConfig::is_reachable) else {
+        return Vec::new();
+    };
+    let Some(inner) = config.primitive.and_then(Element::id) else { return Vec::new() };
+    let name = |number| config.node_name(number, &format!("{inner}:{number}"), |name| taken.contains(name));
+    (0..config.replicas).map(name).collect()
 }
 
 impl ResourceReader<'_> {
-    /// Makes a bundle's resources and nodes; false if it cannot be used.
+    /// Creates a bundle's resources and nodes. Returns false if it is invalid.
     pub(super) fn unpack_bundle(&mut self, bundle: ResourceId, xml: &Element) -> bool {
-        let Some(mut terms) = Terms::read(xml, &mut self.replicas_left) else { return false };
-        if terms.replicas < terms.wanted {
+        let Some(mut config) = BundleConfig::read(xml, &mut self.replicas_left) else { return false };
+        if config.replicas < config.wanted {
             let issue = format!(
                 "Limiting replicas of {} for {} to {}, as all bundles together may have {}",
-                terms.wanted,
-                terms.prefix,
-                terms.replicas,
+                config.wanted,
+                config.prefix,
+                config.replicas,
                 replicas_max(&self.cluster.cib)
             );
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
         }
-        if let Some(inner) = terms.primitive {
-            if !terms.is_reachable() {
+        if let Some(inner) = config.primitive {
+            if !config.is_reachable() {
                 let issue = format!(
                     "Cannot control {} inside {} without either ip-range-start or control-port",
-                    terms.prefix,
+                    config.prefix,
                     inner.id().unwrap_or_default()
                 );
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 return false;
             }
-            if terms.network("ip-range-start").is_none() && terms.per_host > 1 {
+            if config.network("ip-range-start").is_none() && config.per_host > 1 {
                 let issue = format!(
                     "Specifying the 'control-port' for {} requires 'replicas-per-host=1'",
-                    terms.prefix
+                    config.prefix
                 );
-                self.report.note_issue(ConfigIssue::error(issue));
-                terms.per_host = 1;
+                self.report.add_issue(ConfigIssue::error(issue));
+                config.per_host = 1;
             }
         }
         let resource = self.cluster.resource_mut(bundle);
-        self.status.resource_mut(bundle).unique = at_least(terms.launcher.attr("replicas-per-host"), 1) > 1;
-        resource.instances = InstanceTerms {
-            max: terms.replicas,
-            per_node: terms.per_host,
-            promoted_max: terms.promoted_max,
-            ..InstanceTerms::default()
+        self.status.resource_mut(bundle).unique = at_least(config.launcher.attr("replicas-per-host"), 1) > 1;
+        resource.instances = InstanceLimits {
+            max: config.replicas,
+            per_node: config.per_host,
+            promoted_max: config.promoted_max,
+            ..InstanceLimits::default()
         };
-        let inner = match terms.primitive {
-            Some(primitive) => match self.unpack_resource(&terms.clone_xml(primitive), Some(bundle)) {
+        let inner = match config.primitive {
+            Some(primitive) => match self.unpack_resource(&config.clone_xml(primitive), Some(bundle)) {
                 Some(clone) => Some(clone),
                 None => return false,
             },
             None => None,
         };
         let mut issues = Vec::new();
-        let (mounts, ports) = (terms.mounts(xml, &mut issues), terms.ports(&mut issues));
+        let (mounts, ports) = (config.mounts(xml, &mut issues), config.ports(&mut issues));
         for issue in issues {
-            self.report.note_issue(issue);
+            self.report.add_issue(issue);
         }
-        let addresses = terms.addresses();
-        let hosts = terms.host_options(&addresses);
+        let addresses = config.addresses();
+        let hosts = config.host_options(&addresses);
         let shared = Shared { mounts, ports, hosts };
         self.prepare_inner(bundle, inner);
         let children = inner.map(|clone| self.cluster.resource(clone).children.clone()).unwrap_or_default();
         for (number, address) in addresses.iter().enumerate() {
             let child = children.get(number).copied();
-            if self.make_replica(bundle, &terms, &shared, number, address.as_deref(), child).is_none() {
-                let issue = format!("Failed unpacking resource {}", terms.prefix);
-                self.report.note_issue(ConfigIssue::error(issue));
+            if self.make_replica(bundle, &config, &shared, number, address.as_deref(), child).is_none() {
+                let issue = format!("Failed unpacking resource {}", config.prefix);
+                self.report.add_issue(ConfigIssue::error(issue));
                 return false;
             }
         }
@@ -399,7 +402,7 @@ impl ResourceReader<'_> {
         true
     }
 
-    /// What the clone and the bundle have from what is in them.
+    /// Propagates settings from the bundled primitive to its clone and bundle.
     fn prepare_inner(&mut self, bundle: ResourceId, inner: Option<ResourceId>) {
         let Some(clone) = inner else { return };
         let mut target = None;
@@ -421,26 +424,28 @@ impl ResourceReader<'_> {
     fn make_replica(
         &mut self,
         bundle: ResourceId,
-        terms: &Terms<'_>,
+        config: &BundleConfig<'_>,
         shared: &Shared<'_>,
         number: usize,
         address: Option<&str>,
         child: Option<ResourceId>,
     ) -> Option<()> {
-        let container = self.make_implicit(bundle, number, &terms.container_xml(shared, number, address))?;
+        let container = self.make_implicit(bundle, number, &config.container_xml(shared, number, address))?;
         let ip = match address {
-            Some(address) => Some(self.make_implicit(bundle, number, &terms.address_xml(number, address))?),
+            Some(address) => {
+                Some(self.make_implicit(bundle, number, &config.address_xml(number, address))?)
+            }
             None => None,
         };
         let mut replica = Replica { container, ip, remote: None, child, node: None, address: None };
         replica.address = address.map(Arc::from);
         if let Some(child) = child {
             let instance = self.cluster.resource(child).id.clone();
-            let name = terms.node_name(number, &instance, |name| self.cluster.by_id.contains_key(name));
-            let node = self.bear_bundle_node(&name)?;
+            let name = config.node_name(number, &instance, |name| self.cluster.by_id.contains_key(name));
+            let node = self.activate_bundle_node(&name)?;
             self.confine(bundle, child, node);
             let container_id = self.cluster.resource(container).id.clone();
-            let xml = terms.connection_xml(&name, &container_id, address);
+            let xml = config.connection_xml(&name, &container_id, address);
             let remote = self.make_implicit(bundle, number, &xml)?;
             self.connect_replica(remote, container, node);
             replica.remote = Some(remote);
@@ -448,7 +453,7 @@ impl ResourceReader<'_> {
             if let Some(address) = address {
                 self.cluster.resource_mut(child).meta.insert(Arc::from("external-ip"), Arc::from(address));
             }
-            // What is in the container has the container's room; nothing else is in there.
+            // The container takes over the instance's utilization, since it runs nothing else.
             let needs = std::mem::take(&mut self.cluster.resource_mut(child).utilization);
             self.cluster.resource_mut(child).utilization =
                 std::mem::replace(&mut self.cluster.resource_mut(container).utilization, needs);
@@ -465,17 +470,17 @@ impl ResourceReader<'_> {
         Some(id)
     }
 
-    /// The node of a bundle comes to be. Nothing may run there but what is in the bundle.
-    fn bear_bundle_node(&mut self, name: &str) -> Option<NodeId> {
-        let node = self.cluster.node_named(name).or_else(|| self.cluster.unborn_named(name))?;
-        self.cluster.node_mut(node).unborn = false;
+    /// Activates the reserved node of a replica, closed to other resources.
+    fn activate_bundle_node(&mut self, name: &str) -> Option<NodeId> {
+        let node = self.cluster.node_named(name).or_else(|| self.cluster.reserved_node_named(name))?;
+        self.cluster.node_mut(node).reserved = false;
         let state = self.status.node_mut(node);
         state.score = Score::MINUS_INFINITY;
         state.never_probed = true;
         Some(node)
     }
 
-    /// An instance in a bundle may run on its own node only, and no other resource may.
+    /// Confines a bundled instance to its node, and bans other resources from it.
     fn confine(&mut self, bundle: ResourceId, child: ResourceId, node: NodeId) {
         let before = bundle.index();
         for entry in self.placement.resources.iter_mut().take(before) {
@@ -490,15 +495,15 @@ impl ResourceReader<'_> {
             *slot = Some(entry(INNER_SCORE));
         }
         self.placement.resource_mut(child).allowed = own;
-        self.placement.account_changes(child, || Cause::Container);
+        self.placement.record_changes(child, || Cause::Container);
         for index in 0..before {
-            self.placement.account_changes(ResourceId::new(index), || Cause::BundleNode);
+            self.placement.record_changes(ResourceId::new(index), || Cause::BundleNode);
         }
         if let Some(clone) = self.cluster.resource(child).parent
             && let Some(slot) = self.placement.resource_mut(clone).allowed.get_mut(node.index())
         {
             *slot = Some(entry(Score::MINUS_INFINITY.value()));
-            self.placement.account_changes(clone, || Cause::BundleNode);
+            self.placement.record_changes(clone, || Cause::BundleNode);
         }
     }
 
@@ -511,7 +516,7 @@ impl ResourceReader<'_> {
                 allowed.score = Score::MINUS_INFINITY.value();
             }
         }
-        self.placement.account_changes(remote, || Cause::ClusterNodesOnly);
+        self.placement.record_changes(remote, || Cause::ClusterNodesOnly);
         self.cluster.node_mut(node).connection = Some(remote);
         let config = self.cluster.resource_mut(remote);
         config.launcher = Some(container);

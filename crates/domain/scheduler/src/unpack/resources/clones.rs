@@ -1,32 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Creates clone instances, and matches history entries to anonymous ones.
 
 use super::ResourceReader;
-use crate::notation::{base_name, is_true};
-use crate::{ConfigIssue, InstanceTerms, NodeId, NodeKind, Parameters, ResourceId, Variant};
+use crate::parse::{base_name, is_true};
+use crate::{ConfigIssue, InstanceLimits, NodeId, NodeKind, Parameters, ResourceId, Variant};
 use model::options::{Key, meta};
 use std::sync::Arc;
 use xml::Element;
 
-/// More instances than this of one clone are not made: no cluster has so many nodes, and each takes memory.
+/// Bounds a clone's memory use; far more than any cluster has nodes.
 const INSTANCES_MAX: usize = 10_000;
 
-/// A number of a clone's meta-attributes: what is nonsense counts as zero.
+/// Reads a count; an invalid or negative value is zero.
 fn count(values: &Parameters, key: &Key<i64>) -> usize {
     usize::try_from(key.get_or_zero(values)).unwrap_or(0)
 }
 
-/// Whether instances are all different: as configured, else if there may be several on a node.
+/// Returns `globally-unique`, which defaults to true if `clone-node-max` exceeds 1.
 pub(super) fn is_unique(meta: &Parameters) -> bool {
     match meta.get(meta::GLOBALLY_UNIQUE.name()) {
         Some(value) => is_true(Some(value)),
-        // (What is too many to be a number says nothing.)
+        // An out-of-range value is ignored.
         None => (2..=i32::MAX as usize).contains(&count(meta, &meta::CLONE_NODE_MAX)),
     }
 }
 
-/// Whether agents of a class tell instances apart, and whether they can be promoted.
-fn abilities(class: &str) -> (bool, bool) {
+/// Returns whether an agent class supports unique instances, and whether it supports promotion.
+fn class_capabilities(class: &str) -> (bool, bool) {
     let is_ocf = class.eq_ignore_ascii_case("ocf");
     (is_ocf || class.eq_ignore_ascii_case("stonith"), is_ocf)
 }
@@ -41,21 +41,21 @@ fn cloned_element(clone: &Element) -> Option<&Element> {
 }
 
 impl ResourceReader<'_> {
-    /// Reads a clone's terms and makes its instances; false if there is nothing to clone.
+    /// Reads a clone's limits and creates its instances. Returns false if it has no valid child.
     pub(super) fn unpack_clone(&mut self, clone: ResourceId, xml: &Element) -> bool {
         let name = self.cluster.resource(clone).id.clone();
         if cloned_element(xml).is_none() {
-            self.report.note_issue(ConfigIssue::error(format!("{name} has nothing to clone")));
+            self.report.add_issue(ConfigIssue::error(format!("{name} has nothing to clone")));
             return false;
         }
-        let terms = self.clone_terms(clone);
+        let limits = self.instance_limits(clone);
         let unique = self.status.resource(clone).unique;
         let resource = self.cluster.resource_mut(clone);
-        resource.instances = terms;
-        // A little reluctance to move, so that instances do not change places for nothing.
+        resource.instances = limits;
+        // A stickiness of 1 keeps instances from swapping nodes needlessly.
         resource.meta.entry(Arc::from(meta::RESOURCE_STICKINESS.name())).or_insert_with(|| Arc::from("1"));
         resource.meta.insert(Arc::from(meta::GLOBALLY_UNIQUE.name()), truth(unique));
-        // Even if none shall run there is one to attach the history to.
+        // Create one instance even with `clone-max=0`, to attach history to.
         while self.make_instance(clone).is_some() {
             let resource = self.cluster.resource(clone);
             if resource.children.len() >= resource.instances.max {
@@ -65,15 +65,15 @@ impl ResourceReader<'_> {
         false
     }
 
-    fn clone_terms(&mut self, clone: ResourceId) -> InstanceTerms {
+    fn instance_limits(&mut self, clone: ResourceId) -> InstanceLimits {
         let resource = self.cluster.resource(clone);
         let (meta, name) = (&resource.meta, resource.id.clone());
         let promotable = resource.promotable;
         let promoted = |key| if promotable { count(meta, key) } else { 0 };
-        let mut terms = InstanceTerms {
+        let mut limits = InstanceLimits {
             max: match meta::CLONE_MAX.configured(meta) {
                 Some(_) => count(meta, &meta::CLONE_MAX),
-                None => self.cluster.born_nodes().len().max(1),
+                None => self.cluster.known_nodes().len().max(1),
             },
             per_node: count(meta, &meta::CLONE_NODE_MAX),
             promoted_max: promoted(&meta::PROMOTED_MAX),
@@ -93,24 +93,24 @@ impl ResourceReader<'_> {
             })
             .collect();
         let is_unique = self.status.resource(clone).unique;
-        old.into_iter().for_each(|issue| self.report.note_once(issue));
-        if !is_unique && terms.per_node > 1 {
+        old.into_iter().for_each(|issue| self.report.warn_deprecated(issue));
+        if !is_unique && limits.per_node > 1 {
             let issue = format!(
                 "Ignoring clone-node-max of {} for {name} because anonymous clones support only one instance per node",
-                terms.per_node
+                limits.per_node
             );
-            terms.per_node = 1;
-            self.report.note_issue(ConfigIssue::error(issue));
+            limits.per_node = 1;
+            self.report.add_issue(ConfigIssue::error(issue));
         }
-        if terms.max > INSTANCES_MAX {
-            let issue = format!("Limiting clone-max of {} for {name} to {INSTANCES_MAX}", terms.max);
-            terms.max = INSTANCES_MAX;
-            self.report.note_issue(ConfigIssue::error(issue));
+        if limits.max > INSTANCES_MAX {
+            let issue = format!("Limiting clone-max of {} for {name} to {INSTANCES_MAX}", limits.max);
+            limits.max = INSTANCES_MAX;
+            self.report.add_issue(ConfigIssue::error(issue));
         }
-        terms
+        limits
     }
 
-    /// Makes a clone's next instance. Those beyond what is configured are there to be stopped.
+    /// Creates the next instance. One beyond `clone-max` is marked removed, so that it is stopped.
     fn make_instance(&mut self, clone: ResourceId) -> Option<ResourceId> {
         let resource = self.cluster.resource(clone);
         let (number, max) = (resource.children.len(), resource.instances.max);
@@ -135,25 +135,26 @@ impl ResourceReader<'_> {
         }
     }
 
-    /// Whether a primitive's agent can do what the clone it is in asks. Instances that it cannot tell apart are the same.
+    /// Returns false if a promotable clone's agent cannot promote. Makes the clone anonymous if the agent does not
+    /// support unique instances.
     pub(super) fn is_usable_in_clone(&mut self, id: ResourceId) -> bool {
         let top = self.cluster.top_of(id);
         let class = self.cluster.resource(id).xml.attr("class").unwrap_or_default().to_owned();
-        let (tells_apart, promotes) = abilities(&class);
+        let (supports_unique, promotes) = class_capabilities(&class);
         if self.cluster.resource(top).variant == Variant::Clone
             && self.status.resource(id).unique
-            && !tells_apart
+            && !supports_unique
         {
             let (clone, name) = (self.cluster.resource(top).id.clone(), self.cluster.resource(id).id.clone());
             let issue = format!(
                 "Ignoring globally-unique for {clone} because {class} resources such as {name} can be used only as \
                  anonymous clones"
             );
-            self.report.note_issue(ConfigIssue::warning(issue));
-            let nodes = self.cluster.born_nodes().len();
-            let terms = &mut self.cluster.resource_mut(top).instances;
-            terms.per_node = 1;
-            terms.max = terms.max.min(nodes);
+            self.report.add_issue(ConfigIssue::warning(issue));
+            let nodes = self.cluster.known_nodes().len();
+            let limits = &mut self.cluster.resource_mut(top).instances;
+            limits.per_node = 1;
+            limits.max = limits.max.min(nodes);
             self.clear_unique(top);
             self.clear_unique(id);
         }
@@ -162,7 +163,7 @@ impl ResourceReader<'_> {
             let issue = format!(
                 "Resource {name} is of type {class} and therefore cannot be used as a promotable clone resource"
             );
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return false;
         }
         true
@@ -177,10 +178,10 @@ impl ResourceReader<'_> {
         }
     }
 
-    /// The resource a history on a node is of; `None` if it is of none that is configured.
+    /// Finds the resource that a history entry belongs to; `None` if it is not configured.
     pub(crate) fn history_owner(&mut self, node: NodeId, history_id: &str) -> Option<ResourceId> {
         let found = match self.status.resource_known_as(self.cluster, history_id) {
-            // The id is now that of something else; what ran under it is unknown to the configuration.
+            // A collective resource has taken over the ID, so the entry belongs to a removed primitive.
             Some(id) if self.cluster.resource(id).variant != Variant::Primitive => return None,
             Some(id) => id,
             None => {
@@ -197,7 +198,7 @@ impl ResourceReader<'_> {
         let anonymous =
             self.cluster.resource(top).variant == Variant::Clone && !self.status.resource(top).unique;
         let owner = match self.cluster.resource(top).parent.filter(|_| anonymous) {
-            // In a bundle the node says which it is.
+            // In a bundle, the node identifies the instance.
             Some(bundle) => {
                 self.cluster.resource(bundle).replicas.iter().find(|r| r.node == Some(node))?.child?
             }
@@ -213,8 +214,8 @@ impl ResourceReader<'_> {
         Some(owner)
     }
 
-    /// The node an instance (or any member of it) is active on, or has something pending on; so far there is only one.
-    fn place_so_far(&self, id: ResourceId) -> Option<NodeId> {
+    /// Returns the node on which an instance or a member is active or pending. There is at most one at this point.
+    fn occupied_node(&self, id: ResourceId) -> Option<NodeId> {
         let resource = self.cluster.resource(id);
         if resource.children.is_empty() {
             return self
@@ -225,19 +226,19 @@ impl ResourceReader<'_> {
                 .copied()
                 .or(self.status.resource(id).pending_node);
         }
-        resource.children.iter().find_map(|&child| self.place_so_far(child))
+        resource.children.iter().find_map(|&child| self.occupied_node(child))
     }
 
-    /// Which of a clone's instances, that are all the same, a history on a node is of: the one that is there already
-    /// (another member of the instance has told so), else one that is nowhere yet, else one too many.
+    /// Selects the anonymous instance for a node's history: the one already on the node through another member, else
+    /// an inactive one, else a new surplus one.
     fn anonymous_instance(&mut self, node: NodeId, clone: ResourceId, base: &str) -> Option<ResourceId> {
         let (mut here, mut idle, mut no_idle) = (None, None, false);
         for &instance in &self.cluster.resource(clone).children {
-            match self.place_so_far(instance) {
+            match self.occupied_node(instance) {
                 Some(place) if place == node => {
                     here = self.cluster.made_from(instance, base);
                     if here.is_some_and(|member| !self.status.resource(member).active_on.is_empty()) {
-                        // A second history on the node, from when the instances were different: it has to go.
+                        // A second entry on this node dates from when the clone was unique; that instance must stop.
                         no_idle = true;
                         here = None;
                     }
@@ -265,13 +266,13 @@ impl ResourceReader<'_> {
         }
     }
 
-    /// Where fencing is not needed, and there are fewer instances than nodes, what seems to run on a lost node takes no
-    /// instance's place.
+    /// Returns whether history on a lost node should not use up an instance: the resource needs no fencing, and
+    /// `clone-max` differs from the node count.
     fn is_wasted_on(&self, instance: ResourceId, clone: ResourceId, node: NodeId) -> bool {
         let state = self.status.node(node);
         !self.status.resource(instance).needs_fencing
             && (!state.online || state.unclean)
             && self.cluster.node(node).kind != NodeKind::Guest
-            && self.cluster.resource(clone).instances.max != self.cluster.born_nodes().len()
+            && self.cluster.resource(clone).instances.max != self.cluster.known_nodes().len()
     }
 }

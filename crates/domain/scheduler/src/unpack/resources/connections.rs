@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Builds implicit connection resources, and links connections to their remote and guest nodes.
 
 use super::ResourceReader;
 use crate::{ConfigIssue, NodeId, NodeKind, ResourceId};
@@ -13,7 +13,7 @@ pub(crate) fn is_connection(xml: &Element) -> bool {
     is("type", "remote") && is("class", "ocf") && is("provider", "pacemaker")
 }
 
-/// What the implicit connection to a guest node or bundle is made of.
+/// The settings of an implicit connection to a guest or bundle node.
 #[derive(Default)]
 pub(super) struct Connection<'a> {
     pub name: &'a str,
@@ -30,13 +30,13 @@ fn pair(holder: &str, name: &str, value: &str) -> Element {
     nvpair.with_attr("name", name).with_attr("value", value)
 }
 
-/// An element of name/value pairs.
+/// Builds a name/value set, skipping unset values.
 pub(super) fn block(element: &str, id: &str, pairs: &[(&str, Option<&str>)]) -> Element {
     let given = pairs.iter().filter_map(|&(name, value)| Some(pair(id, name, value?)));
     Element::new(element.to_owned()).with_attr("id", id).with_children(given)
 }
 
-/// An operation's element.
+/// Builds an `<op>`.
 pub(super) fn operation(resource: &str, name: &str, interval: &str, timeout: Option<&str>) -> Element {
     let mut op = Element::new("op").with_attr("id", format!("{resource}-{name}-{interval}"));
     op.set_attr("interval", interval);
@@ -46,7 +46,7 @@ pub(super) fn operation(resource: &str, name: &str, interval: &str, timeout: Opt
 }
 
 impl Connection<'_> {
-    /// The primitive, as if it had been configured.
+    /// Builds the equivalent `<primitive>`.
     pub(crate) fn to_xml(&self) -> Element {
         let primitive = Element::new("primitive").with_attr("id", self.name).with_attr("class", "ocf");
         let mut primitive = primitive.with_attr("provider", "pacemaker").with_attr("type", "remote");
@@ -73,7 +73,7 @@ impl Connection<'_> {
     }
 }
 
-/// The connection to the guest node that a primitive makes, if it makes one.
+/// Builds the implicit connection for a primitive with `remote-node`.
 pub(crate) fn guest_connection(xml: &Element) -> Option<Element> {
     let mut guest = Connection {
         container: xml.id()?,
@@ -97,7 +97,7 @@ pub(crate) fn guest_connection(xml: &Element) -> Option<Element> {
 }
 
 impl ResourceReader<'_> {
-    /// Resources that run in containers made by other resources, and connections with the nodes they lead to.
+    /// Links resources to their launchers, and connections to their nodes.
     pub(super) fn link_containers_and_nodes(&mut self) {
         for id in self.cluster.top.clone() {
             self.link_container(id);
@@ -126,12 +126,12 @@ impl ResourceReader<'_> {
             }
             None => {
                 let issue = format!("Resource {name}: Unknown container {container}");
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
             }
         }
     }
 
-    /// A connection leads to the node of its name. A node seen for the first time may be in any state.
+    /// Links a connection to the node of the same name. With startup fencing, a remote node is unclean until seen.
     fn link_node(&mut self, id: ResourceId) {
         if !self.cluster.resource(id).remote_connection {
             return;
@@ -153,16 +153,16 @@ impl ResourceReader<'_> {
         node.attributes.insert(Arc::from("#kind"), Arc::from("container"));
     }
 
-    /// A removed connection that is still in the history: its node is there to be shut down.
-    pub(super) fn revive_removed_node(&mut self, connection: ResourceId) {
+    /// Activates the node of a removed connection that still has history, so that it is shut down.
+    pub(super) fn activate_removed_node(&mut self, connection: ResourceId) {
         if !self.cluster.resource(connection).remote_connection {
             return;
         }
         let name = self.cluster.resource(connection).id.clone();
         if self.cluster.node_named(&name).is_none()
-            && let Some(unborn) = self.cluster.unborn_named(&name)
+            && let Some(reserved) = self.cluster.reserved_node_named(&name)
         {
-            self.cluster.node_mut(unborn).unborn = false;
+            self.cluster.node_mut(reserved).reserved = false;
         }
         self.link_node(connection);
         if let Some(node) = self.cluster.node_named(&name) {

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks resources, expanding templates and resolving inherited and default meta-attributes.
 
 pub(crate) mod bundles;
 mod clones;
 pub(crate) mod connections;
 
 use crate::cluster::MultiplyActive;
-use crate::notation::{RuleNews, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
+use crate::parse::{RuleEffects, interval_ms, is_true, parse_score, resolve, rule_input, unpack_blocks};
 use crate::plan::actions::ResourceActions;
 use crate::plan::cache::ResourceCache;
 use crate::plan::placement::{Allowed, NodeTable, ResourcePlacement};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{
-    Agent, Cause, Cluster, ConfigIssue, InstanceTerms, NodeState, Parameters, QuorumPolicy, Resource,
+    Agent, Cause, Cluster, ConfigIssue, InstanceLimits, NodeState, Parameters, QuorumPolicy, Resource,
     ResourceId, ResourceState, Variant,
 };
 use bundles::replicas_max;
@@ -26,8 +26,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::{Element, Node};
 
-/// What is doubtful among the meta-attributes that every resource has.
-fn doubtful_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
+/// Returns warnings for invalid or deprecated values of the common meta-attributes.
+fn validate_meta(meta: &Parameters, name: &str) -> Vec<ConfigIssue> {
     let mut issues = Vec::new();
     let mut warn = |function, issue: String| issues.push(ConfigIssue::warning(issue).logged_by(function));
     let is_default = |value: &str| value.eq_ignore_ascii_case("default");
@@ -117,14 +117,14 @@ impl<'a> ResourceReader<'a> {
         Self { cluster, status, placement, actions, cache, report, replicas_left: 0 }
     }
 
-    /// Reads all resources, and those that are not configured but follow from others.
+    /// Unpacks all configured and implicit resources.
     pub(super) fn unpack_resources(&mut self, implicit: Vec<Element>) {
         self.replicas_left = replicas_max(&self.cluster.cib);
         let Some(section) = self.cluster.section("resources") else { return };
         for element in section.elements().chain(&implicit) {
             let Some(id) = element.id().filter(|id| !id.is_empty()) else {
                 let issue = format!("Ignoring <{}> resource without id", element.name());
-                self.report.note_issue(ConfigIssue::error(issue));
+                self.report.add_issue(ConfigIssue::error(issue));
                 continue;
             };
             match element.name() {
@@ -134,14 +134,14 @@ impl<'a> ResourceReader<'a> {
                 kind @ ("primitive" | "group" | "clone" | "bundle") => {
                     match self.unpack_resource(element, None) {
                         Some(resource) => self.cluster.top.push(resource),
-                        None => self.report.note_issue(ConfigIssue::error(format!(
+                        None => self.report.add_issue(ConfigIssue::error(format!(
                             "Ignoring <{kind}> resource '{id}' because configuration is invalid"
                         ))),
                     }
                 }
                 other => {
                     let issue = format!("Ignoring <{other}> resource '{id}' because it is of no known kind");
-                    self.report.note_issue(ConfigIssue::error(issue));
+                    self.report.add_issue(ConfigIssue::error(issue));
                 }
             }
         }
@@ -154,11 +154,11 @@ impl<'a> ResourceReader<'a> {
                  disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need fencing to \
                  ensure data integrity.",
             );
-            self.report.note_issue(issue.logged_by("unpack_resources"));
+            self.report.add_issue(issue.logged_by("unpack_resources"));
         }
     }
 
-    /// Reads a resource with all that is in it; `None` if it cannot be used.
+    /// Unpacks a resource and its children; `None` if it is invalid.
     fn unpack_resource(&mut self, original: &Element, parent: Option<ResourceId>) -> Option<ResourceId> {
         let base = original.id()?.to_owned();
         let xml = self.with_template(original, &base)?;
@@ -168,7 +168,7 @@ impl<'a> ResourceReader<'a> {
         };
         if self.cluster.by_id.contains_key(id.as_str()) {
             self.report
-                .note_issue(ConfigIssue::error(format!("Ignoring second resource '{id}' of the same id")));
+                .add_issue(ConfigIssue::error(format!("Ignoring second resource '{id}' of the same id")));
             return None;
         }
         let index = self.new_resource(&xml, &id, parent);
@@ -198,7 +198,7 @@ impl<'a> ResourceReader<'a> {
         Some(index)
     }
 
-    /// Adds a resource to the arena, as its element alone says.
+    /// Adds a resource to the arena and to each per-resource table.
     fn new_resource(&mut self, xml: &Element, id: &str, parent: Option<ResourceId>) -> ResourceId {
         let variant = match xml.name() {
             "group" => Variant::Group,
@@ -224,7 +224,7 @@ impl<'a> ResourceReader<'a> {
             agent,
             meta: Parameters::new(),
             utilization: Parameters::new(),
-            instances: InstanceTerms::default(),
+            instances: InstanceLimits::default(),
             replicas: Vec::new(),
             possible_on: Vec::new(),
             state: ResourceState::default(),
@@ -249,7 +249,7 @@ impl<'a> ResourceReader<'a> {
         index
     }
 
-    /// Takes back a resource that cannot be used, with all that was read in it.
+    /// Discards an invalid resource and its descendants.
     fn forget_resources_from(&mut self, index: ResourceId) {
         self.cluster.resources.truncate(index.index());
         self.status.resources.truncate(index.index());
@@ -268,7 +268,7 @@ impl<'a> ResourceReader<'a> {
             (meta::GROUP_COLLOCATED.name(), resource.colocated),
         ] {
             if !is_set {
-                self.report.note_once(format!(
+                self.report.warn_deprecated(format!(
                     "Support for the '{option}' group meta-attribute is deprecated and will be removed in a future release \
                      (use a resource set instead)"
                 ));
@@ -283,13 +283,13 @@ impl<'a> ResourceReader<'a> {
         }
         if self.cluster.resource(group).children.is_empty() {
             let issue = format!("Group {} has no members", self.cluster.resource(group).id);
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return false;
         }
         true
     }
 
-    /// The resource's element with what its template holds; `None` if the template cannot be used.
+    /// Merges a resource's template into its element; `None` if the reference is invalid.
     fn with_template(&mut self, original: &Element, id: &str) -> Option<Element> {
         let Some(reference) = original.attr("template") else { return Some(original.clone()) };
         let section = self.cluster.section("resources");
@@ -300,7 +300,7 @@ impl<'a> ResourceReader<'a> {
             } else {
                 format!("No template named '{reference}'")
             };
-            self.report.note_issue(ConfigIssue::error(issue));
+            self.report.add_issue(ConfigIssue::error(issue));
             return None;
         };
         let mut merged = Element::new(original.name_shared().clone());
@@ -309,7 +309,7 @@ impl<'a> ResourceReader<'a> {
         merged.set_attr_opt("clone", original.attr("clone"));
         let own_operations = original.child("operations");
         for child in template.elements() {
-            // With operations of its own, the template's are only what they leave open.
+            // If the resource has operations, the template's are merged with them below.
             if child.name() != "operations" || own_operations.is_none() {
                 merged.push(child.clone());
             }
@@ -327,7 +327,7 @@ impl<'a> ResourceReader<'a> {
     fn read_meta(&mut self, id: ResourceId) {
         let mut meta = Parameters::new();
         let mut utilization = Parameters::new();
-        let mut news = RuleNews::since(self.report.recheck_by);
+        let mut effects = RuleEffects::since(self.report.recheck_by);
         let resource = self.cluster.resource(id);
         for attribute in resource.xml.attributes() {
             meta.insert(Arc::from(attribute.name().as_str()), Arc::from(attribute.value()));
@@ -339,7 +339,7 @@ impl<'a> ResourceReader<'a> {
             agent: resource.xml.attr("type"),
             ..plain
         };
-        unpack_blocks(&resource.xml, "meta_attributes", &input, &mut news, &mut meta);
+        unpack_blocks(&resource.xml, "meta_attributes", &input, &mut effects, &mut meta);
         let mut ancestor = resource.parent;
         let mut inherited = Parameters::new();
         while let Some(parent) = ancestor {
@@ -347,7 +347,7 @@ impl<'a> ResourceReader<'a> {
                 &self.cluster.resource(parent).xml,
                 "meta_attributes",
                 &input,
-                &mut news,
+                &mut effects,
                 &mut inherited,
             );
             ancestor = self.cluster.resource(parent).parent;
@@ -356,15 +356,15 @@ impl<'a> ResourceReader<'a> {
             meta.entry(name).or_insert(value);
         }
         if let Some(defaults) = &self.cluster.defaults.resources {
-            unpack_blocks(defaults, "meta_attributes", &input, &mut news, &mut meta);
+            unpack_blocks(defaults, "meta_attributes", &input, &mut effects, &mut meta);
         }
         if let Some(parent) = resource.parent {
             for (name, value) in &self.cluster.resource(parent).meta {
                 meta.entry(name.clone()).or_insert_with(|| value.clone());
             }
         }
-        unpack_blocks(&resource.xml, "utilization", &plain, &mut news, &mut utilization);
-        self.report.heed(news);
+        unpack_blocks(&resource.xml, "utilization", &plain, &mut effects, &mut utilization);
+        self.report.absorb(effects);
         let resource = self.cluster.resource_mut(id);
         resource.meta = meta;
         resource.utilization = utilization;
@@ -379,7 +379,7 @@ impl<'a> ResourceReader<'a> {
         state.critical = meta::CRITICAL.get_or_zero(values);
         let is_remote = resource.remote_connection;
         let is_guest = meta::CONTAINER.configured(values).is_some();
-        // A connection can go elsewhere while what is behind it runs on; unless told otherwise, it does.
+        // Remote connections migrate by default, because the node's resources keep running meanwhile.
         let floats = is_remote && !is_guest && meta::ALLOW_MIGRATE.configured(values).is_none();
         state.migratable = meta::ALLOW_MIGRATE.get(values) || floats;
         state.managed = match meta::IS_MANAGED.text(values) {
@@ -411,9 +411,9 @@ impl<'a> ResourceReader<'a> {
         state.fence_device = class.eq_ignore_ascii_case("stonith");
         let requires = meta::REQUIRES.configured(values).map(str::to_owned);
         let name = resource.id.clone();
-        let issues = doubtful_meta(&resource.meta, &name);
+        let issues = validate_meta(&resource.meta, &name);
         self.cluster.have_fencing |= state.fence_device;
-        issues.into_iter().for_each(|issue| self.report.note_issue(issue));
+        issues.into_iter().for_each(|issue| self.report.add_issue(issue));
         self.read_requires(&mut state, requires.as_deref(), is_remote, &name);
         *self.status.resource_mut(id) = state;
         let resource = self.cluster.resource_mut(id);
@@ -429,7 +429,7 @@ impl<'a> ResourceReader<'a> {
         }
     }
 
-    /// With a reconnect interval, a connection is not tried again before its failure has expired.
+    /// Uses `reconnect_interval` as the failure timeout, which delays the next attempt.
     fn read_reconnect_interval(&mut self, id: ResourceId) {
         let parameters = self.resolver().parameters(id, None);
         if let Some(value) = parameters.get("reconnect_interval") {
@@ -458,13 +458,13 @@ impl<'a> ResourceReader<'a> {
             Some(other) => {
                 let issue =
                     format!("Resetting 'requires' for {name} to '{default}' because '{other}' is not valid");
-                self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_requires"));
+                self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_requires"));
                 default
             }
             None => default,
         };
         let mut warn = |issue: String| {
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by("unpack_requires"));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_requires"));
         };
         match chosen {
             "quorum" => state.needs_quorum = true,
@@ -496,10 +496,10 @@ impl<'a> ResourceReader<'a> {
         let guest =
             config.remote_connection && self.cluster.resource(id).meta.contains_key(meta::CONTAINER.name());
         let symmetric = self.cluster.options.symmetric;
-        // A connection goes where its container is, wherever that may be.
+        // A guest connection follows its container to any node.
         let allow = symmetric || guest;
         let fill = |(node, state): (&crate::Node, &NodeState), known: Option<Allowed>| {
-            let never = node.unborn || symmetric && state.never_probed;
+            let never = node.reserved || symmetric && state.never_probed;
             known.or_else(|| (allow && !never).then(|| state.as_allowed()))
         };
         let mut known = std::mem::take(&mut self.placement.resource_mut(id).allowed);
@@ -507,7 +507,7 @@ impl<'a> ResourceReader<'a> {
         let nodes = self.cluster.nodes.iter().zip(&self.status.nodes);
         let table: NodeTable = nodes.zip(known).map(|(node, known)| fill(node, known)).collect();
         self.placement.resource_mut(id).allowed = table;
-        self.placement.account_changes(id, || Cause::Node);
+        self.placement.record_changes(id, || Cause::Node);
     }
 
     pub(super) fn unpack_tags(&mut self) {
@@ -524,17 +524,17 @@ impl<'a> ResourceReader<'a> {
         }
     }
 
-    /// A resource that is in the history only.
+    /// Creates a resource that exists only in the history.
     pub(super) fn removed_resource(&mut self, entry: &Element) -> Option<ResourceId> {
         let mut xml = Element::new("primitive");
         xml.replace_attrs(entry);
-        // The id may be that of something else by now, a group perhaps; the history is not of that.
+        // Another resource, such as a group, may have taken over the ID.
         let taken =
             entry.id().and_then(|id| self.cluster.by_id.remove(id).map(|other| (Arc::from(id), other)));
         let id = self.unpack_resource(&xml, None);
         self.cluster.by_id.extend(taken);
         let id = id?;
-        self.revive_removed_node(id);
+        self.activate_removed_node(id);
         self.cluster.top.push(id);
         let state = self.status.resource_mut(id);
         state.removed = true;
@@ -553,7 +553,7 @@ impl<'a> ResourceReader<'a> {
     }
 }
 
-/// A resource's operations with those of its template that it does not have.
+/// Adds the template's operations that the resource does not override.
 fn merge_operations(own: &Element, template: &Element) -> Element {
     let key = |op: &Element| {
         let role = op.attr("role").and_then(|role| role.parse::<Role>().ok());
@@ -566,7 +566,7 @@ fn merge_operations(own: &Element, template: &Element) -> Element {
     own.clone().with_children(inherited.cloned().map(Node::from))
 }
 
-/// The operations element with its reference followed.
+/// Returns a resource's `<op>` elements, following `id-ref`.
 fn configured_operations(cib: &Element, xml: &Element) -> Vec<Element> {
     let holder = xml.child("operations").and_then(|ops| resolve(ops, cib));
     holder.map(|ops| ops.elements_named("op").cloned().collect()).unwrap_or_default()

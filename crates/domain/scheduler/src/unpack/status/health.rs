@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Converts `#health` node attributes into location scores (Pacemaker Explained, "Tracking Node Health").
 
 use super::StatusReader;
-use crate::notation::parse_score;
+use crate::parse::parse_score;
 use crate::{Discovery, Location};
 use model::options::{cluster as option, meta};
 use model::{Role, Score};

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Derives a resource's role, active nodes and recovery from its `lrm_resource` entries.
 
 use super::StatusReader;
 use super::outcome::Failure;
 use crate::cluster::MultiplyActive;
-use crate::notation::{merge_sort, number, whole_seconds};
+use crate::parse::{merge_sort, number, whole_seconds};
 use crate::resolve::operation::OnFail;
 use crate::{Cause, FenceReason, NodeId, NodeKind, ResourceId, Task, Variant};
 use model::{Role, Score, TransitionMagic};
 use std::cmp::Ordering;
 use xml::Element;
 
-/// Which of two operations came later, as far as can be told.
+/// Compares two history entries chronologically; `Equal` if undecidable. This is not a total order.
 pub(crate) fn compare_operations(a: &Element, b: &Element) -> Ordering {
     let same_node = match (a.attr("on_node"), b.attr("on_node")) {
         (Some(x), Some(y)) => x.eq_ignore_ascii_case(y),
@@ -43,7 +43,7 @@ pub(crate) fn compare_operations(a: &Element, b: &Element) -> Ordering {
     compare_transitions(a, b, call_a, call_b)
 }
 
-/// One of them is still pending: the transition they belong to tells.
+/// Compares by transition, for entries of which one is pending.
 fn compare_transitions(a: &Element, b: &Element, call_a: i64, call_b: i64) -> Ordering {
     let magic = |op: &Element| op.attr("transition-magic")?.parse::<TransitionMagic>().ok();
     let (Some(magic_a), Some(magic_b)) = (magic(a), magic(b)) else { return Ordering::Equal };
@@ -74,7 +74,7 @@ pub(crate) fn sorted_operations(resource: &Element) -> Vec<Element> {
     merge_sort(&newest_first, &|a, b| compare_operations(a, b))
 }
 
-/// Where the last start (or what implies one) and the last stop stand among sorted operations.
+/// Returns the indices of the last start, explicit or implied, and of the last stop.
 pub(crate) fn active_range(operations: &[Element]) -> (Option<usize>, Option<usize>) {
     let (mut start, mut stop) = (None, None);
     let (mut by_monitor, mut by_role) = (None, None);
@@ -118,7 +118,7 @@ impl StatusReader<'_> {
         for operation in &operations {
             self.unpack_operation(resource, node, operation, &mut failure);
         }
-        self.note_recurring(resource, node, &operations);
+        self.add_active_recurring(resource, node, &operations);
         self.apply_history(resource, node, &failure);
         if let Some(role) = self.status.target_role(self.cluster, self.report, resource, false) {
             let state = self.status.resource_mut(resource);
@@ -144,10 +144,10 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Recurring operations that run now need not be started.
-    fn note_recurring(&mut self, resource: ResourceId, node: NodeId, operations: &[Element]) {
+    /// Creates optional actions for the recurring operations that are already active.
+    fn add_active_recurring(&mut self, resource: ResourceId, node: NodeId, operations: &[Element]) {
         let interval = |op: &Element| number(op, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
-        // On most nodes there is nothing but the probe.
+        // Fast path: most nodes have only a probe.
         if !self.status.node(node).online || operations.iter().all(|op| interval(op) == 0) {
             return;
         }
@@ -165,12 +165,12 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Draws the conclusions from all operations of a resource on a node.
+    /// Updates a resource's state and schedules recovery, after all of its operations on a node are unpacked.
     fn apply_history(&mut self, resource: ResourceId, node: NodeId, failure: &Failure) {
         let on_fail = failure.on_fail;
         let known_active = self.status.resource(resource).role > Role::Stopped;
         if self.status.resource(resource).role != Role::Unknown {
-            self.note_known(resource, node);
+            self.mark_known(resource, node);
         }
         let node_state = self.status.node(node);
         if known_active
@@ -181,7 +181,7 @@ impl StatusReader<'_> {
             self.fence_for_active(resource, node);
         }
         let effective = if self.status.node(node).unclean { OnFail::Ignore } else { on_fail };
-        self.react(resource, node, effective, known_active);
+        self.apply_on_fail(resource, node, effective, known_active);
         if self.status.resource(resource).failed
             && let Some(remote) = self.cluster.remote_node_of(resource)
             && self.status.node(remote).unclean
@@ -204,7 +204,7 @@ impl StatusReader<'_> {
                 }
             }
         } else if self.cluster.resource(resource).history_id.as_ref().is_some_and(|id| id.contains(':')) {
-            // Very old histories had instance numbers; a stopped instance is none that was removed.
+            // Very old histories have instance numbers; do not treat such a stopped instance as removed.
             if let Some(old) = self.cluster.resource_mut(resource).history_id.take() {
                 self.cluster.by_history.remove(&old);
             }
@@ -224,9 +224,9 @@ impl StatusReader<'_> {
         }
     }
 
-    /// A node has gone before it could say whether a resource runs there. If it is taken for one that had stopped everything, as
-    /// Pacemaker does, a service runs twice that was cleaned up while the node was leaving.
-    pub(super) fn doubt_leaver(&mut self, resource: ResourceId, node: NodeId) {
+    /// Fences a node that left with a probe pending. Pacemaker assumes that it stopped everything, so a resource
+    /// cleaned up during the shutdown could run twice.
+    pub(super) fn fence_if_left_unprobed(&mut self, resource: ResourceId, node: NodeId) {
         let (kind, state) = (self.cluster.node(node).kind, self.status.node(node));
         let has_left = kind == NodeKind::Cluster && !state.online && !state.unclean && !state.maintenance;
         if has_left && self.status.resource(resource).managed {
@@ -234,12 +234,12 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Something runs, or may, on a node that is not online.
+    /// Fences an offline node on which a resource may be active.
     fn fence_for_active(&mut self, resource: ResourceId, node: NodeId) {
         let id = self.cluster.resource(resource).id.clone();
         match self.cluster.node(node).kind {
             NodeKind::Guest => {
-                // Its container is recovered, whether fencing is enabled or not, and with it all that ran there.
+                // The container is recovered, with its resources, even if fencing is disabled.
                 let state = self.status.resource_mut(resource);
                 state.failed = true;
                 state.stop_if_failed = true;
@@ -253,7 +253,7 @@ impl StatusReader<'_> {
                     .connection
                     .is_some_and(|connection| !self.status.resource(connection).failed) =>
             {
-                // The connection may be made again from elsewhere; then the node need not be fenced.
+                // Fencing is revoked if another node re-establishes the connection.
                 self.status.node_mut(node).unseen = true;
                 self.factory().fence_node(node, FenceReason::ActiveBehindConnection(id), false);
             }
@@ -261,8 +261,8 @@ impl StatusReader<'_> {
         }
     }
 
-    /// The resource's state on the node is known; so is that of what it is in, unless instances are unique.
-    fn note_known(&mut self, resource: ResourceId, node: NodeId) {
+    /// Marks the state on a node as known, and likewise for the ancestors of an anonymous instance.
+    fn mark_known(&mut self, resource: ResourceId, node: NodeId) {
         let mut holder = Some(resource);
         while let Some(id) = holder {
             let state = self.status.resource_mut(id);
@@ -276,7 +276,7 @@ impl StatusReader<'_> {
         }
     }
 
-    fn react(&mut self, resource: ResourceId, node: NodeId, on_fail: OnFail, known_active: bool) {
+    fn apply_on_fail(&mut self, resource: ResourceId, node: NodeId, on_fail: OnFail, known_active: bool) {
         match on_fail {
             OnFail::Ignore => {}
             OnFail::Demote => {
@@ -320,7 +320,7 @@ impl StatusReader<'_> {
                 state.failed = true;
                 state.stop_if_failed = true;
                 match self.cluster.resource(resource).launcher {
-                    // Where a bundle's container is need not be known yet, nor is it where its connection is.
+                    // A bundle container's node may not be known yet, and can differ from its connection's.
                     Some(launcher) if self.cluster.is_bundled(resource) => self.stop_needed.push(launcher),
                     Some(launcher) => {
                         self.factory().stop_action(launcher, Some(node), false);
@@ -335,7 +335,7 @@ impl StatusReader<'_> {
         }
     }
 
-    /// The connection to a remote node is lost: the node is fenced, so that nothing runs there unwatched.
+    /// Handles a lost remote connection by fencing the node, so that no resources run unmonitored.
     fn reset_remote(&mut self, resource: ResourceId, node: NodeId, known_active: bool) {
         let state = self.status.resource_mut(resource);
         state.failed = true;
@@ -355,7 +355,7 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Resources that were removed while they ran in containers that are still there.
+    /// Links removed resources to their launchers, if those still exist.
     pub(super) fn link_removed_contents(&mut self, history: &Element) {
         for entry in history.elements_named("lrm_resource") {
             let (Some(id), Some(container)) = (entry.id(), entry.attr("container")) else { continue };
@@ -377,7 +377,7 @@ impl StatusReader<'_> {
         }
     }
 
-    /// The resource is active on a node.
+    /// Records that a resource is active on a node.
     pub(super) fn add_active(&mut self, resource: ResourceId, node: NodeId, failed: bool) {
         if self.status.resource(resource).active_on.contains(&node) {
             return;
@@ -391,7 +391,7 @@ impl StatusReader<'_> {
                 let priority = state.priority.saturating_add(i32::from(state.role == Role::Promoted));
                 let node_priority = &mut self.status.node_mut(node).priority;
                 *node_priority = node_priority.saturating_add(priority);
-                // What runs on a guest makes its host more important too.
+                // A guest's resources also raise its host's priority.
                 let launcher = self.cluster.launcher_of(node);
                 for host in launcher.map(|id| self.status.resource(id).active_on.clone()).unwrap_or_default()
                 {
@@ -423,15 +423,15 @@ impl StatusReader<'_> {
             return;
         }
         if is_primitive && self.status.active_count_required(self.cluster, resource) > 1 {
-            self.limit_activity(resource);
+            self.apply_multiple_active(resource);
         }
         if let Some(parent) = parent {
             self.add_active(parent, node, false);
         }
     }
 
-    /// It is active more often than it should be.
-    fn limit_activity(&mut self, resource: ResourceId) {
+    /// Applies `multiple-active` values `stop_only` and `block`.
+    fn apply_multiple_active(&mut self, resource: ResourceId) {
         match self.cluster.resource(resource).multiply_active {
             MultiplyActive::StopOnly => {
                 self.placement.ban_everywhere(self.cluster, self.status, resource, || Cause::MultiplyActive);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Determines where a resource may be active after a partial or failed migration.
 
 use super::StatusReader;
 use super::history::compare_operations;
 use super::outcome::Outcome;
 use crate::ResourceId;
-use crate::notation::number;
+use crate::parse::number;
 use model::{ExecStatus, OcfCode, Role};
 use xml::Element;
 
@@ -22,7 +22,7 @@ impl StatusReader<'_> {
         self.cluster.node_history(node).find(|entry| entry.id() == Some(resource))
     }
 
-    /// An operation of a resource on a node; for migrations, the one with that other end. Of several none is the one.
+    /// Finds a history entry, for migrations with `other` as the peer node. Returns `None` if several match.
     fn find_operation(
         &self,
         resource: &str,
@@ -66,7 +66,7 @@ impl StatusReader<'_> {
             .is_some_and(|monitor| compare_operations(monitor, operation).is_gt())
     }
 
-    /// Whether something newer than the migration tells how the resource is on a node.
+    /// Returns whether a result newer than the migration determines the resource's state on a node.
     fn newer_state_after(
         &self,
         resource: &str,
@@ -83,7 +83,7 @@ impl StatusReader<'_> {
         self.changed_after(resource, node, operation) || self.found_stopped_after(resource, node, operation)
     }
 
-    /// Both ends of a migration, if they are given and this end is the node the operation is on.
+    /// Returns the source and target, if both are recorded and attribute `here` names the entry's node.
     fn migration_ends(&self, outcome: &Outcome<'_>, here: &str) -> Option<(String, String)> {
         let source = outcome.xml.attr("migrate_source")?;
         let target = outcome.xml.attr("migrate_target")?;
@@ -115,7 +115,7 @@ impl StatusReader<'_> {
             return;
         }
         if from_rc == Some(OcfCode::OK) && from_status == Some(ExecStatus::Done) {
-            // All of it was done but the stop on the source.
+            // Dangling migration: only the stop on the source is missing.
             self.status.resource_mut(resource).role = Role::Stopped;
             self.cluster.resource_mut(resource).dangling.push(outcome.node);
             return;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Unpacks the status section, and determines which nodes are online, pending, shutting down or unclean (Pacemaker
+//! Explained, "Node Status").
 
 mod health;
 pub(crate) mod history;
@@ -11,7 +12,7 @@ pub(crate) mod watchdog;
 use super::nodes::NodeReader;
 use super::resources::ResourceReader;
 use crate::action::factory::ActionFactory;
-use crate::notation::{integer, is_true, number, parse_bool, whole_seconds};
+use crate::parse::{integer, is_true, number, parse_bool, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
 use crate::resolve::Resolver;
 use crate::{Cluster, ConfigIssue, FenceReason, NodeId, NodeKind, QuorumPolicy, ResourceId, Ticket, Variant};
@@ -22,11 +23,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use xml::Element;
 
-/// What a `node_state` says of membership.
+/// The membership attributes of a `node_state`.
 struct Membership<'a> {
-    /// Since when it is a member (seconds since the epoch, or 1); zero if it is none; `None` if nobody knows.
+    /// The time of joining in seconds since the epoch; zero if not a member, `None` if unknown.
     member: Option<i64>,
-    /// The same for its controller.
+    /// The time at which the controller came online; zero if it is offline.
     online: i64,
     join: Option<&'a str>,
     expected: Option<&'a str>,
@@ -87,19 +88,19 @@ impl<'a> StatusReader<'a> {
         for state in status.elements_named("node_state") {
             self.unpack_node_state(state);
         }
-        // One node's history may tell that others can be reached.
+        // One node's history may show that a remote node is connected, so repeat until stable.
         while self.unpack_histories(&status, false) {}
-        // With fencing, the history of lost nodes matters as well; it is read after that of the others.
+        // With fencing enabled, unpack the history of lost nodes too, last.
         self.unpack_histories(&status, self.cluster.options.fencing_enabled);
         for container in std::mem::take(&mut self.stop_needed).into_iter().rev() {
             if let Some(node) = self.status.current_node(self.cluster, container) {
                 self.factory().stop_action(container, Some(node), false);
             }
         }
-        self.conclude_reached_nodes();
+        self.finish_remote_nodes();
     }
 
-    /// Reads the histories that can be read; says whether there were any.
+    /// Unpacks the histories that are ready. Returns whether there were any.
     fn unpack_histories(&mut self, status: &Element, include_lost: bool) -> bool {
         let mut any = false;
         for state in status.elements_named("node_state") {
@@ -111,12 +112,12 @@ impl<'a> StatusReader<'a> {
     fn unpack_node_state(&mut self, state: &Element) {
         let Some(id) = state.id() else {
             let issue = ConfigIssue::error("Ignoring invalid node_state entry without id");
-            self.report.note_issue(issue.logged_by("unpack_node_state"));
+            self.report.add_issue(issue.logged_by("unpack_node_state"));
             return;
         };
         let Some(node) = self.cluster.find_node(id, state.attr("uname")) else { return };
         if self.cluster.node(node).kind != NodeKind::Cluster {
-            // How it is can only be told once all is known of its connection.
+            // The node's state depends on its connection's history, which comes later.
             let fenced = number(state, "node_fenced").unwrap_or(0) > 0;
             self.status.node_mut(node).remote_fenced = fenced;
             self.status.node_mut(node).unprobed = unprobed_resources(state);
@@ -165,7 +166,7 @@ impl<'a> StatusReader<'a> {
         }
         if node_state.unclean {
             let issue = format!("{} is unclean", self.cluster.node(node).name);
-            self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("determine_online_status"));
+            self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("determine_online_status"));
         }
     }
 
@@ -252,15 +253,15 @@ impl<'a> StatusReader<'a> {
         let reached = self.cluster.node(node).kind != NodeKind::Cluster;
         let lost_matter = self.cluster.options.fencing_enabled || self.cluster.options.shutdown_lock;
         let ready = match reached {
-            true => self.is_reached(node),
+            true => self.is_connected(node),
             false => node_state.online || lost_matter,
         };
         if !ready && !include_lost {
             return false;
         }
         if reached {
-            self.determine_reached_online(node);
-            self.unpack_reached_state(node, state);
+            self.determine_remote_online(node);
+            self.unpack_remote_state(node, state);
         }
         self.status.node_mut(node).unpacked = true;
         let Some(resources) = state.descend(&["lrm", "lrm_resources"]) else { return true };
@@ -271,7 +272,6 @@ impl<'a> StatusReader<'a> {
         true
     }
 
-    /// Reads the states of tickets.
     fn unpack_tickets(&mut self, status: &Element) {
         for list in status.elements_named("tickets") {
             for state in list.elements_named("ticket_state") {
@@ -290,7 +290,7 @@ impl<'a> StatusReader<'a> {
         }
     }
 
-    pub(super) fn note_possible_nodes(&mut self) {
+    pub(super) fn set_possible_nodes(&mut self) {
         let resources = self.cluster.resources.iter_mut().zip(&self.placement.resources);
         for (resource, entry) in resources.filter(|(resource, _)| resource.variant == Variant::Clone) {
             let known = entry.allowed.iter().enumerate().filter(|(_, allowed)| allowed.is_some());

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Interprets one `lrm_rsc_op`: failure, expiry and the resulting role.
 
 use super::StatusReader;
 use crate::action::relation;
-use crate::notation::{history_key, number, whole_seconds};
+use crate::parse::{history_key, number, whole_seconds};
 use crate::plan::actions::CheckKind;
 use crate::plan::failcount::{FailCountScope, expected_rc};
 use crate::resolve::digest::DigestVerdict;
@@ -13,18 +13,18 @@ use model::{ExecStatus, OcfCode, Role, Score};
 use std::sync::Arc;
 use xml::Element;
 
-/// What is known of failures so far, while operations are read one after the other.
+/// Failure state accumulated over a resource's operations on one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Failure {
-    /// The gravest reaction that is due.
+    /// The most severe response required.
     pub on_fail: OnFail,
     /// The last operation that failed.
     pub last: Option<Element>,
-    /// All that speaks for it running there is a probe that failed.
+    /// A failed probe is the only evidence that the resource is active.
     pub only_suspected: bool,
 }
 
-/// An operation taken apart.
+/// A parsed `lrm_rsc_op`.
 pub(super) struct Outcome<'a> {
     pub resource: ResourceId,
     pub node: NodeId,
@@ -33,9 +33,9 @@ pub(super) struct Outcome<'a> {
     pub interval_ms: u64,
     pub status: ExecStatus,
     pub rc: OcfCode,
-    /// What it should have returned; `None` if nothing says so.
+    /// The expected exit status; `None` if not recorded.
     pub expected: Option<OcfCode>,
-    /// It is a probe that says that the resource cannot run there, which is as good as not running.
+    /// A probe found that the resource cannot run on the node, which counts as stopped.
     masks_probe_failure: bool,
 }
 
@@ -48,7 +48,7 @@ impl<'a> Outcome<'a> {
         Cause::Failure { of: self.resource, task: self.task.clone(), rc: self.rc.value(), kind }
     }
 
-    /// What it returned, with the agent's reason if it gave one.
+    /// Formats the exit status and any exit reason.
     fn result_text(&self) -> String {
         match self.xml.attr("exit-reason").filter(|reason| !reason.is_empty()) {
             Some(reason) => format!("{}: {reason}", self.rc),
@@ -56,7 +56,7 @@ impl<'a> Outcome<'a> {
         }
     }
 
-    /// When it returned that, in UTC.
+    /// Formats `last-rc-change` in UTC.
     fn changed_at(&self) -> String {
         let changed = number(self.xml, "last-rc-change");
         changed.map_or_else(|| "unknown_time".to_owned(), |at| rules::DateTime::from_epoch(at, 0).to_string())
@@ -101,7 +101,7 @@ impl StatusReader<'_> {
         let banned =
             if self.status.resource(resource).unique { resource } else { self.cluster.top_of(resource) };
         match outcome.status {
-            ExecStatus::Pending => self.note_pending(&outcome, failure.last.as_ref()),
+            ExecStatus::Pending => self.unpack_pending(&outcome, failure.last.as_ref()),
             ExecStatus::Done => self.update_role(&outcome, Some(outcome.rc), failure),
             ExecStatus::NotInstalled => {
                 let (strategy, role) = self.failure_strategy(&outcome);
@@ -117,7 +117,7 @@ impl StatusReader<'_> {
                     Score::MINUS_INFINITY,
                     cause,
                 );
-                self.take_failure(&outcome, strategy, role, failure);
+                self.apply_failure(&outcome, strategy, role, failure);
             }
             _ => {
                 if outcome.status == ExecStatus::NotConnected
@@ -140,7 +140,7 @@ impl StatusReader<'_> {
                     }
                     return;
                 }
-                self.take_failure(&outcome, strategy, role, failure);
+                self.apply_failure(&outcome, strategy, role, failure);
                 match outcome.status {
                     ExecStatus::ErrorHard => {
                         let cause = || outcome.cause(FailureKind::Hard);
@@ -155,12 +155,12 @@ impl StatusReader<'_> {
                         if outcome.rc != OcfCode::NOT_INSTALLED {
                             let place = format!("on {}", self.cluster.node(node).name);
                             let event = self.prevented(banned, &place, "hard", &outcome);
-                            self.report.note_issue(ConfigIssue::event(event).logged_by("unpack_rsc_op"));
+                            self.report.add_issue(ConfigIssue::event(event).logged_by("unpack_rsc_op"));
                         }
                     }
                     ExecStatus::ErrorFatal => {
                         let issue = self.prevented(banned, "anywhere", "fatal", &outcome);
-                        self.report.note_issue(ConfigIssue::state_error(issue).logged_by("unpack_rsc_op"));
+                        self.report.add_issue(ConfigIssue::state_error(issue).logged_by("unpack_rsc_op"));
                         let cause = || outcome.cause(FailureKind::Fatal);
                         self.placement.add_location(
                             self.cluster,
@@ -177,7 +177,7 @@ impl StatusReader<'_> {
         }
     }
 
-    /// That a failure keeps a resource from being started again, in words.
+    /// Formats the message for a failure that prevents a restart.
     fn prevented(&self, banned: ResourceId, place: &str, kind: &str, outcome: &Outcome<'_>) -> String {
         format!(
             "Preventing {} from restarting {place} because of {kind} failure ({}) | {}",
@@ -206,13 +206,13 @@ impl StatusReader<'_> {
             let issue = format!(
                 "Ignoring resource history entry {id} for {resource} on {node} with invalid {wrong} '{value}'"
             );
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_action_result"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_action_result"));
             return None;
         };
         let (status, rc) = (ExecStatus::from_value(status), OcfCode::new(rc));
         let interval_ms = number(xml, "interval").and_then(|i| u64::try_from(i).ok()).unwrap_or(0);
         let is_probe = interval_ms == 0 && *task == Task::Monitor;
-        // The recorded results count here, whatever they are taken to mean later.
+        // Use the recorded results here, before remapping.
         let impossible = matches!(rc, OcfCode::NOT_INSTALLED | OcfCode::INVALID_PARAM)
             || status == ExecStatus::NotInstalled;
         Some(Outcome {
@@ -228,10 +228,10 @@ impl StatusReader<'_> {
         })
     }
 
-    /// Whether a result is too old to count; makes the clearing of fail counts that are done with.
+    /// Returns whether a result has expired, and schedules the clearing of obsolete fail counts.
     fn check_expiry(&mut self, outcome: &Outcome<'_>) -> bool {
-        // What is under way is no failure, however long it takes. Pacemaker forgets a start that takes longer than failures
-        // count, and begins another one.
+        // A pending operation never expires. Pacemaker forgets a start that outlasts the failure timeout, and starts
+        // the resource again.
         if matches!(outcome.status, ExecStatus::NotInstalled | ExecStatus::Pending) {
             return false;
         }
@@ -242,9 +242,9 @@ impl StatusReader<'_> {
         if timeout_s > 0
             && let Some(when) = number(outcome.xml, "last-rc-change")
         {
-            // Where nothing is left of its count, nothing would clear it away, and nobody would look again at what has failed.
+            // Without a fail count, nothing would clear the entry, and the failed resource would never be rechecked.
             let is_misdated = || {
-                self.cluster.is_far_ahead(when, timeout_s)
+                self.cluster.is_future_dated(when, timeout_s)
                     && self.status.recorded_failures(self.cluster, resource, node).0 != 0
             };
             let is_old = self.cluster.now.secs >= when.saturating_add(timeout_s) || is_misdated();
@@ -279,7 +279,7 @@ impl StatusReader<'_> {
             clear = true;
         }
         if !expired && is_last_failure && matches!(outcome.task, Task::Start | Task::Monitor) {
-            if self.resolver().has_open_address(resource) {
+            if self.resolver().has_placeholder_address(resource) {
                 self.actions.defer_check(resource, node, outcome.xml, CheckKind::Failed);
             } else {
                 let verdict = self.resolver().compare_digests(resource, node, outcome.xml);
@@ -296,7 +296,7 @@ impl StatusReader<'_> {
                 self.actions.order_actions(fencing, clearing, relation::FIRST_IMPLIES_THEN);
             }
         }
-        // Probes that found something out do not expire.
+        // Conclusive probe results do not expire.
         let informative = [
             OcfCode::OK,
             OcfCode::NOT_RUNNING,
@@ -307,8 +307,8 @@ impl StatusReader<'_> {
         expired && !(outcome.is_probe() && informative.contains(&outcome.rc))
     }
 
-    /// A failed monitor of a connection with a reconnect interval counts until the node has been fenced: if it still
-    /// fails, nobody would tell once it is forgotten.
+    /// Returns whether a connection's failed monitor must not expire yet. With a reconnect interval it counts until
+    /// the node is fenced; otherwise a persisting failure would go unnoticed.
     fn waits_for_fencing(&self, outcome: &Outcome<'_>) -> bool {
         let remote = self.cluster.node_named(&self.cluster.resource(outcome.resource).id);
         self.cluster.resource(outcome.resource).reconnect_ms > 0
@@ -318,7 +318,7 @@ impl StatusReader<'_> {
             && remote.is_some_and(|node| !self.status.node(node).remote_fenced)
     }
 
-    /// Whether nothing more follows from an expired result.
+    /// Handles an expired result. Returns whether it needs no further processing.
     fn is_done_with_expired(&mut self, outcome: &Outcome<'_>, recorded_rc: OcfCode) -> bool {
         if outcome.masks_probe_failure && outcome.expected != Some(recorded_rc) {
             let state = self.status.resource_mut(outcome.resource);
@@ -334,16 +334,16 @@ impl StatusReader<'_> {
             return true;
         }
         let node = self.status.node(outcome.node);
-        // A recurring operation that failed runs no more: it has to be scheduled anew once its failure is forgotten.
+        // A failed recurring operation must be rescheduled once its failure expires.
         let forgotten = node.online && !node.unclean;
         if forgotten {
             let id = outcome.xml.id().unwrap_or_default();
-            self.cluster.forgotten.insert((outcome.node, Arc::from(id)));
+            self.cluster.expired_recurring.insert((outcome.node, Arc::from(id)));
         }
         forgotten
     }
 
-    /// What a result means, beyond what was recorded.
+    /// Remaps the recorded status and exit code to their effective meaning.
     fn remap(&mut self, outcome: &mut Outcome<'_>, failure: &mut Failure, expired: bool) {
         let effective = match outcome.rc {
             OcfCode::DEGRADED => OcfCode::OK,
@@ -375,7 +375,7 @@ impl StatusReader<'_> {
             let key = outcome.xml.attr("operation_key").or(outcome.xml.id()).unwrap_or_default();
             let node = &self.cluster.node(outcome.node).name;
             let issue = format!("Expected result not found for {key} on {node} (corrupt or obsolete CIB?)");
-            self.report.note_issue(ConfigIssue::warning(issue).logged_by("remap_operation"));
+            self.report.add_issue(ConfigIssue::warning(issue).logged_by("remap_operation"));
         }
         outcome.status = if outcome.is_expected() { ExecStatus::Done } else { ExecStatus::Error };
         self.remap_by_rc(outcome, failure, expired);
@@ -428,7 +428,7 @@ impl StatusReader<'_> {
         }
     }
 
-    /// A failed stop can only be mended by fencing.
+    /// Blocks a resource whose stop failed on a node that cannot be fenced.
     fn block_if_unrecoverable(&mut self, outcome: &Outcome<'_>) {
         if *outcome.task == Task::Stop && !self.status.can_fence(self.cluster, self.placement, outcome.node) {
             let issue = format!(
@@ -440,7 +440,7 @@ impl StatusReader<'_> {
                 outcome.rc.value(),
                 outcome.xml.id().unwrap_or_default(),
             );
-            self.report.note_issue(ConfigIssue::state_error(issue).logged_by("block_if_unrecoverable"));
+            self.report.add_issue(ConfigIssue::state_error(issue).logged_by("block_if_unrecoverable"));
             let state = self.status.resource_mut(outcome.resource);
             state.managed = false;
             state.blocked = true;
@@ -452,38 +452,38 @@ impl StatusReader<'_> {
         self.status.resource_mut(resource).role = if promotable { Role::Unpromoted } else { Role::Started };
     }
 
-    /// The role that follows from a success (or what is taken for one), and whether it makes up for past failures.
+    /// Sets the role after a success or ignored failure, and clears the earlier failures that it supersedes.
     fn update_role(&mut self, outcome: &Outcome<'_>, rc: Option<OcfCode>, failure: &mut Failure) {
         let resource = outcome.resource;
-        let mut makes_up = false;
+        let mut clears_failure = false;
         failure.only_suspected = false;
         if rc == Some(OcfCode::NOT_INSTALLED) || outcome.masks_probe_failure {
             self.status.resource_mut(resource).role = Role::Stopped;
         } else if rc == Some(OcfCode::NOT_RUNNING) {
-            makes_up = true;
+            clears_failure = true;
         } else {
             match outcome.task {
                 Task::Monitor => {
                     let key = history_key(outcome.xml);
-                    makes_up = failure.last.as_ref().is_some_and(|last| history_key(last) == key);
+                    clears_failure = failure.last.as_ref().is_some_and(|last| history_key(last) == key);
                     if self.status.resource(resource).role < Role::Started {
                         self.set_active_role(resource);
                     }
                 }
                 Task::Start | Task::MigrateFrom => {
                     self.status.resource_mut(resource).role = Role::Started;
-                    makes_up = true;
+                    clears_failure = true;
                 }
                 Task::Stop => {
                     self.status.resource_mut(resource).role = Role::Stopped;
-                    makes_up = true;
+                    clears_failure = true;
                 }
                 Task::Promote => {
                     self.status.resource_mut(resource).role = Role::Promoted;
-                    makes_up = true;
+                    clears_failure = true;
                 }
                 Task::Demote => {
-                    makes_up = failure.on_fail == OnFail::Demote;
+                    clears_failure = failure.on_fail == OnFail::Demote;
                     self.status.resource_mut(resource).role = Role::Unpromoted;
                 }
                 Task::MigrateTo => self.migrate_to_succeeded(outcome),
@@ -499,16 +499,17 @@ impl StatusReader<'_> {
             OnFail::ResetRemote => self.cluster.resource(resource).reconnect_ms == 0,
             OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence => false,
         };
-        if makes_up && clearable {
+        if clears_failure && clearable {
             failure.on_fail = OnFail::Ignore;
             self.status.resource_mut(resource).next_role = Role::Unknown;
         }
     }
 
-    /// What is done about a failure of this operation, and to which role it limits the resource.
+    /// Returns the response to the operation's failure, and the role that it limits the resource to.
     fn failure_strategy(&mut self, outcome: &Outcome<'_>) -> (OnFail, Role) {
         let (resource, task, interval) = (outcome.resource, outcome.task, outcome.interval_ms);
-        let meta = self.resolver().operation_terms(resource, Some(outcome.node), task, interval, false).meta;
+        let meta =
+            self.resolver().resolve_operation(resource, Some(outcome.node), task, interval, false).meta;
         let on_fail = self.resolver().on_fail(
             resource,
             task,
@@ -524,10 +525,10 @@ impl StatusReader<'_> {
         (on_fail, role)
     }
 
-    fn take_failure(&mut self, outcome: &Outcome<'_>, strategy: OnFail, role: Role, failure: &mut Failure) {
+    fn apply_failure(&mut self, outcome: &Outcome<'_>, strategy: OnFail, role: Role, failure: &mut Failure) {
         let resource = outcome.resource;
         failure.last = Some(outcome.xml.clone());
-        // Where resources only run if told so, missing software on other nodes is nobody's business.
+        // In an opt-in cluster, software is expected to be missing on some nodes.
         if self.cluster.options.symmetric || outcome.rc != OcfCode::NOT_INSTALLED {
             let issue = format!(
                 "Unexpected result ({}) was recorded for {} of {} on {} at {} | exit-status={} id={}",
@@ -539,7 +540,7 @@ impl StatusReader<'_> {
                 outcome.rc.value(),
                 outcome.xml.id().unwrap_or_default(),
             );
-            self.report.note_issue(ConfigIssue::state_warning(issue).logged_by("unpack_rsc_op_failure"));
+            self.report.add_issue(ConfigIssue::state_warning(issue).logged_by("unpack_rsc_op_failure"));
             self.record_failure(outcome);
         }
         failure.on_fail = failure.on_fail.max(strategy);
@@ -582,7 +583,7 @@ impl StatusReader<'_> {
             state.next_role = role;
         }
         if role == Role::Stopped {
-            // Of instances that are all the same, none may run if one must not.
+            // Stopping one anonymous instance stops the whole clone.
             let top = self.cluster.top_of(resource);
             let anonymous =
                 self.cluster.resource(top).variant == Variant::Clone && !self.status.resource(top).unique;
@@ -632,7 +633,7 @@ impl StatusReader<'_> {
         self.cluster.failed.push(FailedOperation { node, resource, operation });
     }
 
-    fn note_pending(&mut self, outcome: &Outcome<'_>, last_failure: Option<&Element>) {
+    fn unpack_pending(&mut self, outcome: &Outcome<'_>, last_failure: Option<&Element>) {
         if last_failure.is_some_and(|failure| is_newer_failure(failure, outcome)) {
             return;
         }
@@ -643,7 +644,7 @@ impl StatusReader<'_> {
                 self.set_active_role(resource);
             }
             Task::Promote => self.status.resource_mut(resource).role = Role::Promoted,
-            Task::Monitor if outcome.is_probe() => self.doubt_leaver(resource, outcome.node),
+            Task::Monitor if outcome.is_probe() => self.fence_if_left_unprobed(resource, outcome.node),
             Task::MigrateTo if self.status.node(outcome.node).unclean => {
                 let target =
                     outcome.xml.attr("migrate_target").and_then(|name| self.cluster.node_named(name));
@@ -663,7 +664,7 @@ impl StatusReader<'_> {
 
 /// Whether a failure of the same operation came after it was recorded as pending.
 fn is_newer_failure(failure: &Element, outcome: &Outcome<'_>) -> bool {
-    // What has no date is older than all that has one.
+    // An entry without a timestamp counts as the oldest.
     let when = |op: &Element| op.attr("last-rc-change").map_or(Some(0), |_| number(op, "last-rc-change"));
     failure.attr("operation") == Some(outcome.task)
         && number(failure, "interval") == i64::try_from(outcome.interval_ms).ok()

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Determines the state of remote and guest nodes.
 
 use super::StatusReader;
-use crate::notation::{is_true, number};
+use crate::parse::{is_true, number};
 use crate::{NodeId, NodeKind, ResourceId};
 use model::Role;
 use xml::Element;
 
 impl StatusReader<'_> {
-    /// Whether a node's history can be read already: only once it is known that the node can be reached.
-    pub(super) fn is_reached(&self, node: NodeId) -> bool {
+    /// Returns whether a remote or guest node is known to be connected, so that its history can be unpacked.
+    pub(super) fn is_connected(&self, node: NodeId) -> bool {
         let node = self.cluster.node(node);
         let Some(connection) = node.connection else { return false };
         let started = |id: ResourceId| self.status.resource(id).role == Role::Started;
@@ -19,8 +19,8 @@ impl StatusReader<'_> {
         }
     }
 
-    /// Whether a node is online follows from its connection, and the container if it is in one.
-    pub(super) fn determine_reached_online(&mut self, node: NodeId) {
+    /// Derives a remote or guest node's online state from its connection and launcher.
+    pub(super) fn determine_remote_online(&mut self, node: NodeId) {
         let Some(connection) = self.cluster.node(node).connection else {
             self.status.node_mut(node).online = false;
             return;
@@ -58,8 +58,8 @@ impl StatusReader<'_> {
         }
     }
 
-    /// What a reached node's own state says.
-    pub(super) fn unpack_reached_state(&mut self, node: NodeId, xml: &Element) {
+    /// Unpacks the `node_state` of a remote or guest node.
+    pub(super) fn unpack_remote_state(&mut self, node: NodeId, xml: &Element) {
         let maintenance = number(xml, "node_in_maintenance").unwrap_or(0) > 0;
         let state = self.status.node_mut(node);
         state.remote_maintenance = maintenance;
@@ -85,8 +85,8 @@ impl StatusReader<'_> {
         self.check_remote_watchdog(node);
     }
 
-    /// Once all is known: connections of nodes that leave are closed, and those nodes judged that have no history.
-    pub(super) fn conclude_reached_nodes(&mut self) {
+    /// Stops the connections of nodes that are shutting down, and determines the state of those without history.
+    pub(super) fn finish_remote_nodes(&mut self) {
         for node in self.cluster.node_ids() {
             if self.cluster.node(node).kind == NodeKind::Cluster {
                 continue;
@@ -97,7 +97,7 @@ impl StatusReader<'_> {
                 self.status.resource_mut(connection).next_role = Role::Stopped;
             }
             if !unpacked {
-                self.determine_reached_online(node);
+                self.determine_remote_online(node);
             }
         }
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Keeps resources off remote nodes that can be fenced only by a watchdog that may not fire.
 
 use super::StatusReader;
 use crate::{ConfigIssue, NodeId, NodeKind, ResourceId, static_targets};
@@ -12,7 +12,7 @@ pub const WATCHDOG_PROBLEM: &str = "#watchdog-problem";
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
 impl StatusReader<'_> {
-    /// Puts such a node into standby.
+    /// Puts a remote node into standby if its only fencing is a watchdog that may not fire.
     pub(super) fn check_remote_watchdog(&mut self, id: NodeId) {
         let node = self.cluster.node(id);
         let Some(problem) = node.attributes.get(WATCHDOG_PROBLEM).cloned() else { return };
@@ -24,7 +24,7 @@ impl StatusReader<'_> {
                 "Remote node {} cannot run resources: its only fencing is a watchdog, and {problem}",
                 node.name
             );
-            self.report.note_issue(ConfigIssue::warning(text));
+            self.report.add_issue(ConfigIssue::warning(text));
             let state = self.status.node_mut(id);
             (state.standby, state.watchdog_problem) = (true, Some(problem));
         }

@@ -1,53 +1,53 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Reports deprecated syntax as Pacemaker does.
 
 use super::Validator;
 use crate::ConfigIssue;
 use model::options::meta;
 use xml::Element;
 
-/// Where pairs can be said to be what they are without being said.
+/// The sets in which `#default` may occur.
 const SETS: [&str; 4] = ["cluster_property_set", "meta_attributes", "instance_attributes", "utilization"];
 
-/// The roles by the names they had.
+/// Legacy role names and their replacements.
 const ROLES: [(&str, &str); 2] = [("Slave", "Unpromoted"), ("Master", "Promoted")];
 
 impl Validator<'_> {
-    /// Names the old words in the sections that every look at a cluster reads.
-    pub(crate) fn note_old_words(&mut self) {
+    /// Reports deprecated syntax in the sections that status displays read.
+    pub(crate) fn check_deprecated_syntax(&mut self) {
         for section in ["crm_config", "rsc_defaults", "op_defaults", "nodes", "resources"] {
             let Some(section) = self.cluster.section(section) else { continue };
-            section.descendants().for_each(|element| self.note_explicit_defaults(element));
+            section.descendants().for_each(|element| self.check_explicit_defaults(element));
         }
         for section in ["rsc_defaults", "resources"] {
             let Some(section) = self.cluster.section(section) else { continue };
-            self.note_old_roles(&section, |element| element.name() != "op");
+            self.check_legacy_roles(&section, |element| element.name() != "op");
         }
         let tests = |element: &Element| element.descendants().any(|inner| inner.name() == "expression");
         let defaults = self.cluster.section("op_defaults").is_some_and(|defaults| tests(&defaults));
         if defaults || self.cluster.resources.iter().any(|resource| resource.operations.iter().any(tests)) {
-            self.report.note_once(
+            self.report.warn_deprecated(
                 "Support for rules with node attribute expressions in op or op_defaults is deprecated and will be dropped \
                  in a future release",
             );
         }
     }
 
-    /// Names them in what only planning reads.
-    pub(crate) fn note_old_words_of_constraints(&mut self) {
+    /// Reports legacy roles in constraints.
+    pub(crate) fn check_constraint_roles(&mut self) {
         if let Some(constraints) = self.cluster.section("constraints") {
-            self.note_old_roles(&constraints, |_| true);
+            self.check_legacy_roles(&constraints, |_| true);
         }
     }
 
-    /// Names them in operations, which are only read to plan them.
-    pub(crate) fn note_old_words_of_operations(&mut self) {
+    /// Reports legacy roles in operations, which only scheduling reads.
+    pub(crate) fn check_operation_roles(&mut self) {
         if let Some(resources) = self.cluster.section("resources") {
-            self.note_old_roles(&resources, |element| element.name() == "op");
+            self.check_legacy_roles(&resources, |element| element.name() == "op");
         }
     }
 
-    fn note_explicit_defaults(&mut self, set: &Element) {
+    fn check_explicit_defaults(&mut self, set: &Element) {
         if !SETS.contains(&set.name()) {
             return;
         }
@@ -55,21 +55,21 @@ impl Validator<'_> {
             |pair: &&Element| pair.attr("value").is_some_and(|v| v.eq_ignore_ascii_case("#default"));
         for pair in set.elements_named("nvpair").filter(explicit) {
             let name = pair.attr("name").unwrap_or_default();
-            self.report.note_issue(ConfigIssue::deprecated(format!(
+            self.report.add_issue(ConfigIssue::deprecated(format!(
                 "Support for setting meta-attributes (such as {name}) to the explicit value '#default' is deprecated and \
                  will be removed in a future release"
             )));
         }
     }
 
-    /// Each is named once, however often it is used, in the order in which they are met.
-    fn note_old_roles(&mut self, section: &Element, counts: impl Fn(&Element) -> bool) {
+    /// Reports each legacy role once, in order of first use.
+    fn check_legacy_roles(&mut self, section: &Element, counts: impl Fn(&Element) -> bool) {
         for role in section.descendants().filter(|element| counts(element)).flat_map(roles_in) {
             if let Some((old, new)) = ROLES.iter().find(|(old, _)| old.eq_ignore_ascii_case(role)) {
                 let issue = ConfigIssue::deprecated(format!(
                     "Support for the {old} role is deprecated and will be removed in a future release. Use {new} instead."
                 ));
-                self.report.note_once_as(issue.logged_by("pcmk_parse_role"));
+                self.report.add_once(issue.logged_by("pcmk_parse_role"));
             }
         }
     }
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn old_words_are_named() {
+    fn deprecated_syntax_is_reported() {
         let cib = "<cib><configuration><crm_config><cluster_property_set id='o'>\
             <nvpair id='o-f' name='fencing-enabled' value='false'/><nvpair id='o-n' name='no-quorum-policy' value='#Default'/>\
             </cluster_property_set></crm_config><nodes/><resources><primitive id='a' class='ocf' provider='p' type='t'>\

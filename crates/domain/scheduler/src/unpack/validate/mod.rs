@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! HEAD
+//! Reports errors in configuration that the scheduler otherwise ignores.
 
 mod deprecated;
 
-use crate::notation::{integer, is_true, parse_score};
+use crate::parse::{integer, is_true, parse_score};
 use crate::plan::Report;
 use crate::{Cluster, ConfigIssue, NodeKind};
 use std::collections::BTreeSet;
 
-/// The levels a fencing topology can have.
+/// Valid fencing level indices.
 const LEVELS: std::ops::RangeInclusive<i64> = 1..=9;
 
-/// The attribute by which nodes have once been left alone.
+/// The deprecated node attribute that disables probes.
 const DISCOVERY: &str = "resource-discovery-enabled";
 
 pub(crate) struct Validator<'a> {
@@ -24,8 +24,8 @@ impl<'a> Validator<'a> {
         Self { cluster, report }
     }
 
-    /// Fencing levels are the fencer's, but it is here that people ask whether they are right.
-    pub(super) fn doubt_fencing_levels(&mut self) {
+    /// Validates the fencing topology for `crm_verify`. Only the fencer uses it.
+    pub(super) fn check_fencing_levels(&mut self) {
         for level in
             self.cluster.section("fencing-topology").iter().flat_map(|t| t.elements_named("fencing-level"))
         {
@@ -37,11 +37,11 @@ impl<'a> Validator<'a> {
                     format!("Ignoring fencing level {id} with out-of-range index {index}")
                 }
             };
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("pcmk__validate_fencing_topology"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("pcmk__validate_fencing_topology"));
         }
     }
 
-    pub(super) fn doubt_tags(&mut self) {
+    pub(super) fn check_tags(&mut self) {
         for tag in self.cluster.section("tags").iter().flat_map(|tags| tags.elements_named("tag")) {
             let nameless = || tag.elements_named("obj_ref").any(|reference| reference.id().is_none());
             let issue = match tag.id() {
@@ -49,21 +49,21 @@ impl<'a> Validator<'a> {
                 Some(id) if nameless() => format!("Ignoring <obj_ref> for tag '{id}' without id"),
                 Some(_) => continue,
             };
-            self.report.note_issue(ConfigIssue::error(issue).logged_by("unpack_tags"));
+            self.report.add_issue(ConfigIssue::error(issue).logged_by("unpack_tags"));
         }
     }
 
-    pub(super) fn doubt_nodes(&mut self) {
+    pub(super) fn check_nodes(&mut self) {
         for node in self.cluster.section("nodes").iter().flat_map(|nodes| nodes.elements_named("node")) {
             if let Some(score) = node.attr("score").filter(|score| parse_score(score).is_none()) {
                 let name = node.attr("uname").unwrap_or("without name");
                 let issue = format!(
                     "Using 0 as score for node {name} because '{score}' is not a valid score: Bad input value provided"
                 );
-                self.report.note_issue(ConfigIssue::warning(issue).logged_by("unpack_nodes"));
+                self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_nodes"));
             }
         }
-        // What has never been seen has no say yet.
+        // Only nodes with a status entry are checked.
         let seen: BTreeSet<&str> = self
             .cluster
             .cib
@@ -83,10 +83,10 @@ impl<'a> Validator<'a> {
                     "Ignoring {DISCOVERY} attribute for {name} because disabling resource discovery is not allowed for \
                      cluster nodes"
                 );
-                self.report.note_issue(ConfigIssue::warning(issue).logged_by("unpack_transient_attributes"));
+                self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_transient_attributes"));
                 continue;
             }
-            self.report.note_once(format!(
+            self.report.warn_deprecated(format!(
                 "Support for the {DISCOVERY} node attribute is deprecated and will be removed (and behave as 'true') in a \
                  future release."
             ));
@@ -94,7 +94,7 @@ impl<'a> Validator<'a> {
                 let issue = format!(
                     "Ignoring {DISCOVERY} attribute on Pacemaker Remote node {name} because fencing is disabled"
                 );
-                self.report.note_issue(ConfigIssue::warning(issue).logged_by("unpack_handle_remote_attrs"));
+                self.report.add_issue(ConfigIssue::warning(issue).logged_by("unpack_handle_remote_attrs"));
             }
         }
     }

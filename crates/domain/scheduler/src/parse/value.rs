@@ -1,40 +1,37 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Texts that stand for booleans, numbers, spans, scores, names and keys.
-//!
-//! Decides: what is accepted, and what stands for what is not. Given: texts. Leaves to others: reading numbers
-//! (`rules::lenient`), reporting what was nonsense.
+//! Parses booleans, numbers, intervals, scores and operation keys. Callers report invalid values.
 
 use model::lenient::{integer, parse_interval, parse_score};
 use model::{Interval, Score, parse_bool};
 use std::cmp::Ordering;
 use xml::Element;
 
-/// True only if there is a text and it means so.
+/// Returns false for a missing or invalid value.
 pub fn is_true(text: Option<&str>) -> bool {
     text.and_then(parse_bool).unwrap_or(false)
 }
 
-/// A boolean attribute, if it is there and is one.
+/// Parses a boolean attribute; `None` if missing or invalid.
 pub fn flag(element: &Element, name: &str) -> Option<bool> {
     element.attr(name).and_then(parse_bool)
 }
 
-/// An integer attribute.
+/// Parses an integer attribute; `None` if missing or invalid.
 pub fn number(element: &Element, name: &str) -> Option<i64> {
     element.attr(name).and_then(integer)
 }
 
-/// A score attribute; zero if it is not there or is none.
+/// Parses a score attribute; zero if missing or invalid.
 pub fn score_attr(element: &Element, name: &str) -> Score {
     element.attr(name).and_then(parse_score).unwrap_or_default()
 }
 
-/// An operation's interval or another span in milliseconds; what is nonsense or negative is zero.
+/// Parses an interval into milliseconds; zero if missing, invalid or negative.
 pub fn interval_ms(text: Option<&str>) -> u64 {
     text.and_then(parse_interval).map_or(0, Interval::as_ms)
 }
 
-/// Milliseconds as whole seconds: rounded, but never down to nothing.
+/// Rounds milliseconds to seconds, but never a nonzero value to zero.
 pub fn whole_seconds(ms: u64) -> i64 {
     match ms {
         0 => 0,
@@ -43,7 +40,7 @@ pub fn whole_seconds(ms: u64) -> i64 {
     }
 }
 
-/// Names as people sort them: without regard to case, numbers in them by their value.
+/// Compares names in natural order: case-insensitively, and numbers by value.
 pub fn compare_names(a: &str, b: &str) -> Ordering {
     let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
     loop {
@@ -82,7 +79,7 @@ pub fn base_name(id: &str) -> &str {
     }
 }
 
-/// An operation's key. Made very often, so without the machinery of formats for most.
+/// Builds an operation key. Avoids `format!` because this is a hot path.
 pub fn op_key(resource: &str, task: &str, interval_ms: u64) -> String {
     let mut key = String::with_capacity(resource.len() + task.len() + 12);
     for part in [resource, "_", task, "_"] {
@@ -124,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_sort_as_people_do() {
+    fn names_sort_naturally() {
         let mut names = ["node10", "Node2", "node1", "node02", "a"];
         names.sort_by(|a, b| compare_names(a, b));
         assert_eq!(names, ["a", "node1", "Node2", "node02", "node10"]);
@@ -141,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_that_are_none_are_zero() {
+    fn invalid_intervals_are_zero() {
         assert_eq!(interval_ms(Some("10")), 10_000);
         assert_eq!(interval_ms(Some("-3")), 0);
         assert_eq!(interval_ms(Some("soon")), 0);

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Sorting that bears comparisons which contradict themselves.
+//! Sorting that tolerates inconsistent comparisons.
 //!
-//! Decides: a stable merge sort that halves its input the same way as the peers' do. Histories are compared by call
-//! ids where there are any and by other things where not, which is no total order; the outcome then depends on who is
-//! compared with whom, and it has to be the same in every implementation of a cluster.
+//! History entries are not totally ordered, so the result depends on which pairs are compared. This merge sort splits
+//! its input as Pacemaker's does, so that all nodes of a mixed cluster agree.
 
 use std::cmp::Ordering;
 
-/// Sorts; equal ones stay in their order.
+/// Returns a stably sorted copy.
 pub fn merge_sort<T: Clone>(items: &[T], compare: &impl Fn(&T, &T) -> Ordering) -> Vec<T> {
     if items.len() < 2 {
         return items.to_vec();
@@ -36,7 +35,7 @@ pub fn insert_sorted<T>(list: &mut Vec<T>, item: T, compare: impl Fn(&T, &T) -> 
     list.insert(place.unwrap_or(list.len()), item);
 }
 
-/// The same for a list that is surely in this very order, however long it is.
+/// Like `insert_sorted`, using binary search. The list must be sorted by `compare`.
 pub fn insert_ordered<T>(list: &mut Vec<T>, item: T, compare: impl Fn(&T, &T) -> Ordering) {
     let place = list.partition_point(|other| compare(&item, other) == Ordering::Greater);
     list.insert(place, item);
