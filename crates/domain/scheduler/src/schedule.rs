@@ -2,7 +2,7 @@
 //! The options and result of scheduling, and the result's dot output.
 
 use crate::action::relation;
-use crate::stage::graph::drawn_key;
+use crate::parse::op_key;
 use crate::{
     Action, ActionId, Cluster, ConfigIssue, MetaKey, NodeId, NodeState, Reasons, ResourceId, ResourceState,
     ScoreLine, Task,
@@ -158,4 +158,14 @@ fn action_name(cluster: &Cluster, action: &Action, verbose: bool) -> String {
         (None, None) => action.key.to_string(),
     };
     if verbose { format!("{base} ({})", action.id) } else { base }
+}
+
+/// Returns an action's key for dot output, where a notification is named after the action that it follows
+/// (`promoted`).
+fn drawn_key(action: &Action, history_id: &str, task: &str) -> String {
+    let told = matches!(action.task, Task::Notify | Task::Notified);
+    match (told, action.meta(MetaKey::NotifyKeyType), action.meta(MetaKey::NotifyKeyOperation)) {
+        (true, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
+        _ => op_key(history_id, task, action.interval.as_ms()),
+    }
 }

@@ -16,7 +16,6 @@ pub use resource::{
 
 use crate::parse::interval_ms;
 use crate::plan::Plan;
-use crate::unpack::constraints::ticket::TicketConstraint;
 use model::options::cluster as option;
 use model::{Role, Score, WallTime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -114,6 +113,26 @@ pub struct Ticket {
     pub last_granted: Option<i64>,
     /// All attributes of the `ticket_state` except its ID.
     pub attributes: Parameters,
+}
+
+/// `loss-policy`: the response for active resources when their ticket is revoked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LossPolicy {
+    Stop,
+    Demote,
+    Fence,
+    Freeze,
+}
+
+/// A constraint on a ticket, for one resource.
+#[derive(Clone, Debug)]
+pub(crate) struct TicketConstraint {
+    pub constraint: Arc<str>,
+    pub ticket: Arc<str>,
+    pub granted: bool,
+    pub standby: bool,
+    pub role: Role,
+    pub policy: LossPolicy,
 }
 
 /// A failed operation from the resource history.

@@ -111,10 +111,8 @@ impl<'a> ColocationBuilder<'a> {
                 self.actions.order(
                     self.cluster,
                     self.status,
-                    first,
-                    leave,
-                    then,
-                    come,
+                    (first, leave),
+                    (then, come),
                     relation::IF_REQUIRED_ON_SAME_NODE,
                 );
             }

@@ -247,8 +247,20 @@ impl<'a> ChangeDetector<'a> {
             return;
         }
         self.factory().resource_action(id, &Task::Delete, 0, Some(node), false);
-        self.actions.order(self.cluster, self.status, id, &Task::Stop, id, &Task::Delete, relation::ORDERED);
-        self.actions.order(self.cluster, self.status, id, &Task::Delete, id, &Task::Start, relation::ORDERED);
+        self.actions.order(
+            self.cluster,
+            self.status,
+            (id, &Task::Stop),
+            (id, &Task::Delete),
+            relation::ORDERED,
+        );
+        self.actions.order(
+            self.cluster,
+            self.status,
+            (id, &Task::Delete),
+            (id, &Task::Start),
+            relation::ORDERED,
+        );
     }
 
     /// Cancels a recurring operation from the history.

@@ -6,7 +6,7 @@ mod actions;
 mod assign;
 mod changes;
 mod fencing;
-pub(crate) mod graph;
+mod graph;
 mod implicit;
 mod loops;
 mod order;

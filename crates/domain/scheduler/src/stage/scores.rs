@@ -3,9 +3,9 @@
 //! counts.
 
 use crate::action::factory::ActionFactory;
+use crate::cluster::{LossPolicy, TicketConstraint};
 use crate::parse::{integer, whole_seconds};
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
-use crate::unpack::constraints::ticket::{LossPolicy, TicketConstraint};
 use crate::{Cause, Cluster, Discovery, FenceReason, Location, NodeId, ResourceId, Task, Variant};
 use model::{Role, Score};
 
@@ -165,7 +165,7 @@ impl<'a> NodeScorer<'a> {
             Variant::Group => {}
         }
         let colocated = resource.colocated;
-        for (index, member) in resource.children.clone().into_iter().enumerate() {
+        for (index, member) in resource.children.iter().copied().enumerate() {
             self.apply_location(member, location, no_scores || colocated && index > 0);
         }
     }

@@ -5,7 +5,7 @@
 //! readers therefore also build the initial [`Plan`]. They keep states in its `Status`, which `Cluster::seal`
 //! publishes at the end.
 
-pub(crate) mod constraints;
+mod constraints;
 mod nodes;
 mod options;
 mod resources;

@@ -51,10 +51,8 @@ impl ActionGraph {
         &mut self,
         cluster: &Cluster,
         status: &Status,
-        first: ResourceId,
-        first_task: &Task,
-        then: ResourceId,
-        then_task: &Task,
+        (first, first_task): (ResourceId, &Task),
+        (then, then_task): (ResourceId, &Task),
         flags: RelationKind,
     ) {
         let first = Side::operation(cluster, first, first_task);
@@ -97,10 +95,8 @@ impl ActionGraph {
                     self.order(
                         cluster,
                         status,
-                        first,
-                        &Task::MigrateFrom,
-                        then,
-                        &Task::MigrateTo,
+                        (first, &Task::MigrateFrom),
+                        (then, &Task::MigrateTo),
                         relation::ORDERED,
                     );
                 }
@@ -108,34 +104,42 @@ impl ActionGraph {
                     self.order(
                         cluster,
                         status,
-                        first,
-                        &Task::Start,
-                        then,
-                        &Task::MigrateTo,
+                        (first, &Task::Start),
+                        (then, &Task::MigrateTo),
                         relation::ORDERED | if_unmigratable,
                     );
                 }
             }
             (Task::Stop, Task::Stop) if then_migratable => {
                 let flags = relation::ORDERED | if_unmigratable;
-                self.order(cluster, status, first, &Task::Stop, then, &Task::MigrateTo, flags);
+                self.order(cluster, status, (first, &Task::Stop), (then, &Task::MigrateTo), flags);
                 if to_target {
-                    self.order(cluster, status, first, &Task::Stop, then, &Task::MigrateFrom, flags);
+                    self.order(cluster, status, (first, &Task::Stop), (then, &Task::MigrateFrom), flags);
                 }
             }
             (Task::Promote, Task::Start) if then_migratable => {
-                self.order(cluster, status, first, &Task::Promote, then, &Task::MigrateTo, relation::ORDERED);
+                self.order(
+                    cluster,
+                    status,
+                    (first, &Task::Promote),
+                    (then, &Task::MigrateTo),
+                    relation::ORDERED,
+                );
             }
             (Task::Demote, Task::Stop) if then_migratable => {
-                self.order(cluster, status, first, &Task::Demote, then, &Task::MigrateTo, relation::ORDERED);
+                self.order(
+                    cluster,
+                    status,
+                    (first, &Task::Demote),
+                    (then, &Task::MigrateTo),
+                    relation::ORDERED,
+                );
                 if to_target {
                     self.order(
                         cluster,
                         status,
-                        first,
-                        &Task::Demote,
-                        then,
-                        &Task::MigrateFrom,
+                        (first, &Task::Demote),
+                        (then, &Task::MigrateFrom),
                         relation::ORDERED,
                     );
                 }

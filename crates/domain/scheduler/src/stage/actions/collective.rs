@@ -34,8 +34,8 @@ impl ActionPlanner<'_> {
     }
 
     pub(super) fn create_clone_actions(&mut self, clone: ResourceId) {
-        let instances = self.placement.resource(clone).children.clone();
-        self.create_instance_actions(clone, &instances);
+        let instances = &self.placement.resource(clone).children;
+        self.create_instance_actions(clone, instances);
         if self.cluster.resource(clone).promotable {
             self.create_promotable_actions(clone);
         }
@@ -109,17 +109,17 @@ impl ActionPlanner<'_> {
     }
 
     fn create_promotable_actions(&mut self, clone: ResourceId) {
-        let instances = self.placement.resource(clone).children.clone();
+        let instances = &self.placement.resource(clone).children;
         let (mut promoting, mut demoting) = (false, false);
-        for &instance in &instances {
+        for &instance in instances {
             self.create_actions(instance);
             self.find_role_changes(instance, &mut promoting, &mut demoting);
         }
-        self.hold_back_promotions(clone, &instances);
+        self.hold_back_promotions(clone, instances);
         self.create_role_pseudo_actions(clone, promoting, demoting);
         // Role selection used the instances' priorities for promotion scores; restore them.
         let priority = self.status.resource(clone).priority;
-        for instance in instances {
+        for &instance in instances {
             self.status.resource_mut(instance).priority = priority;
         }
     }

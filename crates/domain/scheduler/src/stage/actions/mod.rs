@@ -109,6 +109,6 @@ impl<'a> ActionPlanner<'a> {
         then_task: &Task,
         flags: RelationKind,
     ) {
-        self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
+        self.actions.order(self.cluster, self.status, (first, first_task), (then, then_task), flags);
     }
 }

@@ -52,7 +52,7 @@ impl ActionPlanner<'_> {
             self.status.resource_mut(id).next_role = if placed { Role::Started } else { Role::Stopped };
         }
         let (current, all, clean) = self.status.active_nodes(self.cluster, id);
-        for source in self.cluster.resource(id).dangling.clone().into_iter().rev() {
+        for &source in self.cluster.resource(id).dangling.iter().rev() {
             let stop = self.factory().stop_action(id, Some(source), false);
             self.actions[stop].ends_migration = true;
         }

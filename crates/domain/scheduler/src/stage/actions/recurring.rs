@@ -38,9 +38,8 @@ impl ActionPlanner<'_> {
         let active = assigned.is_some_and(|node| !self.status.node(node).maintenance)
             && (state.next_role != Role::Stopped || !state.managed);
         let start = active.then(|| self.factory().start_action(id, assigned, true));
-        for index in 0..self.cluster.resource(id).operations.len() {
-            let operation = self.cluster.resource(id).operations[index].clone();
-            let Some(recurring) = self.read_recurring(id, &operation) else { continue };
+        for operation in &self.cluster.resource(id).operations {
+            let Some(recurring) = self.read_recurring(id, operation) else { continue };
             if let (Some(start), Some(node)) = (start, assigned) {
                 self.recur_where_active(id, start, node, &recurring);
             }

@@ -21,7 +21,7 @@ impl Assigner<'_> {
         if entry.assigning {
             return None;
         }
-        let members = self.cluster.resource(group).children.clone();
+        let members = &self.cluster.resource(group).children;
         let Some(&first) = members.first() else {
             self.placement.resource_mut(group).unassigned = false;
             return None;
@@ -30,7 +30,7 @@ impl Assigner<'_> {
         self.status.resource_mut(group).role = self.status.resource(first).role;
         self.record_scores(group, "pcmk__group_assign");
         let mut node = None;
-        for &member in &members {
+        for &member in members {
             let assigned = self.assign(member, prefer, stop_if_fail);
             node = node.or(assigned);
         }
@@ -54,7 +54,7 @@ impl Assigner<'_> {
         primary: ResourceId,
         colocation: ColocationId,
     ) -> i32 {
-        let members = self.cluster.resource(group).children.clone();
+        let members = &self.cluster.resource(group).children;
         let Some(&first) = members.first() else { return 0 };
         let mut delta = 0;
         if self.cluster.resource(group).colocated {
@@ -64,7 +64,7 @@ impl Assigner<'_> {
                 self.report_non_colocated(group);
                 return 0;
             }
-            for member in members {
+            for &member in members {
                 let one = self.apply_colocation(member, primary, colocation, false);
                 delta = add_scores(delta, one);
             }
@@ -85,7 +85,7 @@ impl Assigner<'_> {
         if self.placement.resource(group).unassigned {
             return 0;
         }
-        let members = self.cluster.resource(group).children.clone();
+        let members = &self.cluster.resource(group).children;
         let mandatory = self.placement.colocation(colocation).score == Score::INFINITY;
         if self.cluster.resource(group).colocated {
             let member = if mandatory { members.last() } else { members.first() };
@@ -96,7 +96,7 @@ impl Assigner<'_> {
             return 0;
         }
         let mut delta = 0;
-        for member in members {
+        for &member in members {
             let one = self.apply_colocation(dependent, member, colocation, false);
             delta = add_scores(delta, one);
         }

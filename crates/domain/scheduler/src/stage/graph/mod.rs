@@ -114,8 +114,8 @@ impl<'a> GraphBuilder<'a> {
         if self.cluster.resource(id).variant == Variant::Bundle {
             // The bundle's own pseudo-actions are added later, with the cluster actions.
             let clone = self.cluster.bundled_clone(id);
-            let replicas = self.cluster.resource(id).replicas.clone();
-            let parts = replicas.into_iter().flat_map(|r| [r.ip, Some(r.container), r.remote]);
+            let replicas = &self.cluster.resource(id).replicas;
+            let parts = replicas.iter().flat_map(|r| [r.ip, Some(r.container), r.remote]);
             for part in clone.into_iter().chain(parts.flatten()) {
                 self.add_resource_actions(part, partial);
             }
@@ -381,16 +381,6 @@ impl<'a> GraphBuilder<'a> {
 
     fn resolver(&mut self) -> Resolver<'_> {
         Resolver::new(self.cluster, self.status, self.placement, self.cache, self.report)
-    }
-}
-
-/// Returns an action's key for dot output, where a notification is named after the action that it follows
-/// (`promoted`).
-pub(crate) fn drawn_key(action: &Action, history_id: &str, task: &str) -> String {
-    let told = matches!(action.task, Task::Notify | Task::Notified);
-    match (told, action.meta(MetaKey::NotifyKeyType), action.meta(MetaKey::NotifyKeyOperation)) {
-        (true, Some(kind), Some(of)) => format!("{history_id}_{kind}_notify_{of}_0"),
-        _ => op_key(history_id, task, action.interval.as_ms()),
     }
 }
 

@@ -63,6 +63,6 @@ impl<'a> ImplicitConstraints<'a> {
         then_task: &Task,
         flags: RelationKind,
     ) {
-        self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
+        self.actions.order(self.cluster, self.status, (first, first_task), (then, then_task), flags);
     }
 }

@@ -441,7 +441,8 @@ impl Orderer<'_> {
         let Some(resource) = action.resource.filter(|_| !self.actions[first].runnable) else { return };
         if action.optional {
             let role = self.status.current_role(self.cluster, resource);
-            let only_there = || matches!((self.status.resource(resource).active_on.as_slice(), action.node), (&[a], Some(b)) if a == b);
+            let only_there =
+                || action.node.is_some_and(|node| self.status.resource(resource).active_on == [node]);
             match &action.task {
                 Task::Stop if role == Role::Stopped => return,
                 Task::Start if role >= Role::Started && only_there() => return,

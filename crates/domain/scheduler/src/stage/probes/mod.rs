@@ -148,10 +148,8 @@ impl<'a> Prober<'a> {
                 self.actions.order(
                     self.cluster,
                     self.status,
-                    launcher,
-                    &Task::Monitor,
-                    top,
-                    &Task::Start,
+                    (launcher, &Task::Monitor),
+                    (top, &Task::Start),
                     relation::ORDERED,
                 );
             }
@@ -169,10 +167,8 @@ impl<'a> Prober<'a> {
             self.actions.order(
                 self.cluster,
                 self.status,
-                launcher,
-                &Task::Stop,
-                top,
-                &Task::Start,
+                (launcher, &Task::Stop),
+                (top, &Task::Start),
                 relation::ORDERED,
             );
             return false;
@@ -210,8 +206,8 @@ impl<'a> Prober<'a> {
     fn probe_bundle(&mut self, bundle: ResourceId, node: NodeId) -> bool {
         let mut any = false;
         let alone = self.cluster.resource(bundle).instances.per_node == 1;
-        let replicas = self.cluster.resource(bundle).replicas.clone();
-        for replica in &replicas {
+        let replicas = &self.cluster.resource(bundle).replicas;
+        for replica in replicas {
             any |= replica.ip.is_some_and(|ip| self.probe(ip, node));
             let child = replica.child.filter(|_| replica.node == Some(node));
             any |= child.is_some_and(|child| self.probe(child, node));

@@ -52,7 +52,13 @@ impl Prober<'_> {
                 (Task::Stop, Task::Start),
                 (Task::Stop, Task::Promote),
             ] {
-                self.actions.order(self.cluster, self.status, launcher, first, id, then, relation::ORDERED);
+                self.actions.order(
+                    self.cluster,
+                    self.status,
+                    (launcher, first),
+                    (id, then),
+                    relation::ORDERED,
+                );
             }
         }
     }

@@ -5,7 +5,7 @@ mod colocation;
 mod location;
 mod order;
 mod sets;
-pub(crate) mod ticket;
+mod ticket;
 
 use crate::plan::colocate::ColocationBuilder;
 use crate::plan::{ActionGraph, ConfigCache, Placement, Report, Status};
@@ -100,6 +100,6 @@ impl<'a> ConstraintReader<'a> {
         then_task: &Task,
         flags: RelationKind,
     ) {
-        self.actions.order(self.cluster, self.status, first, first_task, then, then_task, flags);
+        self.actions.order(self.cluster, self.status, (first, first_task), (then, then_task), flags);
     }
 }

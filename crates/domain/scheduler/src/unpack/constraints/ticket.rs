@@ -3,30 +3,11 @@
 //! policies.
 
 use super::ConstraintReader;
+use crate::cluster::{LossPolicy, TicketConstraint};
 use crate::{ConfigIssue, ResourceId};
 use model::Role;
 use std::sync::Arc;
 use xml::Element;
-
-/// `loss-policy`: the response for active resources when their ticket is revoked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LossPolicy {
-    Stop,
-    Demote,
-    Fence,
-    Freeze,
-}
-
-/// A constraint on a ticket, for one resource.
-#[derive(Clone, Debug)]
-pub(crate) struct TicketConstraint {
-    pub constraint: Arc<str>,
-    pub ticket: Arc<str>,
-    pub granted: bool,
-    pub standby: bool,
-    pub role: Role,
-    pub policy: LossPolicy,
-}
 
 impl ConstraintReader<'_> {
     pub(super) fn unpack_ticket_constraint(&mut self, xml: &Element, id: &str) {
