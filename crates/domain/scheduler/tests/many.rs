@@ -96,7 +96,7 @@ fn colocations_with_any() {
         element("rsc_colocation", &[&[("id", id)][..], &with].concat())
     });
     assert_eq!(starts(&schedule), RESOURCES);
-    assert!(issues.iter().any(|issue| issue.to_string().contains("too entangled")), "{issues:?}");
+    assert!(issues.iter().any(|issue| issue.to_string().contains("Too many colocation paths")), "{issues:?}");
 }
 
 #[test]

@@ -72,7 +72,7 @@ impl<'a> LoopBreaker<'a> {
             .map(|(at, _)| at)
             .collect();
         if !gone.is_empty() {
-            self.drop_synapses(graph, &places, gone, "it waits for what cannot be done");
+            self.drop_synapses(graph, &places, gone, "it depends on an action that cannot run");
         }
     }
 
@@ -142,7 +142,7 @@ impl<'a> LoopBreaker<'a> {
             self.drop_ordering(graph, edge);
         }
         if !left_out.is_empty() {
-            self.drop_synapses(graph, &places, left_out, "it would have to wait for itself");
+            self.drop_synapses(graph, &places, left_out, "it is blocked by an ordering loop");
         }
     }
 
@@ -203,7 +203,7 @@ impl<'a> LoopBreaker<'a> {
             }
         }
         let issue = format!(
-            "Giving up that {} comes before {} because orderings form a loop",
+            "Giving up the ordering of {} before {} because orderings form a loop",
             self.display_name(first),
             self.display_name(then)
         );

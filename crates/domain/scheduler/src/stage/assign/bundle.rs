@@ -54,7 +54,7 @@ impl Assigner<'_> {
             return true;
         }
         let issue = format!(
-            "Bundle {} depends on where it is itself: not all of that is heeded",
+            "Bundle {} is in a colocation loop; ignoring some of its colocations",
             self.cluster.resource(bundle).id
         );
         self.report.add_once(ConfigIssue::error(issue));

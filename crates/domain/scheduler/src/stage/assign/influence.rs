@@ -161,8 +161,7 @@ impl Assigner<'_> {
         let cost = count * (STEP_COST + self.cluster.nodes.len());
         let Some(left) = self.colocation_budget.checked_sub(cost) else {
             self.report.warn_deprecated(
-                "Colocations are too entangled: where a resource goes no longer depends on those that are colocated with \
-                 it only by way of others",
+                "Too many colocation paths to evaluate; ignoring indirectly colocated resources",
             );
             return false;
         };

@@ -338,7 +338,7 @@ impl ResourceReader<'_> {
         let Some(mut config) = BundleConfig::read(xml, &mut self.replicas_left) else { return false };
         if config.replicas < config.wanted {
             let issue = format!(
-                "Limiting replicas of {} for {} to {}, as all bundles together may have {}",
+                "Limiting replicas of {} for {} to {} because the limit for all bundles is {}",
                 config.wanted,
                 config.prefix,
                 config.replicas,

@@ -140,7 +140,7 @@ impl<'a> ResourceReader<'a> {
                     }
                 }
                 other => {
-                    let issue = format!("Ignoring <{other}> resource '{id}' because it is of no known kind");
+                    let issue = format!("Ignoring <{other}> resource '{id}' because its type is unknown");
                     self.report.add_issue(ConfigIssue::error(issue));
                 }
             }
@@ -167,8 +167,7 @@ impl<'a> ResourceReader<'a> {
             _ => base,
         };
         if self.cluster.by_id.contains_key(id.as_str()) {
-            self.report
-                .add_issue(ConfigIssue::error(format!("Ignoring second resource '{id}' of the same id")));
+            self.report.add_issue(ConfigIssue::error(format!("Ignoring resource with duplicate ID '{id}'")));
             return None;
         }
         let index = self.new_resource(&xml, &id, parent);
