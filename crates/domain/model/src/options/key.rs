@@ -11,6 +11,8 @@ use std::marker::PhantomData;
 #[derive(Clone, Copy, Debug)]
 pub struct Key<T> {
     pub info: OptionInfo,
+    /// Computed at compile time, so that reading an unset option rarely parses its default.
+    default_is_zero: bool,
     value: PhantomData<T>,
 }
 
@@ -102,7 +104,7 @@ impl<T: Value> Key<T> {
 
     /// Returns the default, which is zero or false if there is no fixed default.
     pub fn default_value(&self) -> T {
-        self.info.default.and_then(T::parse).unwrap_or_default()
+        if self.default_is_zero { T::default() } else { T::parse(self.default_text()).unwrap_or_default() }
     }
 }
 
@@ -120,7 +122,7 @@ impl<T> Key<T> {
             short,
             long: None,
         };
-        Key { info, value: PhantomData }
+        Key { info, default_is_zero: true, value: PhantomData }
     }
 
     pub(super) const fn alias(mut self, name: &'static str) -> Self {
@@ -130,6 +132,7 @@ impl<T> Key<T> {
 
     pub(super) const fn default(mut self, value: &'static str) -> Self {
         self.info.default = Some(value);
+        self.default_is_zero = matches!(value.as_bytes(), b"0" | b"false");
         self
     }
 

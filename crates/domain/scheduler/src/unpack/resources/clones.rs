@@ -139,12 +139,12 @@ impl ResourceReader<'_> {
     /// support unique instances.
     pub(super) fn is_usable_in_clone(&mut self, id: ResourceId) -> bool {
         let top = self.cluster.top_of(id);
+        if self.cluster.resource(top).variant != Variant::Clone {
+            return true;
+        }
         let class = self.cluster.resource(id).xml.attr("class").unwrap_or_default().to_owned();
         let (supports_unique, promotes) = class_capabilities(&class);
-        if self.cluster.resource(top).variant == Variant::Clone
-            && self.status.resource(id).unique
-            && !supports_unique
-        {
+        if self.status.resource(id).unique && !supports_unique {
             let (clone, name) = (self.cluster.resource(top).id.clone(), self.cluster.resource(id).id.clone());
             let issue = format!(
                 "Ignoring globally-unique for {clone} because {class} resources such as {name} can be used only as \

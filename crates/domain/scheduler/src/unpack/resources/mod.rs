@@ -160,18 +160,18 @@ impl<'a> ResourceReader<'a> {
 
     /// Unpacks a resource and its children; `None` if it is invalid.
     fn unpack_resource(&mut self, original: &Element, parent: Option<ResourceId>) -> Option<ResourceId> {
-        let base = original.id()?.to_owned();
-        let xml = self.with_template(original, &base)?;
-        let id = match xml.attr("clone") {
-            Some(number) if parent.is_some() => format!("{base}:{number}"),
-            _ => base,
+        let base = original.id()?;
+        let xml = self.with_template(original, base)?;
+        let id: Arc<str> = match xml.attr("clone") {
+            Some(number) if parent.is_some() => format!("{base}:{number}").into(),
+            _ => base.into(),
         };
-        if self.cluster.by_id.contains_key(id.as_str()) {
+        if self.cluster.by_id.contains_key(&id) {
             self.report.add_issue(ConfigIssue::error(format!("Ignoring resource with duplicate ID '{id}'")));
             return None;
         }
-        let index = self.new_resource(&xml, &id, parent);
-        self.cluster.by_id.insert(Arc::from(id.as_str()), index);
+        let index = self.new_resource(&xml, Arc::clone(&id), parent);
+        self.cluster.by_id.insert(id, index);
         self.read_meta(index);
         self.read_state(index);
         let usable = match self.cluster.resource(index).variant {
@@ -198,7 +198,7 @@ impl<'a> ResourceReader<'a> {
     }
 
     /// Adds a resource to the arena and to each per-resource table.
-    fn new_resource(&mut self, xml: &Element, id: &str, parent: Option<ResourceId>) -> ResourceId {
+    fn new_resource(&mut self, xml: &Element, id: Arc<str>, parent: Option<ResourceId>) -> ResourceId {
         let variant = match xml.name() {
             "group" => Variant::Group,
             "clone" => Variant::Clone,
@@ -213,7 +213,7 @@ impl<'a> ResourceReader<'a> {
         });
         let index = ResourceId::new(self.cluster.resources.len());
         self.cluster.resources.push(Resource {
-            id: Arc::from(id),
+            id,
             history_id: None,
             variant,
             parent,
