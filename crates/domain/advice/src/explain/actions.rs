@@ -6,7 +6,7 @@
 
 use super::{ActionView, Question, View, Wait};
 use scheduler::{
-    Action, ActionId, ConfiguredSide, FenceReason, Loss, NodeId, Placement, Reason, ResourceId, Variant,
+    Action, ActionId, ConfiguredSide, FenceReason, Loss, NodeId, Reason, ResourceId, ResourcePlan, Variant,
 };
 use std::collections::BTreeSet;
 
@@ -29,7 +29,7 @@ impl View<'_> {
         ids.into_iter().filter(due).map(|action| self.action(id, placement, action)).collect()
     }
 
-    fn action(&self, id: ResourceId, placement: &Placement, action_id: ActionId) -> ActionView {
+    fn action(&self, id: ResourceId, placement: &ResourcePlan, action_id: ActionId) -> ActionView {
         let action = self.schedule.action(action_id);
         let mut why = self.purpose(id, placement, action);
         if let Some(reason) = action.reason.as_ref().and_then(|reason| self.reason(action, reason)) {
@@ -51,7 +51,7 @@ impl View<'_> {
     // --- why ------------------------------------------------------------------------------------------------------
 
     /// What an action is good for, by what becomes of its resource.
-    fn purpose(&self, id: ResourceId, placement: &Placement, action: &Action) -> String {
+    fn purpose(&self, id: ResourceId, placement: &ResourcePlan, action: &Action) -> String {
         let name = |node: Option<NodeId>| node.map(|node| self.node_name(node)).unwrap_or_default();
         let state = &placement.state;
         let (from, to) = (placement.current, placement.assigned);

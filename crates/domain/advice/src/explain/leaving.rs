@@ -6,11 +6,11 @@
 
 use super::View;
 use super::words::is_left_behind;
-use scheduler::{Cause, NodeId, Placement, ResourceId, Variant};
+use scheduler::{Cause, NodeId, ResourceId, ResourcePlan, Variant};
 
 impl View<'_> {
     /// Why it does not stay where it is, if it does not: what drives it away, or why it is restarted.
-    pub(super) fn left_behind(&self, id: ResourceId, placement: &Placement) -> String {
+    pub(super) fn left_behind(&self, id: ResourceId, placement: &ResourcePlan) -> String {
         let Some(current) = placement.current else { return String::new() };
         let place = self.node_name(current);
         if placement.assigned != Some(current) {

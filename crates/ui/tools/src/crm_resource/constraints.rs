@@ -6,7 +6,7 @@ use super::site::Site;
 use crate::failure::Failure;
 use crate::output::{Entry, Output};
 use model::{ExitCode, Role, Score};
-use scheduler::{Cluster, Companionship, Location, NodeId, ResourceId};
+use scheduler::{Cluster, ColocationInfo, Location, NodeId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which way colocations are followed.
@@ -19,14 +19,14 @@ enum Towards {
 }
 
 impl Towards {
-    fn of(self, cluster: &Cluster, id: ResourceId) -> Vec<Companionship<'_>> {
+    fn of(self, cluster: &Cluster, id: ResourceId) -> Vec<ColocationInfo<'_>> {
         match self {
-            Towards::Dependents => cluster.companions_following(id).collect(),
-            Towards::Primaries => cluster.companions_followed(id).collect(),
+            Towards::Dependents => cluster.colocations_as_primary(id).collect(),
+            Towards::Primaries => cluster.colocations_as_dependent(id).collect(),
         }
     }
 
-    fn other(self, companionship: &Companionship<'_>) -> ResourceId {
+    fn other(self, companionship: &ColocationInfo<'_>) -> ResourceId {
         match self {
             Towards::Dependents => companionship.dependent,
             Towards::Primaries => companionship.primary,
@@ -77,7 +77,7 @@ struct List<'c> {
     resource: ResourceId,
     /// How deep its title stands.
     depth: usize,
-    left: std::vec::IntoIter<Companionship<'c>>,
+    left: std::vec::IntoIter<ColocationInfo<'c>>,
     titled: bool,
 }
 
@@ -156,7 +156,7 @@ impl<'c> Report<'c> {
 
     fn colocation(
         &mut self,
-        companionship: &Companionship<'_>,
+        companionship: &ColocationInfo<'_>,
         other: ResourceId,
         towards: Towards,
         depth: usize,
@@ -164,7 +164,7 @@ impl<'c> Report<'c> {
     ) {
         let cluster = self.cluster;
         let name = |id: ResourceId| &*cluster.resource(id).id;
-        let Companionship { id, dependent, primary, score, dependent_role, primary_role, attribute } =
+        let ColocationInfo { id, dependent, primary, score, dependent_role, primary_role, attribute } =
             *companionship;
         let other = name(other);
         let text = if is_loop {

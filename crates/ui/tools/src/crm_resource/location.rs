@@ -67,7 +67,7 @@ pub(super) fn move_resource(site: &mut Site<'_>, out: &mut Output<'_>) -> Result
 
 /// The node a resource is to be moved from, on how many it is, and which resource (or instance) was looked at.
 fn current(site: &Site<'_>, id: ResourceId, promoted: bool) -> (Option<NodeId>, usize, ResourceId) {
-    let (node, count) = site.cluster.node_and_risks(id);
+    let (node, count) = site.cluster.node_and_active_count(id);
     let instances = promoted_instances(site, id);
     match instances.last() {
         Some(&last) => (site.cluster.node_of(last), instances.len(), last),
@@ -87,7 +87,7 @@ fn promoted_instances(site: &Site<'_>, id: ResourceId) -> Vec<ResourceId> {
 /// The one node a resource is on, or promoted on.
 fn only_node(site: &Site<'_>) -> Result<NodeId, Failure> {
     let (id, _) = site.resource()?;
-    let (name, (node, count)) = (site.requested(), site.cluster.node_and_risks(id));
+    let (name, (node, count)) = (site.requested(), site.cluster.node_and_active_count(id));
     if let (1, Some(node)) = (count, node) {
         return Ok(node);
     }

@@ -327,7 +327,8 @@ fn set_in(
         });
         if change.recursive && change.kind == AttributeKind::Meta {
             seen.insert(holder);
-            let positive = site.cluster.companions_following(holder).filter(|with| with.score > Score::ZERO);
+            let positive =
+                site.cluster.colocations_as_primary(holder).filter(|with| with.score > Score::ZERO);
             followers
                 .extend(positive.map(|with| with.dependent).filter(|dependent| !seen.contains(dependent)));
         }

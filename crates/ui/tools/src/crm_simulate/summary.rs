@@ -6,7 +6,7 @@
 
 use super::telling::Telling;
 use crate::output::Entry;
-use scheduler::{Cluster, Passage, ResourceChange, Schedule, Summary};
+use scheduler::{Cluster, Movement, ResourceChange, Schedule, Summary};
 
 /// Tells all lines.
 pub(super) fn tell(telling: &mut Telling<'_, '_>, cluster: &Cluster, schedule: &Schedule) {
@@ -33,7 +33,7 @@ fn entry(change: &ResourceChange<'_>) -> Entry {
 }
 
 /// From where to where, as a report has it.
-fn attributes(place: &Passage<'_>) -> Vec<(&'static str, String)> {
+fn attributes(place: &Movement<'_>) -> Vec<(&'static str, String)> {
     let same_role = place.role == place.next_role;
     let role = ("role", place.role.to_string());
     let next = ("next-role", place.next_role.to_string());
