@@ -3,7 +3,7 @@
 
 use super::{ActionView, Question, View, Wait};
 use scheduler::{
-    Action, ActionId, ConfiguredSide, FenceReason, Loss, NodeId, Placement, Reason, ResourceId, Variant,
+    Action, ActionId, ConfiguredSide, FenceReason, Loss, NodeId, Reason, ResourceId, ResourcePlan, Variant,
 };
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ impl View<'_> {
         ids.into_iter().filter(due).map(|action| self.action(id, placement, action)).collect()
     }
 
-    fn action(&self, id: ResourceId, placement: &Placement, action_id: ActionId) -> ActionView {
+    fn action(&self, id: ResourceId, placement: &ResourcePlan, action_id: ActionId) -> ActionView {
         let action = self.schedule.action(action_id);
         let mut why = self.purpose(id, placement, action);
         if let Some(reason) = action.reason.as_ref().and_then(|reason| self.reason(action, reason)) {
@@ -48,7 +48,7 @@ impl View<'_> {
     // --- why ------------------------------------------------------------------------------------------------------
 
     /// Describes an action's purpose, based on its resource's placement.
-    fn purpose(&self, id: ResourceId, placement: &Placement, action: &Action) -> String {
+    fn purpose(&self, id: ResourceId, placement: &ResourcePlan, action: &Action) -> String {
         let name = |node: Option<NodeId>| node.map(|node| self.node_name(node)).unwrap_or_default();
         let state = &placement.state;
         let (from, to) = (placement.current, placement.assigned);

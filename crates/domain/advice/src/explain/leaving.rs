@@ -3,11 +3,11 @@
 
 use super::View;
 use super::describe::is_cli_constraint;
-use scheduler::{Cause, NodeId, Placement, ResourceId, Variant};
+use scheduler::{Cause, NodeId, ResourcePlan, ResourceId, Variant};
 
 impl View<'_> {
     /// Returns a sentence prefix that explains a move or restart; empty if there is nothing to explain.
-    pub(super) fn departure_reason(&self, id: ResourceId, placement: &Placement) -> String {
+    pub(super) fn departure_reason(&self, id: ResourceId, placement: &ResourcePlan) -> String {
         let Some(current) = placement.current else { return String::new() };
         let place = self.node_name(current);
         if placement.assigned != Some(current) {

@@ -1,49 +1,41 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resources: what is configured, and what is known of where they run.
-//!
-//! Decides: the shape. Given: nothing. Leaves to others: reading it from the CIB; what each variant does with it.
+//! Resources and their state.
 
-use crate::action::{ActionId, Remembered};
-use crate::constraint::ColocationId;
-use crate::variant::{Notices, Promotion};
-use crate::{Discovery, NodeId};
+use crate::NodeId;
 use model::{Role, Score};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use xml::Element;
 
-/// A resource's place in [`crate::Cluster::resources`].
+/// An index into [`crate::Cluster::resources`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ResourceId(u32);
 
 impl ResourceId {
-    /// From a place.
     pub fn new(index: usize) -> ResourceId {
         // An arena of resources never reaches 2^32: a CIB is limited to far fewer elements.
         ResourceId(index as u32)
     }
 
-    /// The place.
     pub const fn index(self) -> usize {
         self.0 as usize
     }
 }
 
-/// What kind of resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Variant {
-    /// One agent.
+    /// A service managed by one agent.
     Primitive,
-    /// Members that run together, one after the other.
+    /// Members that are colocated and start in sequence.
     Group,
     /// Several instances of a primitive or group.
     Clone,
-    /// Containers, with what runs in them.
+    /// Container replicas, optionally with a primitive inside.
     Bundle,
 }
 
 impl Variant {
-    /// The name of its element.
+    /// Returns the XML element name.
     pub const fn as_str(self) -> &'static str {
         match self {
             Variant::Primitive => "primitive",
@@ -54,255 +46,187 @@ impl Variant {
     }
 }
 
-/// Which agent runs a primitive.
+/// A primitive's resource agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Agent {
     /// `ocf`, `systemd`, `stonith`, …
     pub class: Arc<str>,
-    /// Of OCF agents.
+    /// Set for OCF agents only.
     pub provider: Option<Arc<str>>,
-    /// Its name.
+    /// The `type` attribute.
     pub name: Arc<str>,
 }
 
-/// Names with values: parameters, meta-attributes.
+/// Name/value pairs, such as instance attributes or meta-attributes.
 pub type Parameters = BTreeMap<Arc<str>, Arc<str>>;
 
-/// A resource.
 #[derive(Clone, Debug)]
 pub struct Resource {
-    /// Its id; `web:1` for instances.
+    /// The ID, including the number of a clone instance (`web:1`).
     pub id: Arc<str>,
-    /// The id under which its history is kept, where it differs (instances of anonymous clones).
+    /// The ID used in the history, if different, as for anonymous clone instances.
     pub history_id: Option<Arc<str>>,
-    /// What kind it is.
     pub variant: Variant,
-    /// The group, clone or bundle it is in.
+    /// The enclosing group, clone or bundle.
     pub parent: Option<ResourceId>,
     /// Members or instances, in order.
     pub children: Vec<ResourceId>,
-    /// Its element, with its template's contents if it has one.
+    /// The configuration element, with its template expanded.
     pub xml: Element,
-    /// Its configured operations, template's included.
+    /// The configured `<op>` elements, including the template's.
     pub operations: Vec<Element>,
-    /// Which agent (primitives only).
+    /// `None` except for primitives.
     pub agent: Option<Agent>,
     /// Meta-attributes, inherited and default ones included; also `class`, `provider`, `type`.
     pub meta: Parameters,
-    /// How much of a node it takes.
+    /// Required capacity, from the utilization attributes.
     pub utilization: Parameters,
-    /// How many instances there are of it, and how they are spread (clones and bundles only).
-    pub instances: InstanceTerms,
-    /// What a bundle makes.
+    /// Meaningful for clones and bundles only.
+    pub instances: InstanceLimits,
+    /// Empty except for bundles.
     pub replicas: Vec<Replica>,
-    /// The nodes it could be on as far as its state says, before any constraint (clones only).
+    /// A clone's allowed nodes before constraints are applied.
     pub possible_on: Vec<NodeId>,
-    /// How and where it is, before anything is planned.
+    /// The state before scheduling.
     pub state: ResourceState,
-    /// What the stages note down.
-    pub(crate) work: Work,
+    /// Connects a remote or guest node.
+    pub(crate) remote_connection: bool,
+    /// Index of the bundle replica that the resource belongs to.
+    pub(crate) replica: Option<usize>,
+    /// A bundle's connection, whose container may run on a remote node.
+    pub(crate) nested: bool,
+    /// `reconnect_interval` of a remote connection; zero reconnects immediately after a failure.
+    pub(crate) reconnect_ms: u64,
+    /// A promotable clone, or part of one.
+    pub(crate) promotable: bool,
+    /// Instances receive clone notifications.
+    pub(crate) notify: bool,
+    /// Instances depend only on another clone's instances on the same node.
+    pub(crate) interleave: bool,
+    pub(crate) multiply_active: MultiplyActive,
+    /// The group's members run on one node.
+    pub(crate) colocated: bool,
+    /// The group's members start in order.
+    pub(crate) ordered: bool,
+    /// The resource that this one runs in (the `container` meta-attribute).
+    pub(crate) launcher: Option<ResourceId>,
+    /// The resources that run in this one.
+    pub(crate) launched: Vec<ResourceId>,
+    /// Source nodes of dangling migrations, which still need a stop.
+    pub(crate) dangling: Vec<NodeId>,
 }
 
-/// How many instances a clone (or replicas a bundle) has, and how they are spread.
+/// Limits on the instances of a clone or the replicas of a bundle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct InstanceTerms {
-    /// At most so many run.
+pub struct InstanceLimits {
+    /// `clone-max` or `replicas`.
     pub max: usize,
-    /// At most so many run on one node.
+    /// `clone-node-max` or `replicas-per-host`.
     pub per_node: usize,
-    /// At most so many are promoted.
     pub promoted_max: usize,
-    /// At most so many are promoted on one node.
+    /// `promoted-node-max`.
     pub promoted_per_node: usize,
-    /// They start and stop one after the other.
+    /// Instances start and stop in sequence.
     pub ordered: bool,
 }
 
-/// One of the containers of a bundle, with what belongs to it.
+/// One container of a bundle, with its implicit resources.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replica {
-    /// The container.
     pub container: ResourceId,
-    /// Its address, if it has one of its own.
+    /// The IP address resource, if the replica has its own address.
     pub ip: Option<ResourceId>,
-    /// The connection to what is in it.
+    /// The connection to the bundle node.
     pub remote: Option<ResourceId>,
-    /// The instance in it.
+    /// The instance of the bundled primitive.
     pub child: Option<ResourceId>,
-    /// The node that the container is.
+    /// The bundle node.
     pub node: Option<NodeId>,
-    /// The address itself.
+    /// The address that `ip` manages.
     pub address: Option<Arc<str>>,
 }
 
-/// What a resource thinks of a node.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Allowed {
-    /// How much it wants it. Beyond the infinities only in the middle of a sum, see `stage::colocation`.
-    pub score: i32,
-    /// Whether it is probed there.
-    pub probe: Discovery,
-    /// How many of its instances have been placed (or promoted) there so far.
-    pub count: usize,
-}
-
-/// What a resource thinks of every node, by the node's place; none where it may not run unless told otherwise.
-pub type NodeTable = Vec<Option<Allowed>>;
-
-/// `multiple-active`: what to do with what runs more often than it should.
+/// `multiple-active`: the recovery for a resource that is active on several nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MultiplyActive {
-    /// Stop it everywhere and start it once.
+    /// Stop on all nodes, then start on one.
     #[default]
     Restart,
-    /// Stop it everywhere.
+    /// Stop on all nodes.
     StopOnly,
-    /// Leave it alone.
+    /// Leave the resource unmanaged.
     Block,
-    /// Stop it where it should not be.
+    /// Stop on all nodes except the assigned one.
     StopUnexpected,
 }
 
-/// What the stages note down of a resource.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Work {
-    /// What it thinks of the nodes.
-    pub allowed: NodeTable,
-    /// Where it is to run.
-    pub assigned: Option<NodeId>,
-    /// How much it wanted that node when it was placed.
-    pub assigned_score: i32,
-    /// It is still to be placed.
-    pub unassigned: bool,
-    /// It is being placed.
-    pub assigning: bool,
-    /// How often it was to be placed while it was being placed.
-    pub reentered: usize,
-    /// Its preferences are being added to others'.
-    pub updating: bool,
-    /// Its stop and start are being planned.
-    pub restarting: bool,
-    /// It is only probed where a constraint says so.
-    pub exclusive_probes: bool,
-    /// It is a connection to a remote or guest node.
-    pub remote_connection: bool,
-    /// Of which replica of its bundle it is.
-    pub replica: Option<usize>,
-    /// It is a bundle's connection, whose container may be on a remote node.
-    pub nested: bool,
-    /// How long a remote node's connection is not tried again after a failure, in milliseconds; zero: at once.
-    pub reconnect_ms: u64,
-    /// It is (in) a clone whose instances may be promoted.
-    pub promotable: bool,
-    /// Its instances are told of what is done with the others.
-    pub notify: bool,
-    /// Its instances depend on the instances of others on the same node only.
-    pub interleave: bool,
-    /// No instance may be promoted, for want of a ticket.
-    pub promotion_barred: bool,
-    /// How much an instance should be promoted, rather than others.
-    pub promotion_priority: i32,
-    /// Its agent has not said that it can be promoted; only a colocation by an attribute that several nodes share wants it.
-    pub promoted_unasked: bool,
-    /// What promotion scores have been used for already.
-    pub promotion: Promotion,
-    /// What a clone's instances are made of.
-    pub pattern: Option<Element>,
-    /// How many instances have been made.
-    pub made: usize,
-    /// The notifications of a clone, by what they are about.
-    pub notices: Notices,
-    /// What to do if it is active more than once.
-    pub multiply_active: MultiplyActive,
-    /// A group's members run together.
-    pub colocated: bool,
-    /// A group's members start in order.
-    pub ordered: bool,
-    /// Its actions, oldest first.
-    pub actions: Vec<ActionId>,
-    /// Colocations of it with others.
-    pub this_with: Vec<ColocationId>,
-    /// Colocations of others with it.
-    pub with_this: Vec<ColocationId>,
-    /// Where a migration of it came from, if it is half done.
-    pub migration_source: Option<NodeId>,
-    /// Where a migration of it goes, if it is half done.
-    pub migration_target: Option<NodeId>,
-    /// The container it runs in (its `container` meta-attribute), if it is not a bundle's.
-    pub launcher: Option<ResourceId>,
-    /// What runs in it.
-    pub launched: Vec<ResourceId>,
-    /// Where it may still be after a migration that was not finished.
-    pub dangling: Vec<NodeId>,
-    /// What is configured, once it was asked for.
-    pub remembered: Remembered,
-}
-
-/// How a resource is; a schedule may change it.
+/// A resource's status and effective settings. Scheduling revises its own copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResourceState {
-    /// What it does now.
+    /// The current role.
     pub role: Role,
-    /// What it should do; unknown until decided.
+    /// The desired role; `Unknown` until decided.
     pub next_role: Role,
-    /// Where it is active, in the order found.
+    /// In history order.
     pub active_on: Vec<NodeId>,
-    /// It was never seen to run: it is taken to be active because a probe failed.
+    /// Treated as active only because a probe failed.
     pub only_suspected: bool,
-    /// Where its state is known (active or not), by probe or other result.
+    /// Nodes on which a probe or another result has established the state, active or not.
     pub known_on: Vec<NodeId>,
-    /// What is being done with it right now, such as `Starting` (and where, if not where it is active).
+    /// The task of a pending operation other than a probe.
     pub pending_action: Option<Arc<str>>,
     /// The node on which the pending action runs.
     pub pending_node: Option<NodeId>,
-    /// Higher ones are placed first.
+    /// Resources with higher priority are assigned first.
     pub priority: i32,
-    /// How much it prefers to stay.
+    /// The score added to the current node.
     pub stickiness: Score,
-    /// Failures on a node after which it has to leave it; zero: never.
+    /// Number of failures that bans the resource from a node; zero disables the limit.
     pub migration_threshold: i32,
-    /// Milliseconds after which failures are forgotten; zero: never.
+    /// Zero if failures never expire.
     pub failure_timeout_ms: u64,
-    /// The cluster may start and stop it.
+    /// The cluster may start and stop the resource.
     pub managed: bool,
-    /// It (or its node, or the cluster) is in maintenance.
+    /// The resource, its node or the cluster is in maintenance mode.
     pub maintenance: bool,
-    /// It is no longer configured.
+    /// Present in the history but no longer configured (an orphan).
     pub removed: bool,
-    /// Removed while it ran in a container.
+    /// Removed from the configuration while running in a container.
     pub removed_filler: bool,
-    /// It failed, and has to be recovered.
+    /// Failed and in need of recovery.
     pub failed: bool,
     /// A failure was ignored (`on-fail=ignore`).
     pub failure_ignored: bool,
-    /// Nothing may be done with it (`on-fail=block`, several actives with `multiple-active=block`).
+    /// No actions are allowed, because of `on-fail=block` or `multiple-active=block`, for example.
     pub blocked: bool,
-    /// A start is under way.
     pub start_pending: bool,
-    /// It has to be stopped.
+    /// Must be stopped.
     pub stop: bool,
-    /// Its stop may fail as unexpectedly active.
+    /// Recovery from the failure includes a stop.
     pub stop_if_failed: bool,
-    /// It is a fence device.
     pub fence_device: bool,
     /// `requires=fencing`.
     pub needs_fencing: bool,
-    /// `requires=quorum` or more.
+    /// `requires=quorum`.
     pub needs_quorum: bool,
     /// `requires=unfencing`.
     pub needs_unfencing: bool,
-    /// Instances are all different (`globally-unique`).
+    /// Not part of an anonymous clone (see `globally-unique`).
     pub unique: bool,
-    /// It must not move by itself (`multiple-active=stop_unexpected`).
+    /// Being recovered with `multiple-active=stop_unexpected`.
     pub stop_unexpected: bool,
-    /// `critical`: its dependents stop if it cannot run.
+    /// The default for `influence` in the resource's colocations.
     pub critical: bool,
     /// `allow-migrate`.
     pub migratable: bool,
-    /// Its definition changed and a reload is enough.
+    /// The definition changed, and a reload suffices.
     pub reload: bool,
-    /// The node it is locked to while that is shut down.
+    /// The node that a shutdown lock binds the resource to.
     pub lock_node: Option<NodeId>,
-    /// Since when (seconds since the epoch).
+    /// The start of the shutdown lock, in seconds since the epoch.
     pub lock_time: i64,
+    /// The source of a partial migration.
+    pub(crate) migration_source: Option<NodeId>,
+    /// The target of a partial migration.
+    pub(crate) migration_target: Option<NodeId>,
 }

@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Graphs that could not be walked to their end.
+//! Repairs transition graphs that could not run to completion, and leaves all others unchanged.
 //!
-//! Decides: which orderings are given up where orderings form a loop, which actions where they wait for what will not be
-//! done. Given: a graph. Leaves to others: all graphs that can be walked, which stay as they are.
-//!
-//! Constraints that contradict each other (or the order of a group, or each other's roles) make actions wait in a circle.
-//! None of them would ever be done, nor anything after them. So the weakest of the orderings is given up, and said to be.
-//! Those that keep a resource from running twice are never: rather than start too early, an action is left out.
+//! Contradictory constraints create cycles, which block their actions and all successors. The weakest ordering of
+//! each cycle is dropped and reported. Orderings that keep a resource from running twice are never dropped; the
+//! action is dropped instead.
 
-use crate::action::{ActionId, relation};
-use crate::{Cluster, ConfigIssue, ResourceId};
+use crate::action::relation;
+use crate::plan::{ActionGraph, Report};
+use crate::{ActionId, Cluster, ConfigIssue, ResourceId, Task};
 use graph::TransitionGraph;
 
-/// How strongly an ordering is held to: the lower the stronger.
+/// An ordering's strength; lower is stronger.
 type Rank = u8;
 
 /// Orderings of this rank protect data.
 const SAFETY: Rank = 0;
 
-/// An ordering within the graph, by the places of its synapses.
+/// An ordering between two synapses, by index.
 #[derive(Clone, Copy)]
 struct Edge {
     first: usize,
@@ -26,19 +24,29 @@ struct Edge {
     rank: Rank,
 }
 
-impl Cluster {
-    /// Makes a graph one that can be walked to its end.
-    pub(super) fn make_walkable(&mut self, graph: &mut TransitionGraph) {
+pub(crate) struct LoopBreaker<'a> {
+    cluster: &'a Cluster,
+    actions: &'a mut ActionGraph,
+    report: &'a mut Report,
+}
+
+impl<'a> LoopBreaker<'a> {
+    pub(crate) fn new(cluster: &'a Cluster, actions: &'a mut ActionGraph, report: &'a mut Report) -> Self {
+        Self { cluster, actions, report }
+    }
+
+    /// Removes orderings and actions until the graph can run to completion.
+    pub(super) fn repair(&mut self, graph: &mut TransitionGraph) {
         let stuck = stuck(graph, &self.places(graph));
         if stuck.iter().any(|&stuck| stuck) {
-            self.leave_out_waiting(graph);
-            self.open_loops(graph);
-            // What was left out to open a loop may have been waited for.
-            self.leave_out_waiting(graph);
+            self.drop_unsatisfiable(graph);
+            self.break_loops(graph);
+            // Other actions may depend on those dropped to break a cycle.
+            self.drop_unsatisfiable(graph);
         }
     }
 
-    /// Where each action is in the graph.
+    /// Returns each action's synapse index.
     fn places(&self, graph: &TransitionGraph) -> Vec<Option<usize>> {
         let mut places = vec![None; self.actions.len()];
         for (at, synapse) in graph.synapses.iter().enumerate() {
@@ -51,8 +59,8 @@ impl Cluster {
         places
     }
 
-    /// Leaves out what waits for actions that are not in the graph, and what waits for that.
-    fn leave_out_waiting(&mut self, graph: &mut TransitionGraph) {
+    /// Drops actions with inputs that are not in the graph, and their dependents.
+    fn drop_unsatisfiable(&mut self, graph: &mut TransitionGraph) {
         let places = self.places(graph);
         let missing = |id: i32| places.get(index_of(id)).copied().flatten().is_none();
         let waits = |synapse: &graph::Synapse| synapse.inputs.iter().any(|input| missing(input.id));
@@ -64,12 +72,12 @@ impl Cluster {
             .map(|(at, _)| at)
             .collect();
         if !gone.is_empty() {
-            self.leave_out(graph, &places, gone, "it waits for what cannot be done");
+            self.drop_synapses(graph, &places, gone, "it depends on an action that cannot run");
         }
     }
 
-    /// Leaves synapses out, with all that wait for them.
-    fn leave_out(
+    /// Drops synapses and everything that depends on them.
+    fn drop_synapses(
         &mut self,
         graph: &mut TransitionGraph,
         places: &[Option<usize>],
@@ -96,10 +104,11 @@ impl Cluster {
             } else {
                 for action in &synapse.actions {
                     let id = ActionId::new(index_of(action.identity.id));
-                    let name = self.plain_name(id);
-                    self.note_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
-                    self.action_mut(id).in_graph = false;
-                    for relation in &mut self.action_mut(id).before {
+                    let name = self.display_name(id);
+                    self.report
+                        .add_issue(ConfigIssue::state_error(format!("Leaving out {name} because {why}")));
+                    self.actions[id].in_graph = false;
+                    for relation in &mut self.actions[id].before {
                         relation.graphed = false;
                     }
                 }
@@ -110,12 +119,12 @@ impl Cluster {
         }
     }
 
-    /// Gives up the weakest orderings of every loop.
-    fn open_loops(&mut self, graph: &mut TransitionGraph) {
+    /// Drops the weakest orderings of every cycle.
+    fn break_loops(&mut self, graph: &mut TransitionGraph) {
         let places = self.places(graph);
         let stuck = stuck(graph, &places);
         let mut edges = self.edges(graph, &places, &stuck);
-        // The strongest are let in first.
+        // Add the strongest edges first.
         edges.sort_by_key(|edge| edge.rank);
         let mut kept = Acyclic::new(graph.synapses.len());
         let (mut given_up, mut left_out) = (Vec::new(), Vec::new());
@@ -130,10 +139,10 @@ impl Cluster {
             }
         }
         for edge in given_up {
-            self.give_up(graph, edge);
+            self.drop_ordering(graph, edge);
         }
         if !left_out.is_empty() {
-            self.leave_out(graph, &places, left_out, "it would have to wait for itself");
+            self.drop_synapses(graph, &places, left_out, "it is blocked by an ordering loop");
         }
     }
 
@@ -154,63 +163,58 @@ impl Cluster {
 
     fn ordering_rank(&self, first: i32, then: i32) -> Rank {
         let (first_id, then_id) = (ActionId::new(index_of(first)), ActionId::new(index_of(then)));
-        let (first, then) = (self.action(first_id), self.action(then_id));
-        if *first.task == *"stonith" || *then.task == *"stonith" {
+        let (first, then) = (&self.actions[first_id], &self.actions[then_id]);
+        if first.task == Task::Fence || then.task == Task::Fence {
             return SAFETY;
         }
         let (Some(one), Some(other)) = (first.resource, then.resource) else { return 3 };
-        let connects = |id: ResourceId| self.work(id).remote_connection || self.work(id).launcher.is_some();
+        let connects = |id: ResourceId| {
+            self.cluster.resource(id).remote_connection || self.cluster.resource(id).launcher.is_some()
+        };
         if one == other {
-            return if self.resource(one).children.is_empty() { SAFETY } else { 1 };
+            return if self.cluster.resource(one).children.is_empty() { SAFETY } else { 1 };
         }
-        if self.is_within(one, other) || self.is_within(other, one) || connects(one) || connects(other) {
+        if self.cluster.is_inside(one, other)
+            || self.cluster.is_inside(other, one)
+            || connects(one)
+            || connects(other)
+        {
             return 1;
         }
-        if self.top_of(one) == self.top_of(other) {
+        if self.cluster.top_of(one) == self.cluster.top_of(other) {
             return 2;
         }
         let relation = then.before.iter().find(|relation| relation.action == first_id);
         let flags = relation.map_or(relation::NONE, |relation| relation.flags);
         let weak = relation::ORDERED | relation::SERIALIZE | relation::ASYMMETRIC;
-        if flags & !weak == 0 { 4 } else { 3 }
+        if weak.contains(flags) { 4 } else { 3 }
     }
 
-    fn is_within(&self, inner: ResourceId, outer: ResourceId) -> bool {
-        let mut holder = self.resource(inner).parent;
-        while let Some(id) = holder {
-            if id == outer {
-                return true;
-            }
-            holder = self.resource(id).parent;
-        }
-        false
-    }
-
-    fn give_up(&mut self, graph: &mut TransitionGraph, edge: Edge) {
+    fn drop_ordering(&mut self, graph: &mut TransitionGraph, edge: Edge) {
         let id = |at: usize, graph: &TransitionGraph| {
             graph.synapses[at].actions.first().map(|action| ActionId::new(index_of(action.identity.id)))
         };
         let (Some(first), Some(then)) = (id(edge.first, graph), id(edge.then, graph)) else { return };
         graph.synapses[edge.then].inputs.retain(|input| index_of(input.id) != first.index());
-        for relation in &mut self.action_mut(then).before {
+        for relation in &mut self.actions[then].before {
             if relation.action == first {
                 relation.graphed = false;
                 relation.flags = relation::NONE;
             }
         }
         let issue = format!(
-            "Giving up that {} comes before {} because orderings form a loop",
-            self.plain_name(first),
-            self.plain_name(then)
+            "Giving up the ordering of {} before {} because orderings form a loop",
+            self.display_name(first),
+            self.display_name(then)
         );
-        self.note_issue(ConfigIssue::state_error(issue));
+        self.report.add_issue(ConfigIssue::state_error(issue));
     }
 
-    /// What an action is called in messages.
-    fn plain_name(&self, id: ActionId) -> String {
-        let action = self.action(id);
+    /// Returns an action's name for messages.
+    fn display_name(&self, id: ActionId) -> String {
+        let action = &self.actions[id];
         match action.node {
-            Some(node) => format!("{} on {}", action.key, self.node(node).name),
+            Some(node) => format!("{} on {}", action.key, self.cluster.node(node).name),
             None => action.key.to_string(),
         }
     }
@@ -220,7 +224,7 @@ fn index_of(id: i32) -> usize {
     usize::try_from(id).unwrap_or(0).saturating_sub(1)
 }
 
-/// Which synapses a walk would never come to.
+/// Flags the synapses that could never fire.
 fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
     let count = graph.synapses.len();
     let (mut left, mut dependents) = (vec![0usize; count], vec![Vec::new(); count]);
@@ -246,22 +250,22 @@ fn stuck(graph: &TransitionGraph, places: &[Option<usize>]) -> Vec<bool> {
     stuck
 }
 
-/// Edges without a loop, and the places in an order in which all of them lead forwards. So an edge that leads forwards
-/// closes no loop, and for another one only the places between its ends have to be looked at (Pearce and Kelly, "A dynamic
-/// topological sort algorithm for directed acyclic graphs").
+/// An acyclic graph with a topological order. A forward edge cannot close a cycle, and for any other edge only the
+/// vertices between its ends need a search (Pearce and Kelly, "A dynamic topological sort algorithm for directed
+/// acyclic graphs").
 struct Acyclic {
     edges: Vec<Vec<usize>>,
     back: Vec<Vec<usize>>,
     rank: Vec<usize>,
-    /// In which search each place was seen last.
+    /// The last search that visited each vertex.
     seen: Vec<usize>,
     searches: usize,
-    /// How many edges may still be looked at for orderings that can be given up.
-    looks_left: usize,
+    /// Remaining edge visits for orderings that may be dropped.
+    visits_left: usize,
 }
 
-/// Enough for all loops but those of tens of thousands of orderings that lead anywhere.
-const LOOKS_MAX: usize = 20_000_000;
+/// Sufficient except for cycles among tens of thousands of arbitrary orderings.
+const EDGE_VISITS_MAX: usize = 20_000_000;
 
 impl Acyclic {
     fn new(count: usize) -> Acyclic {
@@ -271,14 +275,14 @@ impl Acyclic {
             rank: (0..count).collect(),
             seen: vec![0; count],
             searches: 0,
-            looks_left: LOOKS_MAX,
+            visits_left: EDGE_VISITS_MAX,
         }
     }
 
-    /// Adds an edge, unless it would close a loop (or might, and there is no time left to see, and it is not `strong`).
+    /// Adds an edge unless it closes a cycle. Once the budget is spent, rejects backward edges that are not `strong`.
     fn add(&mut self, first: usize, then: usize, strong: bool) -> bool {
         if self.rank[first] >= self.rank[then] {
-            if self.looks_left == 0 && !strong {
+            if self.visits_left == 0 && !strong {
                 return false;
             }
             let (from, to) = (self.rank[then], self.rank[first]);
@@ -287,7 +291,7 @@ impl Acyclic {
                 return false;
             }
             let backwards = self.reached(first, false, |rank| rank >= from);
-            // All that leads to the new edge comes before all that it leads to, in the places that they have now.
+            // Reassign the affected ranks so that the edge's ancestors precede its descendants.
             let mut places: Vec<usize> = backwards.iter().chain(&forwards).map(|&at| self.rank[at]).collect();
             places.sort_unstable();
             for (at, place) in backwards.into_iter().chain(forwards).zip(places) {
@@ -299,7 +303,7 @@ impl Acyclic {
         true
     }
 
-    /// What is reached from a place, itself included, without leaving some ranks; in the order of ranks.
+    /// Returns the vertices reachable from `from` within a range of ranks, including itself, sorted by rank.
     fn reached(&mut self, from: usize, forwards: bool, within: impl Fn(usize) -> bool) -> Vec<usize> {
         self.searches += 1;
         self.seen[from] = self.searches;
@@ -307,7 +311,7 @@ impl Acyclic {
         while let Some(&at) = found.get(next) {
             next += 1;
             let edges = if forwards { &self.edges[at] } else { &self.back[at] };
-            self.looks_left = self.looks_left.saturating_sub(edges.len());
+            self.visits_left = self.visits_left.saturating_sub(edges.len());
             for &to in edges {
                 if self.seen[to] != self.searches && within(self.rank[to]) {
                     self.seen[to] = self.searches;
