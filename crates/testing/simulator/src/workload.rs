@@ -3,7 +3,6 @@
 //! out from it.
 
 use crate::chance::Dice;
-use crate::fault::Fault;
 use crate::machines::Allowed;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
@@ -35,8 +34,9 @@ pub struct Workload {
     pub needs_quorum: bool,
     /// Clones that are ordered after nothing: no event elsewhere is a reason to stop an instance.
     pub independent: BTreeSet<String>,
-    /// `resource-stickiness` is above zero.
-    pub is_sticky: bool,
+    /// Resources that Pacemaker's scheduler, and so ours, may stop while probes are outstanding. It restarts or demotes some that
+    /// are ordered after an unprobed resource, and without stickiness it balances the nodes anew.
+    pub disturbed_by_probes: BTreeSet<String>,
     /// The parts of `configuration` that add the fabric device; `None` in a topology without it.
     pub fabric: Option<Element>,
 }
@@ -49,6 +49,8 @@ struct Draft {
     /// What constraints may speak of, and whether it is in one place only.
     parts: Vec<(String, bool)>,
     independent: BTreeSet<String>,
+    /// The parts that are ordered after another.
+    ordered: BTreeSet<String>,
 }
 
 impl Workload {
@@ -116,25 +118,19 @@ impl Workload {
                 fencing.levels("san,")
             ))
         });
+        let is_disturbed = |id: &&String| {
+            let part = id.split('-').next().unwrap_or_default();
+            draft.ordered.contains(part)
+                || (stickiness == 0 && *id != WITH_ATTRIBUTE && !draft.independent.contains(*id))
+        };
+        let disturbed_by_probes = draft.wanted.keys().filter(is_disturbed).cloned().collect();
         Workload {
             cib: parse(&text),
             wanted: draft.wanted,
             needs_quorum: policy != "freeze",
             independent: draft.independent,
-            is_sticky: stickiness > 0,
+            disturbed_by_probes,
             fabric,
-        }
-    }
-
-    /// Whether this fault erases history in a way that makes Pacemaker's scheduler, and so ours, stop resources.
-    ///
-    /// Without stickiness it balances the nodes anew while probes are outstanding. And it restarts the resources that are ordered
-    /// after a group without waiting for the probe of the group's member.
-    pub fn is_disturbed_by(&self, fault: &Fault) -> bool {
-        match fault {
-            Fault::Refresh => !self.is_sticky,
-            Fault::CleanUp(resource, _) => !self.is_sticky || resource.starts_with('g'),
-            _ => false,
         }
     }
 
@@ -316,6 +312,7 @@ impl Draft {
         for (index, pair) in self.parts.windows(2).enumerate() {
             let [(first, _), (then, then_is_one)] = pair else { continue };
             if dice.one_in(3) {
+                self.ordered.insert(then.clone());
                 self.independent.remove(&format!("{then}-r"));
                 self.constraints += &format!("<rsc_order id='order-{index}' first='{first}' then='{then}'/>");
             }

@@ -155,7 +155,9 @@ impl Attrd {
             let mut nodes = self.peers.values().map(|peer| &peer.node);
             nodes.any(|node| id.parse() == Ok(node.id) && !node.name.eq_ignore_ascii_case(name))
         };
-        attribute.values.retain(|_, value| !self.ids.of_value(value).is_some_and(|id| is_renamed(&value.node, &id)));
+        attribute
+            .values
+            .retain(|_, value| !self.ids.of_value(value).is_some_and(|id| is_renamed(&value.node, &id)));
         let ids: Vec<Option<String>> =
             attribute.values.values().map(|value| self.ids.of_value(value)).collect();
         for (value, id) in attribute.values.values().zip(&ids) {

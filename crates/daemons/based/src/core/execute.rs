@@ -204,7 +204,11 @@ impl Based {
                         Level::Notice,
                         format!("Sending all nodes our CIB, which outranks that of {sender}"),
                     );
-                    if request.input.as_ref().is_some_and(|rejected| self.replica.outbid(&mut self.cib, rejected)) {
+                    if request
+                        .input
+                        .as_ref()
+                        .is_some_and(|rejected| self.replica.outbid(&mut self.cib, rejected))
+                    {
                         self.persist(None);
                     }
                     self.send_sync(&sync::rejection(sender), None);

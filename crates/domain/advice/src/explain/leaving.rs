@@ -3,7 +3,7 @@
 
 use super::View;
 use super::describe::is_cli_constraint;
-use scheduler::{Cause, NodeId, ResourcePlan, ResourceId, Variant};
+use scheduler::{Cause, NodeId, ResourceId, ResourcePlan, Variant};
 
 impl View<'_> {
     /// Returns a sentence prefix that explains a move or restart; empty if there is nothing to explain.

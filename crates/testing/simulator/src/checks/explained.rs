@@ -35,8 +35,8 @@ struct Open {
     failed: BTreeSet<String>,
     /// Nodes that have truly lost quorum.
     outvoted: BTreeSet<String>,
-    /// A new `pacemaker-remoted` starts without transient attributes.
-    attribute_is_erased: bool,
+    /// Resources that may be stopped anywhere.
+    stoppable: BTreeSet<String>,
     anything: bool,
 }
 
@@ -92,7 +92,10 @@ impl Causes {
         match fault {
             Fault::Maintenance(true) => return self.maintenance_since = self.maintenance_since.or(Some(at)),
             Fault::Maintenance(false) => return self.maintenance_since = None,
-            Fault::RestartRemote if is_calm && is_unmanaged => open.attribute_is_erased = true,
+            // A new `pacemaker-remoted` starts without transient attributes.
+            Fault::RestartRemote if is_calm && is_unmanaged => {
+                _ = open.stoppable.insert(WITH_ATTRIBUTE.to_owned())
+            }
             Fault::Heal
             | Fault::Mend
             | Fault::Thaw(_)
@@ -163,10 +166,9 @@ impl Causes {
         self.quiet_since = at;
     }
 
-    /// Records an order after which resources may move.
-    pub fn allow_moves(&mut self, at: Duration) {
-        self.open.moves = true;
-        self.count += 1;
+    /// Records an order that explains stops of these resources.
+    pub fn allow_stops(&mut self, at: Duration, resources: &BTreeSet<String>) {
+        self.open.stoppable.extend(resources.iter().cloned());
         self.quiet_since = at;
     }
 
@@ -232,7 +234,7 @@ impl Causes {
                 return Some(format!("{node} is told that it has lost quorum"));
             }
             What::Fenced if !may_be_fenced => return Some(format!("{node} is fenced")),
-            What::Stopped(resource) if open.attribute_is_erased && resource == WITH_ATTRIBUTE => {}
+            What::Stopped(resource) if open.stoppable.contains(resource) => {}
             What::Stopped(resource) => {
                 let may_move =
                     (open.moves || has_lost_a_node) && (is_remote || !self.independent.contains(resource));

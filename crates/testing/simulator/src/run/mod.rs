@@ -268,8 +268,8 @@ impl Run {
     fn apply(&mut self, fault: &Fault) {
         self.observe();
         self.causes.add(self.clock(), fault);
-        if self.workload.is_disturbed_by(fault) {
-            self.causes.allow_moves(self.clock());
+        if matches!(fault, Fault::CleanUp(..) | Fault::Refresh) {
+            self.causes.allow_stops(self.clock(), &self.workload.disturbed_by_probes);
         }
         let witnesses = self.witnesses();
         let world = &mut self.world;
@@ -475,7 +475,7 @@ impl Run {
     /// Takes back all orders, and gives those that the topology's resources need.
     fn take_back(&mut self) {
         self.causes.add(self.clock(), &Fault::Maintenance(false));
-        self.causes.allow_moves(self.clock());
+        self.causes.add(self.clock(), &Fault::Clear(String::new()));
         self.operator.take_back(&mut self.world, &self.names);
         let needs = [
             (Feature::Unfencing, Fault::AddFabric),

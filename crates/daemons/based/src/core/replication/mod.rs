@@ -223,7 +223,8 @@ impl Replica {
     /// Returns whether that was necessary.
     pub fn outbid(&mut self, cib: &mut Element, rejected: &Element) -> bool {
         let (ours, theirs) = (Version::of(cib), Version::of(rejected));
-        let is_behind = self.has_quorum && ours.admin_epoch == theirs.admin_epoch && ours.epoch <= theirs.epoch;
+        let is_behind =
+            self.has_quorum && ours.admin_epoch == theirs.admin_epoch && ours.epoch <= theirs.epoch;
         if is_behind {
             // As a change made without quorum, it outranks nothing that was agreed.
             self.agreed.get_or_insert(ours);
