@@ -130,6 +130,8 @@ impl Fencer {
                 && other.requested == operation.requested
                 && other.client_name() != operation.client_name()
                 && !other.has_returned
+                // An operation known only from a peer's history is never concluded here (rule F2).
+                && !other.is_notified
                 // Self-fencing is relayed, and an operation whose owner is lost never completes.
                 && !other.target.eq_ignore_ascii_case(&other.origin)
                 && self.peers.iter().any(|peer| peer.eq_ignore_ascii_case(&other.origin))

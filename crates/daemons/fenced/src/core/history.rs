@@ -106,6 +106,7 @@ impl Fencer {
         let mut theirs: BTreeMap<String, HistoryEntry> =
             theirs.into_iter().filter_map(|entry| Some((entry.remote_op.clone()?, entry))).collect();
         let mut lacking = Vec::new();
+        let mut orphans = Vec::new();
         let mut is_changed = false;
         let local = self.local_name().to_owned();
         for operation in self.operations.values_mut() {
@@ -115,15 +116,20 @@ impl Fencer {
                 Some(_) if operation.state.is_pending() && operation.origin.eq_ignore_ascii_case(&local) => {}
                 Some(entry) if operation.state.is_pending() && !entry.state.is_pending() => {
                     let id = operation.id.clone();
-                    let duplicates = std::mem::take(&mut operation.duplicates);
+                    orphans.append(&mut operation.duplicates);
                     *operation = Operation::from_history(id, entry, now);
-                    operation.duplicates = duplicates;
                     is_changed = true;
                 }
                 Some(entry) if !operation.state.is_pending() && entry.state.is_pending() => {
                     lacking.push(operation.to_history());
                 }
                 Some(_) => {}
+            }
+        }
+        for id in orphans {
+            if self.operations.get(&id).is_some_and(|merged| self.is_local(&merged.origin)) {
+                let reason = "Missed the result of the operation that this request was merged into";
+                self.end(&id, ActionResult::not_done(ExecStatus::Error, reason), now);
             }
         }
         for (id, entry) in theirs {
