@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `verify` reads, `fix` writes.
+//! `verify` runs all checks, and `fix` applies the corrections that can be automated.
 
 use crate::{features, fuzz, layers, purity, schema};
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use clap::Args;
 use dev_support::{cargo, check, root};
 use std::path::{Path, PathBuf};
@@ -12,12 +12,15 @@ use std::time::Instant;
 
 #[derive(Args)]
 pub struct Options {
-    /// All but the tests
+    /// Skip the tests
     #[arg(long)]
     quick: bool,
+    /// Build the tests, but do not run them
+    #[arg(long, conflicts_with = "quick")]
+    no_run: bool,
 }
 
-/// Checks everything, stops at the first that fails.
+/// Runs the checks, and stops at the first step that fails.
 pub fn run(options: &Options) -> Result<()> {
     layers::verify()?;
     features::verify()?;
@@ -46,42 +49,81 @@ pub fn run(options: &Options) -> Result<()> {
             .env("RUSTDOCFLAGS", "-D warnings"),
     )?;
     if !options.quick {
-        step("tests");
-        let test = ["test", "--quiet", "--locked", "--no-fail-fast"];
-        check(cargo().args(test).args(["--workspace", "--exclude", "simulator"]))?;
-        // Optimized, these take a fraction of the time. `flaws` adds the mutants.
-        step("simulator");
-        check(cargo().args(test).args(["--release", "--package", "simulator", "--features", "flaws"]))?;
-        step("model checks");
-        let checked = ["--package=controld", "--package=based", "--package=election"];
-        // With the simulator among the packages, the features are the same as above, and little is built again.
-        let options = ["--release", "--package=simulator", "--features=flaws", "--test=model_check"];
-        check(cargo().args(test).args(checked).args(options))?;
-        step("agents");
-        check(Command::new("sh").arg(root().join("agents/test.sh")))?;
-        step("conformance");
-        check(cargo().args(["xtask", "conformance"]))?;
+        step("building the tests");
+        for mut command in [workspace_tests()].into_iter().chain(simulations()) {
+            check(command.arg("--no-run"))?;
+        }
     }
-    step("the end");
-    println!("verify: all is well");
+    if !options.quick && !options.no_run {
+        step("tests");
+        // The other tests spend much of their time waiting for daemons, so the simulations run beside them.
+        std::thread::scope(|scope| {
+            let simulations = scope.spawn(simulate);
+            let tests = check(&mut workspace_tests())
+                .and_then(|()| check(Command::new("sh").arg(root().join("agents/test.sh"))))
+                .and_then(|()| check(cargo().args(["xtask", "conformance"])));
+            step("simulator and model checks");
+            let (report, outcome) =
+                simulations.join().map_err(|_| anyhow!("the simulator's thread panicked"))?;
+            print!("{report}");
+            tests.and(outcome)
+        })?;
+    }
+    step("done");
+    println!("verify: all checks passed");
     Ok(())
 }
 
-/// Formats, and takes the lints' own suggestions.
+const TEST: [&str; 4] = ["test", "--quiet", "--locked", "--no-fail-fast"];
+
+fn workspace_tests() -> Command {
+    let mut command = cargo();
+    command.args(TEST).args(["--workspace", "--exclude", "simulator"]);
+    command
+}
+
+/// Returns the commands for the simulator's tests and the model checks. Both select the same features, which add the mutants.
+fn simulations() -> [Command; 2] {
+    let model_checks = ["--package=controld", "--package=based", "--package=election", "--test=model_check"];
+    [&[][..], &model_checks].map(|selection| {
+        let mut command = cargo();
+        command
+            .args(TEST)
+            .args(["--config=.cargo/simulator.toml", "--package=simulator", "--features=flaws"])
+            .args(selection);
+        command
+    })
+}
+
+/// Runs those commands at the lowest priority. Returns their output, and the first failure.
+fn simulate() -> (String, Result<()>) {
+    let mut report = String::new();
+    let outcome = simulations().iter_mut().try_for_each(|command| {
+        // On Linux this affects only the calling thread and its children (setpriority(2)).
+        rustix::process::setpriority_process(None, 19)?;
+        let output = command.output()?;
+        report += &String::from_utf8_lossy(&[output.stdout, output.stderr].concat());
+        anyhow::ensure!(output.status.success(), "{command:?} ended with {}", output.status);
+        Ok(())
+    });
+    (report, outcome)
+}
+
+/// Regenerates the schemas, applies the lints' suggestions and formats the code.
 pub fn fix() -> Result<()> {
     schema::run()?;
     check(cargo().args(["clippy", "--quiet", "--workspace", "--all-targets", "--fix", "--allow-dirty"]))?;
     check(cargo().args(["fmt", "--all"]))
 }
 
-/// Says what comes next, and when: whoever waits for all of it wants to know what takes so long.
+/// Prints the next step with the time elapsed.
 fn step(name: &str) {
     static BEGIN: OnceLock<Instant> = OnceLock::new();
     let elapsed = BEGIN.get_or_init(Instant::now).elapsed().as_secs();
     println!("== {name}, after {} min {} s", elapsed / 60, elapsed % 60);
 }
 
-/// Every source file says its licence, and every Rust file what it is.
+/// Checks that every source file has an SPDX line, and every Rust file a module comment.
 fn licences() -> Result<()> {
     let mut wrong = Vec::new();
     let listing = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output();
@@ -104,11 +146,11 @@ fn licences() -> Result<()> {
             wrong.push(format!("{}: no SPDX line at its head", path.display()));
         }
         if extension == "rs" && !text.lines().nth(1).is_some_and(|line| line.starts_with("//!")) {
-            wrong.push(format!("{}: does not say what it is (//!) below its SPDX line", path.display()));
+            wrong.push(format!("{}: no module comment (//!) below its SPDX line", path.display()));
         }
     }
     anyhow::ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
-    println!("licences: {} files looked at", files.len());
+    println!("licences: {} files checked", files.len());
     Ok(())
 }
 
