@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Mistakes that the product once made, or might make, to be put back one at a time: who looks for mistakes has to find them.
+//! Mutants: past or plausible bugs, enabled one at a time to test the simulator's checks.
 //!
-//! Only the simulator puts them back, and only when it is built with the feature `flaws`. Without it [`has`] is false at
+//! Only the simulator enables them, and only when it is built with the feature `flaws`. Without it [`has`] is false at
 //! compile time, and nothing of this is in a daemon.
 
 macro_rules! flaws {
     ($($flaw:ident, $name:literal, $about:literal;)*) => {
-        /// One mistake.
+        /// A mutant.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Flaw {
             $(#[doc = $about] $flaw,)*
         }
 
         impl Flaw {
-            /// All of them.
+            /// All mutants.
             pub const ALL: &[Flaw] = &[$(Flaw::$flaw,)*];
 
-            /// What it is called on a command line.
+            /// The name for `--flaw`.
             pub const fn name(self) -> &'static str {
                 match self { $(Flaw::$flaw => $name,)* }
             }
 
-            /// What is wrong with it.
+            /// A description of the bug.
             pub const fn about(self) -> &'static str {
                 match self { $(Flaw::$flaw => $about,)* }
             }
@@ -30,31 +30,31 @@ macro_rules! flaws {
 }
 
 flaws! {
-    NeverSeenIsDown, "never-seen-is-down", "a node that was never seen is written down as shut down";
-    PendingForgotten, "pending-forgotten", "a new DC is not told what has begun and not ended";
-    OldResultsConfirm, "old-results-confirm", "a result from before the scheduler was restarted confirms an action of today";
-    LostWithDc, "lost-with-dc", "a node lost together with the DC is taken for one that was shut down";
+    NeverSeenIsDown, "never-seen-is-down", "a node that was never seen is recorded as shut down";
+    PendingForgotten, "pending-forgotten", "a new DC does not learn of pending actions";
+    OldResultsConfirm, "old-results-confirm", "a result from before the scheduler was restarted confirms a current action";
+    LostWithDc, "lost-with-dc", "a node lost together with the DC is treated as cleanly shut down";
     LeadsWithoutScheduler, "leads-without-scheduler", "a node whose scheduler is gone for good stays DC";
-    SyncWaitsForDisk, "sync-waits-for-disk", "the cluster goes on only when a node's disk has done its work";
+    SyncWaitsForDisk, "sync-waits-for-disk", "the cluster blocks on a node's disk write";
     SilentHoldsJoin, "silent-holds-join", "a join waits for ever for a controller that does not answer";
     AnswerBeforeDisk, "answer-before-disk", "a change is acknowledged before it is on disk";
     HighestVersionWins, "highest-version-wins", "of different CIBs the one that was changed most often wins";
-    FirstCibWins, "first-cib-wins", "a join goes on with the CIB that it has heard of first";
-    StopBesideStart, "stop-beside-start", "a resource is stopped while what was to start it is still there";
+    FirstCibWins, "first-cib-wins", "a join uses the first CIB reported";
+    StopBesideStart, "stop-beside-start", "a resource is stopped while its start is still running";
     StopTimeoutIsSuccess, "stop-timeout-is-success", "a stop that took too long counts as done";
     FailedFencingIsSuccess, "failed-fencing-is-success", "a node that could not be fenced counts as fenced";
     MergesOtherTargets, "merges-other-targets", "fencing a node ends with the fencing of another one";
     NoRespawn, "no-respawn", "a daemon that has died is not started again";
     AlwaysQuorate, "always-quorate", "the scheduler believes that there is quorum";
-    StartsBeforeFencing, "starts-before-fencing", "what may run on a lost node is started before that is fenced";
+    StartsBeforeFencing, "starts-before-fencing", "a lost node's resources are recovered before it is fenced";
     FencingNotAwaited, "fencing-not-awaited", "the DC goes on as soon as it has asked for a fencing";
-    LostIsDown, "lost-is-down", "a node that is lost is taken for one that was shut down";
+    LostIsDown, "lost-is-down", "a node that is lost is treated as cleanly shut down";
     WriterStays, "writer-stays", "no other writer of attributes is elected when that one is lost";
-    NoPauses, "no-pauses", "what fails is tried again at full speed";
+    NoPauses, "no-pauses", "failures are retried without backoff";
     StartNotAfterStop, "start-not-after-stop", "a plan does not say that a start has to wait for the stop";
-    FirstInputIsEnough, "first-input-is-enough", "an action begins when the first has ended of those it waits for";
+    FirstInputIsEnough, "first-input-is-enough", "an action begins when its first input has completed";
     CopiesIgnored, "copies-ignored", "only the DC's manager takes over a CIB that another has sent";
-    ErrorExitsWell, "error-exits-well", "a controller that gives up exits as if it had been told to";
+    ErrorExitsWell, "error-exits-well", "a controller that fails exits as if shut down on request";
     WatchdogWithoutEvidence, "watchdog-without-evidence", "a timeout counts as fencing although the target's SBD saw a clean stop";
     RemoteSilenceIsHealth, "remote-silence-is-health", "the SBD of a remote node treats a silent connection as healthy";
     SbdForgetsPeers, "sbd-forgets-peers", "SBD forgets on reconnecting to Corosync that it has seen both nodes";
@@ -69,7 +69,7 @@ flaws! {
     MutualLoss, "mutual-loss", "two nodes can each lose an election to the other";
 }
 
-/// Whether the product makes this mistake now.
+/// Whether the mutant is enabled.
 #[cfg(not(feature = "flaws"))]
 pub const fn has(_: Flaw) -> bool {
     false
@@ -83,15 +83,15 @@ mod present {
     use super::Flaw;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    /// Its place among all, from one.
+    /// The enabled mutant's index plus one; 0 for none.
     static PRESENT: AtomicUsize = AtomicUsize::new(0);
 
-    /// Whether the product makes this mistake now.
+    /// Whether the mutant is enabled.
     pub fn has(flaw: Flaw) -> bool {
         PRESENT.load(Ordering::Relaxed) == flaw as usize + 1
     }
 
-    /// Makes the product have this mistake and no other.
+    /// Enables only this mutant; `None` disables all.
     pub fn put_back(flaw: Option<Flaw>) {
         PRESENT.store(flaw.map_or(0, |flaw| flaw as usize + 1), Ordering::Relaxed);
     }

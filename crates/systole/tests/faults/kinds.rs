@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Faults as people and machines make them, put into a CIB.
-//!
-//! Decides: what is changed, and what somebody who asks has to be told of it. Given: a CIB, a resource and the node it is or
-//! would be on. Leaves to others: whether it makes a difference (`super`).
+//! Faults to inject into a CIB, each with the text that its explanation must contain.
 
 use xml::Element;
 

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A fault is put into a CIB, and `systole explain` asked: does it name the fault first, and do the commands that it offers do
-//! what it says?
-//!
-//! Decides: which resource is the victim, what counts as named, and as done. Given: a CIB, choices, our program. Leaves to others:
-//! the faults (`kinds`), and counting.
+//! Injects a fault into a CIB, then checks that `systole explain` names it first and that the suggested commands have
+//! the stated effect.
 
 mod kinds;
 

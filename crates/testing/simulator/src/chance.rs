@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Chance that is the same every time.
+//! A deterministic random number generator.
 
 use std::time::Duration;
 
-/// Dice that remember where they began.
+/// A seeded linear congruential generator.
 #[derive(Clone, Debug)]
 pub struct Dice(u64);
 
 impl Dice {
-    /// Those of a seed. Seeds beside each other have nothing in common.
+    /// Creates a generator. Adjacent seeds give unrelated sequences.
     pub fn new(seed: u64) -> Dice {
         Dice(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(1))
     }
@@ -19,7 +19,7 @@ impl Dice {
         (self.0 >> 33) % sides.max(1)
     }
 
-    /// Whether one of so many cases is the case.
+    /// Returns true with probability `1 / sides`.
     pub fn one_in(&mut self, sides: u64) -> bool {
         self.roll(sides) == 0
     }

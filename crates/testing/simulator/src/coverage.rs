@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What runs have reached: which states of the daemons' machines, which of them each fault has met, and which never.
-//!
-//! Decides: that a fault meets a state if a daemon on any node is in it when the fault comes. Given: a run's faults and its
-//! journal. Leaves to others: which runs, and what is a state (the daemons, [`MachineState`]).
+//! Coverage of the daemons' states ([`MachineState`]). A fault covers a state if a daemon on any node is in that state
+//! when the fault is injected.
 
 use crate::timeline::{Entry, Event, Journal};
 use crate::{Fault, Outcome, Scenario};

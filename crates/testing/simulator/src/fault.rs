@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is done to a cluster, as data and as a line of text.
+//! Faults and their scenario syntax.
 
 use messages::core::Service;
 use std::fmt;

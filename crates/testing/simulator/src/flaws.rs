@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How many seeds it takes to find a mistake that was put back on purpose.
+//! Measures how many seeds it takes to detect each mutant.
 
 use crate::say::say;
 use crate::{Options, Verdict, attempt, report};
@@ -19,7 +19,7 @@ pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
     let wanted: Vec<Flaw> =
         Flaw::ALL.iter().copied().filter(|flaw| name == "all" || flaw.name() == name).collect();
     if wanted.is_empty() {
-        eprintln!("There is no mistake called '{name}'; there are:");
+        eprintln!("Unknown mutant '{name}'; valid names:");
         Flaw::ALL.iter().for_each(|flaw| eprintln!("  {:<26} {}", flaw.name(), flaw.about()));
         return Err(ExitCode::from(2));
     }
@@ -29,7 +29,7 @@ pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
 /// Looks for them one after the other, and prints a table. Fails if one was not found.
 pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     let (mut missed, seeds) = (0, options.seeds.clone().unwrap_or(SEEDS));
-    say("| name | mistake | seeds | found by |\n|---|---|---|---|\n");
+    say("| name | mutant | seeds | found by |\n|---|---|---|---|\n");
     for &flaw in wanted {
         let found = seeds.clone().find_map(|seed| {
             let tried = seed - seeds.start;

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A whole cluster in virtual time: the very cores that run in the daemons, wired together without a socket, a process, a
-//! file or a clock.
-//!
-//! Decides: when what is delivered (everything takes a fixed virtual time, ties go by sequence), what the physical world
-//! does (agents, power, disks), and what it records. Given: cores and a plan of faults. Leaves to others: every decision.
-//! The same plan gives the same run, to the byte of its record.
-//!
-//! [`World`] is time and messages, [`machines`] what is true, [`checks`] what must be; [`Scenario`] is a plan of faults as
-//! text, and [`run`](run::run) carries it out.
+//! Deterministic simulation of a cluster: the daemons' cores run in virtual time, without I/O. Delays are fixed and
+//! ties go by sequence, so a plan always yields the same record. [`World`] holds time and messages, [`machines`] the
+//! ground truth, and [`checks`] the required properties. [`run`](run::run) executes a [`Scenario`].
 
 mod additions;
 mod chance;

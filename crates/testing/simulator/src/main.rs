@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs clusters in virtual time until one of them does something wrong.
+//! The simulator's command line.
 
 #[cfg(feature = "flaws")]
 mod flaws;
@@ -22,8 +22,8 @@ use std::time::Duration;
 #[global_allocator]
 static ALLOCATOR: sys::Allocator = sys::Allocator::new();
 
-/// A whole cluster under faults, in virtual time. Exits with 10 if the cluster did not do its work, with 11 if it did what
-/// must never be done, with 12 if a daemon crashed.
+/// Simulate a cluster under faults in virtual time. Exits with 10 on a liveness violation, 11 on a safety violation, 12
+/// if a daemon crashed.
 #[derive(Parser)]
 #[command(name = "simulator")]
 struct Options {
@@ -33,54 +33,53 @@ struct Options {
     /// Show the plan of a seed as a scenario, to be changed and run with --scenario
     #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds", "hours", "scenario", "replay"])]
     plan: Option<u64>,
-    /// Run those of many, the last not included
+    /// Run a range of seeds, excluding B
     #[arg(long, value_name = "A..B", value_parser = range, conflicts_with_all = ["hours", "scenario", "replay"])]
     seeds: Option<Range<u64>>,
-    /// Run so many new ones
+    /// Run N new seeds
     #[arg(long, value_name = "N", conflicts_with_all = ["seed", "seeds", "hours", "scenario", "replay"])]
     new: Option<u64>,
-    /// Run new seeds for so long
+    /// Run new seeds for H hours
     #[arg(long, value_name = "H", value_parser = hours, conflicts_with_all = ["scenario", "replay"])]
     hours: Option<Duration>,
     /// Run the plan in a file
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     scenario: Option<PathBuf>,
-    /// The same, and show all that was logged and done
+    /// Run the plan in a file and print all logs and actions
     #[arg(long, value_name = "FILE")]
     replay: Option<PathBuf>,
-    /// How many nodes the clusters of seeds have
+    /// Number of nodes in generated clusters
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(2..=32))]
     nodes: u64,
-    /// How many faults happen to them
+    /// Number of faults in generated plans
     #[arg(long, value_name = "N", default_value_t = 200)]
     faults: usize,
-    /// Their compatibility level
+    /// Compatibility level of generated clusters
     #[arg(long, value_name = "RELEASE", default_value_t = model::CompatLevel::NEWEST)]
     level: model::CompatLevel,
     /// Their topology: default, all (drawn from all features), plain, or features such as watchdog,remote
     #[arg(long, value_name = "NAMES", default_value = "default")]
     topology: generate::Choice,
-    /// Instead of plans without a model, have seeds make variations of those in a file, or in the scenarios of a folder
+    /// Generate variations of the scenarios in a file or directory
     #[arg(long, value_name = "PATH", value_parser = known, conflicts_with_all = ["scenario", "replay"])]
     near: Option<Known>,
-    /// How many of them are run at once
+    /// Number of parallel runs
     #[arg(long, value_name = "N", default_value_t = 1)]
     jobs: usize,
-    /// Write the timeline of what was run last into a file, as a page for a browser
+    /// Write the last run's timeline as an HTML page
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// Write what the scheduler was given into a folder, for crm_simulate and 'systole explain'
+    /// Save scheduler inputs for crm_simulate and 'systole explain'
     #[arg(long, value_name = "FOLDER")]
     inputs: Option<PathBuf>,
-    /// Show which states of the daemons were reached, which of them each fault has met, and which never
+    /// Print coverage of daemon states, overall and per fault
     #[arg(long, conflicts_with = "html")]
     coverage: bool,
-    /// Put a mistake back into the product and run a plan, or seeds until it is found, the most of --seeds at most; `all` for one
-    /// after the other
+    /// Enable a mutant and run a plan, or run seeds (limited by --seeds) until it is detected; `all` tries each mutant
     #[cfg(feature = "flaws")]
     #[arg(long, value_name = "NAME", conflicts_with_all = ["seed", "hours", "plan"])]
     flaw: Option<String>,
-    /// Make what fails as short as it can be, and show it as a scenario
+    /// Minimize a failing plan and print it as a scenario
     #[arg(long)]
     shrink: bool,
     /// Print a hash of all outputs except log messages for each seed of --seeds and each scenario in PATH, to compare two builds

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who can hear whom, and what each daemon's group looks like from each node.
+//! Network partitions and each node's view of the process groups.
 
 use cluster::NodeHistory;
 use messages::core::{ClusterNode, Membership};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Of nodes that hear each other, one is the DC and has nothing to do, and the others know it.
+//! Checks that connected nodes have exactly one DC, which is idle.
 
 use super::{Check, Evidence, Kind};
 

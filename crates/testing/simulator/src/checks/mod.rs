@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What must hold, judged from outside: from what truly happened, from the disks, and from what daemons answer.
-//!
-//! Nothing here shares code with what it judges: a checker that believed the cluster's own reasoning would believe its
-//! mistakes, too.
+//! Safety and liveness checks on the ground truth, the disks and the daemons' replies. They share no code with the
+//! daemons, so that they cannot share their bugs.
 
 mod agreement;
 mod coordinator;
@@ -61,7 +59,7 @@ pub struct Change {
     pub unwritten: Option<String>,
 }
 
-/// What a node's daemons say, asked once all is over.
+/// A node's state as its daemons report it at the end of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Testimony {
     /// Its name.

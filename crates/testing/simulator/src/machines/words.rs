@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What agents say of what they did, each in the words of its standard, and what the standard makes of them.
-//!
-//! Decides: the exit code or the state of a unit that stands for something done. Leaves to others: what was done (`agents`);
-//! the rules of each standard, which are those that a real executor goes by (`agents::Standard`).
+//! Converts a simulated action's outcome to an exit code or unit state, and interprets that with the executor's rules
+//! (`agents::Standard`).
 
 use agents::ocf::EXIT_REASON_PREFIX;
 use agents::{Call, End, Execution, Finder, Outcome, Standard, Verdict, systemd};

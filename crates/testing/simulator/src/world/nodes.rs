@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happens to whole nodes: power, network, standing still; and what people ask of them.
+//! Node-level faults and client requests.
 
 use super::{Caller, DETECTION_DELAY, Delivery, IPC_DELAY, World};
 use crate::timeline::Event;

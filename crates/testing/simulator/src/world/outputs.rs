@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What daemons want done.
+//! Executes the daemons' outputs.
 
 use super::sbd::SbdInput;
 use super::{Caller, Delivery, IPC_DELAY, PLANS_MAX, Place, World};

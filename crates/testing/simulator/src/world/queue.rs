@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What is on its way, in the order in which it arrives: by its time, and of equals what was sent first.
+//! The delivery queue, ordered by arrival time, then by send order.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether transitions are carried out in the order that their graphs say, and results can be told apart.
-//!
-//! Decides: what had to be done before an action begins. Given: the graphs that schedulers hand out, and what executors are told
-//! to do and say that they have done, as it goes over the wire. The code that walks graphs has no part in it.
+//! Checks that actions follow their graph's order and have unique transition keys. Uses only scheduler and executor
+//! messages, independently of the code that executes graphs.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
