@@ -4,7 +4,6 @@
 //! ground truth, and [`checks`] the required properties. [`run`](run::run) executes a [`Scenario`].
 
 mod additions;
-mod chance;
 pub mod checks;
 mod corosync;
 mod coverage;
@@ -15,6 +14,7 @@ pub mod generate;
 pub mod machines;
 mod network;
 mod operator;
+mod rng;
 pub mod run;
 pub mod scenario;
 mod shrink;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The set-up of a simulated cluster beyond its nodes and one power switch: a set of features.
 
-use crate::chance::Dice;
+use crate::rng::Rng;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
@@ -102,10 +102,10 @@ pub struct Topology(BTreeSet<Feature>);
 
 impl Topology {
     /// Draws one to four features that fit together.
-    pub(crate) fn draw(from: &[Feature], dice: &mut Dice) -> Topology {
+    pub(crate) fn draw(from: &[Feature], rng: &mut Rng) -> Topology {
         let mut topology = Topology::default();
-        for _ in 0..=dice.roll(4) {
-            let feature = dice.pick(from).filter(|feature| topology.conflict_with(**feature).is_none());
+        for _ in 0..=rng.roll(4) {
+            let feature = rng.pick(from).filter(|feature| topology.conflict_with(**feature).is_none());
             topology.0.extend(feature);
         }
         topology
@@ -180,7 +180,7 @@ mod tests {
     #[test]
     fn every_drawn_topology_can_be_read_again() {
         let all: Vec<Feature> = Feature::all().collect();
-        let drawn: Vec<Topology> = (0..200).map(|seed| Topology::draw(&all, &mut Dice::new(seed))).collect();
+        let drawn: Vec<Topology> = (0..200).map(|seed| Topology::draw(&all, &mut Rng::new(seed))).collect();
         for topology in &drawn {
             assert_eq!(topology.to_string().parse().as_ref(), Ok(topology));
         }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Makes new plans out of those that have once broken something: where one mistake was, another is rarely far.
 
-use crate::chance::Dice;
 use crate::generate::Planner;
+use crate::rng::Rng;
 use crate::scenario::{Moment, Scenario};
 use std::time::Duration;
 
@@ -11,36 +11,36 @@ const CHANGES_MAX: u64 = 8;
 
 /// A plan that is a little different from one of these, or two of them at once. The same seed makes the same one.
 pub fn vary(known: &[Scenario], seed: u64) -> Scenario {
-    let mut dice = Dice::new(seed);
-    let mut scenario = dice.pick(known).cloned().unwrap_or_else(|| crate::generate::scenario(seed, 5, 0));
+    let mut rng = Rng::new(seed);
+    let mut scenario = rng.pick(known).cloned().unwrap_or_else(|| crate::generate::scenario(seed, 5, 0));
     scenario.guards = format!("Variation {seed}: {}", scenario.guards);
-    if dice.one_in(3) {
-        scenario.seed = dice.roll(u64::from(u32::MAX));
+    if rng.one_in(3) {
+        scenario.seed = rng.roll(u64::from(u32::MAX));
     }
-    if dice.one_in(2)
-        && let Some(other) = dice.pick(known)
+    if rng.one_in(2)
+        && let Some(other) = rng.pick(known)
     {
-        add(&mut scenario, other, &mut dice);
+        add(&mut scenario, other, &mut rng);
     }
-    if dice.one_in(2) {
-        hurry(&mut scenario.faults, pause(&mut dice));
+    if rng.one_in(2) {
+        hurry(&mut scenario.faults, pause(&mut rng));
     }
-    for _ in 0..dice.roll(CHANGES_MAX) {
-        change(&mut scenario, &mut dice);
+    for _ in 0..rng.roll(CHANGES_MAX) {
+        change(&mut scenario, &mut rng);
     }
     scenario
 }
 
 /// Some of these pauses are shorter than a message takes, some longer than a fencing.
-fn pause(dice: &mut Dice) -> Duration {
-    let most = dice.pick(&[50, 1_000, 10_000, 60_000, 200_000]).copied().unwrap_or(1_000);
-    dice.span(Duration::from_millis(most))
+fn pause(rng: &mut Rng) -> Duration {
+    let most = rng.pick(&[50, 1_000, 10_000, 60_000, 200_000]).copied().unwrap_or(1_000);
+    rng.span(Duration::from_millis(most))
 }
 
 /// Does to the nodes what is done to those of another plan, before, after, or meanwhile.
-fn add(scenario: &mut Scenario, other: &Scenario, dice: &mut Dice) {
+fn add(scenario: &mut Scenario, other: &Scenario, rng: &mut Rng) {
     let last = |faults: &[Moment]| faults.last().map_or(Duration::ZERO, |moment| moment.at);
-    let later = if dice.one_in(2) { last(&scenario.faults) } else { Duration::ZERO } + pause(dice);
+    let later = if rng.one_in(2) { last(&scenario.faults) } else { Duration::ZERO } + pause(rng);
     if !scenario.topology.has(crate::Feature::TwoNode) {
         scenario.nodes = scenario.nodes.max(other.nodes);
     }
@@ -58,19 +58,19 @@ fn hurry(faults: &mut [Moment], longest: Duration) {
     }
 }
 
-fn change(scenario: &mut Scenario, dice: &mut Dice) {
+fn change(scenario: &mut Scenario, rng: &mut Rng) {
     let count = scenario.faults.len() as u64;
-    let index = usize::try_from(dice.roll(count)).unwrap_or(0);
+    let index = usize::try_from(rng.roll(count)).unwrap_or(0);
     let Some(chosen) = scenario.faults.get(index).cloned() else { return };
-    let near = if dice.one_in(2) { chosen.at + pause(dice) } else { chosen.at.saturating_sub(pause(dice)) };
-    let what = dice.roll(6);
+    let near = if rng.one_in(2) { chosen.at + pause(rng) } else { chosen.at.saturating_sub(pause(rng)) };
+    let what = rng.roll(6);
     if what < 2 {
         scenario.faults.remove(index);
     }
     let fault = match what {
         0 => None,
         1 | 2 => Some(chosen.fault),
-        _ => Planner::new(scenario, Dice::new(dice.roll(u64::MAX))).fault(),
+        _ => Planner::new(scenario, Rng::new(rng.roll(u64::MAX))).fault(),
     };
     scenario.faults.extend(fault.map(|fault| Moment { at: near, fault }));
     scenario.faults.sort_by_key(|moment| moment.at);

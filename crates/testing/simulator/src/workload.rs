@@ -2,8 +2,8 @@
 //! What a cluster is to run: a configuration made from a seed, and what it means in reality, said beside it and not worked
 //! out from it.
 
-use crate::chance::Dice;
 use crate::machines::Allowed;
+use crate::rng::Rng;
 use crate::scenario::Scenario;
 use crate::topology::{Feature, GUEST, REMOTE, RENAMED, REPLICA_PORT, REPLICAS, Topology};
 use crate::world::WATCHDOG_S;
@@ -60,22 +60,22 @@ impl Workload {
     }
 
     fn new(nodes: &[String], seed: u64, topology: &Topology) -> Workload {
-        let mut dice = Dice::new(seed ^ 0x00C0_FFEE);
+        let mut rng = Rng::new(seed ^ 0x00C0_FFEE);
         let copies = nodes.len()
             + [Feature::Remote, Feature::Guest].iter().filter(|node| topology.has(**node)).count();
         let renamed =
             nodes.iter().filter(|_| topology.has(Feature::NodeList)).map(|node| format!("{node}{RENAMED}"));
         let unames: Vec<String> = nodes.iter().cloned().chain(renamed).collect();
         let mut draft = Draft::default();
-        for number in 1..=2 + dice.roll(4) {
-            match dice.roll(6) {
+        for number in 1..=2 + rng.roll(4) {
+            match rng.roll(6) {
                 0..=2 => draft.primitive(number),
-                3 => draft.group(number, 2 + dice.roll(2)),
+                3 => draft.group(number, 2 + rng.roll(2)),
                 4 => draft.clone(number, copies),
                 _ => draft.promotable(number, copies, &unames),
             }
         }
-        draft.constrain(nodes, &mut dice);
+        draft.constrain(nodes, &mut rng);
         draft.extend(topology, copies);
         let targets: Vec<&str> = unames
             .iter()
@@ -85,8 +85,8 @@ impl Workload {
         let fencing = Fencing { topology, targets: targets.join(" ") };
         let list: String =
             (1..).zip(nodes).map(|(id, name)| format!("<node id='{id}' uname='{name}'/>")).collect();
-        let policy = dice.pick(&["stop", "stop", "freeze", "suicide"]).copied().unwrap_or("stop");
-        let stickiness = dice.roll(3) * 50;
+        let policy = rng.pick(&["stop", "stop", "freeze", "suicide"]).copied().unwrap_or("stop");
+        let stickiness = rng.roll(3) * 50;
         let text = format!(
             "<cib validate-with='pacemaker-4.0' admin_epoch='0' epoch='1' num_updates='0'><configuration>\
              <crm_config><cluster_property_set id='options'>{}{}{}{}</cluster_property_set></crm_config>\
@@ -308,22 +308,22 @@ impl Draft {
     }
 
     /// Whatever is said here can be had when all nodes are there.
-    fn constrain(&mut self, nodes: &[String], dice: &mut Dice) {
+    fn constrain(&mut self, nodes: &[String], rng: &mut Rng) {
         for (index, pair) in self.parts.windows(2).enumerate() {
             let [(first, _), (then, then_is_one)] = pair else { continue };
-            if dice.one_in(3) {
+            if rng.one_in(3) {
                 self.ordered.insert(then.clone());
                 self.independent.remove(&format!("{then}-r"));
                 self.constraints += &format!("<rsc_order id='order-{index}' first='{first}' then='{then}'/>");
             }
-            if *then_is_one && dice.one_in(3) {
+            if *then_is_one && rng.one_in(3) {
                 self.constraints += &format!(
                     "<rsc_colocation id='together-{index}' rsc='{then}' with-rsc='{first}' score='INFINITY'/>"
                 );
             }
         }
         for (part, _) in self.parts.iter().filter(|(_, is_one)| *is_one) {
-            if let Some(node) = dice.pick(nodes).filter(|_| sum(part).is_multiple_of(2)) {
+            if let Some(node) = rng.pick(nodes).filter(|_| sum(part).is_multiple_of(2)) {
                 self.constraints +=
                     &format!("<rsc_location id='{part}-likes' rsc='{part}' node='{node}' score='25'/>");
             }

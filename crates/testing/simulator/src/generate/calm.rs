@@ -27,11 +27,11 @@ impl Planner {
                 plan.push(Moment { at, fault });
             }
             at += REST;
-            let (node, is_maintenance) = (self.node(), self.dice.one_in(4));
+            let (node, is_maintenance) = (self.node(), self.rng.one_in(4));
             faults.extend(is_maintenance.then_some(Fault::Maintenance(true)));
-            for _ in 0..=self.dice.roll(3) {
-                let lots = if special.is_empty() || self.dice.one_in(2) { &common } else { &special };
-                let kind = self.dice.pick(lots).copied();
+            for _ in 0..=self.rng.roll(3) {
+                let lots = if special.is_empty() || self.rng.one_in(2) { &common } else { &special };
+                let kind = self.rng.pick(lots).copied();
                 faults.extend(kind.and_then(|kind| kind(self, node.clone())));
             }
             for fault in faults.iter().cloned() {
@@ -56,7 +56,7 @@ impl Planner {
             match fault {
                 Fault::Standby(node) => repairs.push(Fault::Online(node.clone())),
                 Fault::Place(resource, ..) => repairs.push(Fault::Clear(resource.clone())),
-                Fault::Ticket(_) if self.dice.one_in(2) => repairs.push(Fault::Ticket(true)),
+                Fault::Ticket(_) if self.rng.one_in(2) => repairs.push(Fault::Ticket(true)),
                 // Pacemakerd has given the daemon up.
                 Fault::Doom(_, node) => {
                     repairs.extend([Fault::Crash(node.clone()), Fault::Start(node.clone())])

@@ -8,8 +8,8 @@
 mod calm;
 mod special;
 
-use crate::chance::Dice;
 use crate::fault::Fault;
+use crate::rng::Rng;
 use crate::scenario::{Moment, Scenario};
 use crate::topology::{Feature, Topology};
 use crate::workload::Workload;
@@ -86,7 +86,7 @@ const TROUBLES: &[(usize, Kind)] = &[
     (1, |plan, node| Some(Fault::SlowSwitch(node, plan.seconds(90)))),
     // People change what they like, most of all when something is wrong.
     (7, |_, node| Some(Fault::Change(node))),
-    (2, |plan, node| Some(Fault::Place(plan.resource(), node, plan.dice.one_in(2)))),
+    (2, |plan, node| Some(Fault::Place(plan.resource(), node, plan.rng.one_in(2)))),
     (3, |plan, node| Some(Fault::CleanUp(plan.resource(), node))),
     (1, |_, node| Some(Fault::Standby(node))),
     (1, |_, _| Some(Fault::Maintenance(true))),
@@ -112,7 +112,7 @@ fn lots(troubles: impl Iterator<Item = &'static (usize, Kind)>) -> Vec<Kind> {
 
 /// Thinks of faults for a cluster.
 pub(crate) struct Planner {
-    dice: Dice,
+    rng: Rng,
     /// What faults are drawn from.
     lots: Vec<Kind>,
     nodes: Vec<String>,
@@ -130,18 +130,18 @@ pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
 /// The same with another choice of topologies.
 pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> Scenario {
     // Its own, so that a plain plan does not depend on the choice.
-    let mut dice = Dice::new(seed ^ 0x7090_1061);
+    let mut rng = Rng::new(seed ^ 0x7090_1061);
     let topology = match choice {
-        Choice::Default if dice.one_in(TOPOLOGY_SHARE) => Topology::draw(DEFAULT_FEATURES, &mut dice),
+        Choice::Default if rng.one_in(TOPOLOGY_SHARE) => Topology::draw(DEFAULT_FEATURES, &mut rng),
         Choice::Default => Topology::default(),
-        Choice::All => Topology::draw(&Feature::all().collect::<Vec<_>>(), &mut dice),
+        Choice::All => Topology::draw(&Feature::all().collect::<Vec<_>>(), &mut rng),
         Choice::Fixed(topology) => topology.clone(),
     };
-    let mut dice = Dice::new(seed ^ 0x00CA_1111);
+    let mut rng = Rng::new(seed ^ 0x00CA_1111);
     let nodes = match () {
         () if topology.has(Feature::TwoNode) => 2,
         () if topology.has(Feature::QuorumDevice) => {
-            if dice.one_in(2) {
+            if rng.one_in(2) {
                 2
             } else {
                 nodes & !1
@@ -149,7 +149,7 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
         }
         () => nodes,
     };
-    let is_calm = !topology.is_plain() && dice.one_in(2);
+    let is_calm = !topology.is_plain() && rng.one_in(2);
     let guards = format!("Seed {seed}: {faults} faults on {nodes} nodes.");
     let guards = if topology.is_plain() { guards } else { format!("{guards} Topology: {topology}.") };
     let mut scenario = Scenario {
@@ -162,15 +162,15 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
         agents_take: None,
         faults: Vec::new(),
     };
-    let mut planner = Planner::new(&scenario, Dice::new(seed));
+    let mut planner = Planner::new(&scenario, Rng::new(seed));
     // All kinds, half of them, or a third.
-    let share = 1 + planner.dice.roll(3);
-    planner.lots = lots(TROUBLES.iter().filter(|_| planner.dice.one_in(share)));
+    let share = 1 + planner.rng.roll(3);
+    planner.lots = lots(TROUBLES.iter().filter(|_| planner.rng.one_in(share)));
     planner.lots.extend(special::lots(&scenario.topology));
     // Addresses are up at once; databases are not, and much can happen meanwhile.
-    scenario.agents_take = (!planner.dice.one_in(3)).then(|| planner.seconds(15));
+    scenario.agents_take = (!planner.rng.one_in(3)).then(|| planner.seconds(15));
     // Now and then one comes late, or never.
-    if planner.dice.one_in(4) {
+    if planner.rng.one_in(4) {
         scenario.absent = vec![planner.node()];
         planner.off.extend(scenario.absent.iter().cloned());
     }
@@ -195,7 +195,7 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
 
 impl Planner {
     /// Goes on from what was done to a cluster already.
-    pub(crate) fn new(scenario: &Scenario, dice: Dice) -> Planner {
+    pub(crate) fn new(scenario: &Scenario, rng: Rng) -> Planner {
         let nodes = scenario.names();
         let resources = Workload::of(scenario).resources();
         let mut off: BTreeSet<String> = scenario.absent.iter().cloned().collect();
@@ -208,36 +208,36 @@ impl Planner {
             }
         }
         let lots = lots(TROUBLES.iter()).into_iter().chain(special::lots(&scenario.topology)).collect();
-        Planner { dice, lots, nodes, resources, off, frozen }
+        Planner { rng, lots, nodes, resources, off, frozen }
     }
 
     /// Now and then almost nothing, now and then long.
     fn pause(&mut self) -> Duration {
-        let most = [50, 3_000, 20_000, 60_000].get(usize::try_from(self.dice.roll(4)).unwrap_or(0)).copied();
-        self.dice.span(Duration::from_millis(most.unwrap_or(50)))
+        let most = [50, 3_000, 20_000, 60_000].get(usize::try_from(self.rng.roll(4)).unwrap_or(0)).copied();
+        self.rng.span(Duration::from_millis(most.unwrap_or(50)))
     }
 
     fn node(&mut self) -> String {
-        self.dice.pick(&self.nodes).cloned().unwrap_or_default()
+        self.rng.pick(&self.nodes).cloned().unwrap_or_default()
     }
 
     fn resource(&mut self) -> String {
-        self.dice.pick(&self.resources).cloned().unwrap_or_default()
+        self.rng.pick(&self.resources).cloned().unwrap_or_default()
     }
 
     /// The next one, if there is one for this throw.
     pub(crate) fn fault(&mut self) -> Option<Fault> {
         let node = self.node();
-        let kind = *self.dice.pick(&self.lots)?;
+        let kind = *self.rng.pick(&self.lots)?;
         kind(self, node)
     }
 
     fn seconds(&mut self, most: u64) -> Duration {
-        self.dice.span(Duration::from_secs(most))
+        self.rng.span(Duration::from_secs(most))
     }
 
     fn below<N: TryFrom<u64>>(&mut self, limit: u64) -> Option<N> {
-        self.dice.roll(limit).try_into().ok()
+        self.rng.roll(limit).try_into().ok()
     }
 
     /// Not the last one.
@@ -255,12 +255,12 @@ impl Planner {
 
     /// Some switches are in order at the next try, some when somebody has been there.
     fn stuck(&mut self, node: String) -> Option<Fault> {
-        let most = if self.dice.one_in(3) { 60 } else { 4 };
+        let most = if self.rng.one_in(3) { 60 } else { 4 };
         Some(Fault::Stuck(node, self.below::<u32>(most)? + 1))
     }
 
     fn split(&mut self) -> Fault {
-        let apart = 1 + self.dice.roll(self.nodes.len() as u64 - 1);
+        let apart = 1 + self.rng.roll(self.nodes.len() as u64 - 1);
         let mut nodes = BTreeSet::new();
         while (nodes.len() as u64) < apart {
             nodes.insert(self.node());
@@ -271,18 +271,18 @@ impl Planner {
     /// At once, or after a moment in which everybody sees that it is gone.
     fn kill(&mut self, node: String) -> Fault {
         let service = self.service();
-        let back = self.dice.roll(2) * 1_000;
+        let back = self.rng.roll(2) * 1_000;
         Fault::Kill(service, node, Duration::from_millis(back))
     }
 
     fn service(&mut self) -> Service {
-        self.dice.pick(&Service::ALL).copied().unwrap_or(Service::Controld)
+        self.rng.pick(&Service::ALL).copied().unwrap_or(Service::Controld)
     }
 
     fn slow(&mut self) -> Fault {
         let resource = self.resource();
         let action =
-            self.dice.pick(&["start", "stop", "monitor", "promote", "demote"]).copied().unwrap_or("start");
+            self.rng.pick(&["start", "stop", "monitor", "promote", "demote"]).copied().unwrap_or("start");
         let takes = self.seconds(25);
         Fault::Slow(resource, action.to_owned(), takes)
     }
