@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Measures how many seeds it takes to detect each mutant.
 
-use crate::say::say;
+use crate::output::print;
 use crate::{Options, Verdict, attempt, report};
 use model::Flaw;
 use model::flaw::put_back;
@@ -29,7 +29,7 @@ pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
 /// Looks for them one after the other, and prints a table. Fails if one was not found.
 pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     let (mut missed, seeds) = (0, options.seeds.clone().unwrap_or(SEEDS));
-    say("| name | mutant | seeds | found by |\n|---|---|---|---|\n");
+    print("| name | mutant | seeds | found by |\n|---|---|---|---|\n");
     for &flaw in wanted {
         let found = seeds.clone().find_map(|seed| {
             let tried = seed - seeds.start;
@@ -48,7 +48,7 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
         });
         put_back(Some(flaw));
         let (count, by) = found.map_or(("none".to_owned(), "-"), |(count, by)| (count.to_string(), by));
-        say(format_args!("| `{}` | {} | {count} | {by} |\n", flaw.name(), flaw.about()));
+        print(format_args!("| `{}` | {} | {count} | {by} |\n", flaw.name(), flaw.about()));
         missed += usize::from(found.is_none());
         if let Some((count, _)) = found.filter(|_| options.html.is_some()) {
             report(&options.scenario_of(seeds.start + count - 1), options, &mut Coverage::default());

@@ -4,11 +4,11 @@
 #[cfg(feature = "flaws")]
 mod flaws;
 mod many;
-mod say;
+mod output;
 
 use clap::Parser;
 use many::{many, new_seeds};
-use say::say;
+use output::print;
 use simulator::checks::Kind;
 use simulator::{Coverage, Outcome, Scenario, generate, keep_inputs, run, shrink, timeline, vary, watch};
 use std::collections::BTreeMap;
@@ -189,7 +189,7 @@ fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (V
         coverage.add(scenario, outcome);
     }
     if let Some(outcome) = outcome.as_ref().filter(|_| options.replay.is_some()) {
-        say(outcome.record.join("\n") + "\n");
+        print(outcome.record.join("\n") + "\n");
     }
     if let (Some(path), Some(outcome)) = (&options.html, &outcome)
         && let Err(error) = std::fs::write(path, timeline::page(scenario, outcome))
@@ -208,11 +208,11 @@ fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (V
         let found = outcome.iter().flat_map(|outcome| &outcome.violations);
         let lines: String = found.map(|violation| format!("  {violation}\n")).collect();
         // At once: others may have something to say, too.
-        say(format_args!("{}\n{lines}", scenario.guards));
+        print(format_args!("{}\n{lines}", scenario.guards));
         if options.shrink {
             let first = broken(scenario).first().copied();
             let short = shrink(scenario, |shorter| broken(shorter).first().copied() == first);
-            say(format_args!("{short}\n"));
+            print(format_args!("{short}\n"));
         }
     }
     (verdict, outcome.map_or(Duration::ZERO, |outcome| outcome.lasted))
@@ -234,12 +234,12 @@ fn main() -> ExitCode {
     if let Some(known) = &options.digest {
         let seeds = options.seeds.clone().unwrap_or_default().map(|seed| options.scenario_of(seed));
         for scenario in known.iter().cloned().chain(seeds) {
-            say(format_args!("{:016x} {}\n", simulator::digest(&scenario), scenario.guards));
+            print(format_args!("{:016x} {}\n", simulator::digest(&scenario), scenario.guards));
         }
         return ExitCode::SUCCESS;
     }
     if let Some(seed) = options.plan {
-        say(options.scenario_of(seed));
+        print(options.scenario_of(seed));
         return ExitCode::SUCCESS;
     }
     let Some(path) = options.scenario.as_ref().or(options.replay.as_ref()) else {
@@ -262,7 +262,7 @@ fn main() -> ExitCode {
             let mut coverage = Coverage::default();
             let (verdict, lasted) = report(&scenario, &options, &mut coverage);
             if options.coverage {
-                say(coverage);
+                print(coverage);
             }
             eprintln!("{verdict:?} after {:.0} virtual seconds", lasted.as_secs_f64());
             verdict.code()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Runs the plans of many seeds, on as many processors as wanted, and says how far it is.
 
-use crate::say::say;
+use crate::output::print;
 use crate::{Options, Verdict, report};
 use simulator::Coverage;
 use std::ops::Range;
@@ -73,7 +73,7 @@ pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
     let tally = lock();
     tally.tell(jobs);
     if options.coverage {
-        say(&tally.coverage);
+        print(&tally.coverage);
     }
     tally.worst
 }

@@ -9,7 +9,7 @@ use std::process::exit;
 const ENDED_BY_PIPE: i32 = 128 + 13;
 
 /// Prints a text; ends the program if nobody reads it, as when `head` has had enough, or if it cannot be written.
-pub(crate) fn say(text: impl Display) {
+pub(crate) fn print(text: impl Display) {
     let mut out = stdout().lock();
     match write!(out, "{text}").and_then(|()| out.flush()) {
         Ok(()) => {}
