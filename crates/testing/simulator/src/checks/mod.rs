@@ -3,7 +3,7 @@
 //! daemons, so that they cannot share their bugs.
 
 mod agreement;
-mod coordinator;
+mod dc;
 mod explained;
 mod fencing;
 mod kept;
@@ -102,8 +102,7 @@ pub trait Check {
 /// What must hold at every moment.
 const ALWAYS: [&dyn Check; 4] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum, &unfencing::Unfencing];
 /// What must hold when the faults are over and the cluster has had its time.
-const SETTLED: [&dyn Check; 4] =
-    [&serving::Serving, &coordinator::Coordinator, &agreement::Agreement, &kept::Kept];
+const SETTLED: [&dyn Check; 4] = [&serving::Serving, &dc::OneDc, &agreement::Agreement, &kept::Kept];
 
 fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
     let found = checks.iter().flat_map(|check| {

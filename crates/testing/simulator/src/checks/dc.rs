@@ -3,9 +3,9 @@
 
 use super::{Check, Evidence, Kind};
 
-pub(super) struct Coordinator;
+pub(super) struct OneDc;
 
-impl Check for Coordinator {
+impl Check for OneDc {
     fn name(&self) -> &'static str {
         "one DC"
     }
