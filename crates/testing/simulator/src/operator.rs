@@ -2,7 +2,7 @@
 //! People with a command line: what they change, what they are answered, and what they find when they ask every node.
 
 use crate::World;
-use crate::checks::{Change, Testimony};
+use crate::checks::{Change, NodeReport};
 use crate::machines::Disk;
 use crate::topology::REMOTE;
 use crate::workload::{REMOTE_ATTRIBUTE, TICKET};
@@ -142,7 +142,7 @@ impl Operator {
         let body = Body::Update(vec![Update::set(name, "1")]);
         world.tell(node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
         world.run_for(ANSWER);
-        let cib = self.question(world, &[node.to_owned()]).pop().and_then(|testimony| testimony.cib);
+        let cib = self.question(world, &[node.to_owned()]).pop().and_then(|node_reports| node_reports.cib);
         cib.is_some_and(|cib| cib.descendants().any(|element| element.attr("name") == Some(name)))
     }
 
@@ -293,7 +293,7 @@ impl Operator {
     }
 
     /// Asks every node for its CIB and for the state of its controller.
-    pub fn question(&mut self, world: &mut World, nodes: &[String]) -> Vec<Testimony> {
+    pub fn question(&mut self, world: &mut World, nodes: &[String]) -> Vec<NodeReport> {
         world.take_heard();
         let query = Command::new("cib_query", 1, option::SYNC | option::SCOPE_LOCAL).to_xml();
         let mut requests = Vec::new();
@@ -315,7 +315,7 @@ impl Operator {
         let mut testify = |(node, request): (&String, Option<i32>)| {
             let answer = request.and_then(|request| world.take_answer(request));
             let cib = answer.and_then(|answer| Reply::from_xml(&answer).ok()?.data);
-            Testimony { node: node.clone(), cib, state: state(node) }
+            NodeReport { node: node.clone(), cib, state: state(node) }
         };
         nodes.iter().zip(requests).map(&mut testify).collect()
     }

@@ -27,7 +27,7 @@ impl Check for Agreement {
 
     fn judge(&self, evidence: &Evidence<'_>) -> Vec<String> {
         let texts: Vec<(&str, Option<String>)> = evidence
-            .testimony
+            .node_reports
             .iter()
             .map(|node| (node.node.as_str(), node.cib.as_ref().map(agreed)))
             .collect();

@@ -15,14 +15,14 @@ impl Check for OneDc {
     }
 
     fn judge(&self, evidence: &Evidence<'_>) -> Vec<String> {
-        let states = || evidence.testimony.iter().map(|node| node.state.as_deref().unwrap_or("silent"));
+        let states = || evidence.node_reports.iter().map(|node| node.state.as_deref().unwrap_or("silent"));
         let idle = states().filter(|state| *state == "S_IDLE").count();
         let others = states().filter(|state| *state == "S_NOT_DC").count();
-        if idle == 1 && others + 1 == evidence.testimony.len() {
+        if idle == 1 && others + 1 == evidence.node_reports.len() {
             return Vec::new();
         }
         let all: Vec<String> = evidence
-            .testimony
+            .node_reports
             .iter()
             .zip(states())
             .map(|(node, state)| format!("{}: {state}", node.node))

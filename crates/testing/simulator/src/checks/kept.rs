@@ -24,7 +24,7 @@ impl Check for Kept {
         let mut wrong: Vec<String> = unwritten
             .map(|(id, node)| format!("{id} was acknowledged by {node}, and was not on its disk"))
             .collect();
-        let Some(node) = evidence.testimony.iter().find(|node| node.cib.is_some()) else { return wrong };
+        let Some(node) = evidence.node_reports.iter().find(|node| node.cib.is_some()) else { return wrong };
         let text = node.cib.as_ref().map(ToString::to_string).unwrap_or_default();
         let is_lost = |id: &str| !text.contains(&format!("id=\"{id}\""));
         let lost = evidence.changes.iter().filter(|change| {

@@ -61,7 +61,7 @@ pub struct Change {
 
 /// A node's state as its daemons report it at the end of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Testimony {
+pub struct NodeReport {
     /// Its name.
     pub node: String,
     /// Its whole CIB.
@@ -82,7 +82,7 @@ pub struct Evidence<'a> {
     /// What has to run now, with nothing in its way: and where it does, and is promoted.
     pub wanted: &'a [(String, Allowed, Vec<String>, Vec<String>)],
     /// What nodes say that hear each other.
-    pub testimony: &'a [Testimony],
+    pub node_reports: &'a [NodeReport],
     /// What was acknowledged.
     pub changes: &'a [Change],
     /// How many nodes there are.
@@ -115,7 +115,7 @@ fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
 /// What happened that must never happen.
 pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>, needs_quorum: bool) -> Vec<Violation> {
     let evidence =
-        Evidence { facts, allowed, needs_quorum, wanted: &[], testimony: &[], changes: &[], nodes: 0 };
+        Evidence { facts, allowed, needs_quorum, wanted: &[], node_reports: &[], changes: &[], nodes: 0 };
     judge(&ALWAYS, &evidence)
 }
 

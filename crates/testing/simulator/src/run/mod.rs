@@ -517,8 +517,8 @@ impl Run {
         self.boot_all();
         for _ in 0..LOOKS_AT_THE_OTHERS {
             self.pass_to(self.clock() + LOOK_EVERY);
-            let testimony = self.operator.question(&mut self.world, &self.names);
-            if testimony.iter().any(|node| node.state.as_deref() == Some("S_IDLE")) {
+            let node_reports = self.operator.question(&mut self.world, &self.names);
+            if node_reports.iter().any(|node| node.state.as_deref() == Some("S_IDLE")) {
                 return None;
             }
         }
@@ -557,7 +557,7 @@ impl Run {
 
     /// What is not well now. It may become so.
     fn unsettled(&mut self) -> Vec<Violation> {
-        let testimony = self.operator.question(&mut self.world, &self.names);
+        let node_reports = self.operator.question(&mut self.world, &self.names);
         let machines = &self.world.physics;
         let names = |nodes: Vec<&str>| nodes.into_iter().map(str::to_owned).collect::<Vec<String>>();
         let place = |(resource, allowed): (&String, &Allowed)| {
@@ -570,7 +570,7 @@ impl Run {
             allowed: &machines.allowed,
             needs_quorum: machines.needs_quorum,
             wanted: &wanted,
-            testimony: &testimony,
+            node_reports: &node_reports,
             changes: self.operator.changes(),
             nodes: self.names.len(),
         })
