@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! Resource agents: what they do to the machines, and how long they take.
 
-use super::words::{self, Did};
+use super::results::{self, Did};
 use super::{Due, Machines, What};
 use crate::AnyEvent;
 use agents::Verdict;
@@ -71,14 +71,14 @@ impl Machines {
             self.leave_to_agent(node, &run.resource);
         } else if self.moody.contains(&run.resource) && now.instant.elapsed().as_secs() % MOOD < BAD_MOOD {
             // systemd is never wrong about a unit; what it can do is not to answer.
-            let (takes, did) = match words::is_unit(run) {
+            let (takes, did) = match results::is_unit(run) {
                 true => (limit, Did::Late),
                 false => (takes, Did::This(OcfCode::UNKNOWN_ERROR)),
             };
-            return vec![(takes, exited(words::verdict(&self.finder, run, did)))];
+            return vec![(takes, exited(results::verdict(&self.finder, run, did)))];
         }
         let did = Did::This(self.agent(now.instant, node, &run.resource, &run.action, takes));
-        vec![(takes, exited(words::verdict(&self.finder, run, did)))]
+        vec![(takes, exited(results::verdict(&self.finder, run, did)))]
     }
 
     /// An agent that takes too long. What it was to start runs all the same, perhaps; what it was to stop does for sure.
@@ -92,7 +92,7 @@ impl Machines {
         if matches!(run.action.as_str(), "start" | "promote" | "migrate_from") {
             self.agent(now.instant, node, &run.resource, &run.action, limit);
         }
-        vec![(limit, exited(words::verdict(&self.finder, run, Did::Late)))]
+        vec![(limit, exited(results::verdict(&self.finder, run, Did::Late)))]
     }
 
     /// One that waits for a disk in the kernel: it does not end when it is killed, and does its work when nobody waits for it.

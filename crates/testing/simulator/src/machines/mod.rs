@@ -3,7 +3,7 @@
 //!
 //! It sees what agents are told to do and keeps the truth of it, apart from what the cluster believes, as facts in the order
 //! in which they happened. Whether they may have happened is for `checks` to say. What agents do is in `agents`, what
-//! they say in `words`, fence devices in `power`, SBD in `sbd`, containers in `guests`, disks in `disks`, the daemons' programs in `programs`.
+//! they return in `results`, fence devices in `power`, SBD in `sbd`, containers in `guests`, disks in `disks`, the daemons' programs in `programs`.
 
 mod agents;
 mod changes;
@@ -11,8 +11,8 @@ mod disks;
 mod guests;
 mod power;
 mod programs;
+mod results;
 mod sbd;
-mod words;
 
 pub use disks::Disk;
 pub use programs::boot;
