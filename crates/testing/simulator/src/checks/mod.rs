@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What must hold, judged from outside: from what truly happened, from the disks, and from what daemons answer.
-//!
-//! Nothing here shares code with what it judges: a checker that believed the cluster's own reasoning would believe its
-//! mistakes, too.
+//! Safety and liveness checks on the ground truth, the disks and the daemons' replies. They share no code with the
+//! daemons, so that they cannot share their bugs.
 
 mod agreement;
-mod coordinator;
+mod dc;
 mod explained;
 mod fencing;
 mod kept;
@@ -61,9 +59,9 @@ pub struct Change {
     pub unwritten: Option<String>,
 }
 
-/// What a node's daemons say, asked once all is over.
+/// A node's state as its daemons report it at the end of a run.
 #[derive(Clone, Debug, Default)]
-pub struct Testimony {
+pub struct NodeReport {
     /// Its name.
     pub node: String,
     /// Its whole CIB.
@@ -84,7 +82,7 @@ pub struct Evidence<'a> {
     /// What has to run now, with nothing in its way: and where it does, and is promoted.
     pub wanted: &'a [(String, Allowed, Vec<String>, Vec<String>)],
     /// What nodes say that hear each other.
-    pub testimony: &'a [Testimony],
+    pub node_reports: &'a [NodeReport],
     /// What was acknowledged.
     pub changes: &'a [Change],
     /// How many nodes there are.
@@ -104,8 +102,7 @@ pub trait Check {
 /// What must hold at every moment.
 const ALWAYS: [&dyn Check; 4] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum, &unfencing::Unfencing];
 /// What must hold when the faults are over and the cluster has had its time.
-const SETTLED: [&dyn Check; 4] =
-    [&serving::Serving, &coordinator::Coordinator, &agreement::Agreement, &kept::Kept];
+const SETTLED: [&dyn Check; 4] = [&serving::Serving, &dc::OneDc, &agreement::Agreement, &kept::Kept];
 
 fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
     let found = checks.iter().flat_map(|check| {
@@ -118,7 +115,7 @@ fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
 /// What happened that must never happen.
 pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>, needs_quorum: bool) -> Vec<Violation> {
     let evidence =
-        Evidence { facts, allowed, needs_quorum, wanted: &[], testimony: &[], changes: &[], nodes: 0 };
+        Evidence { facts, allowed, needs_quorum, wanted: &[], node_reports: &[], changes: &[], nodes: 0 };
     judge(&ALWAYS, &evidence)
 }
 
