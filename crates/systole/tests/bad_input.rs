@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What users, disks and agents get wrong: a clear word about it, and the rest of the cluster goes on.
+//! Tests that bad input and failing disks or agents produce clear errors and leave the cluster running.
 #![allow(clippy::panic, clippy::expect_used)] // a test may
 
 mod common;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The page, as a person meets it: in a real browser, on the demo.
+//! Tests the web UI in a real browser against the demo.
 
 mod browser;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! `systole rehearse` on a cluster of three: what it says of a good power switch, of one that refuses; and a node
-//! that is fenced just to see.
+//! Tests `systole rehearse` on three nodes: a working fence device, a failing one, and a trial fencing.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::expect_used, reason = "a test fails by panicking")]
 
 mod common;

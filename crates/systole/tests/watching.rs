@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A running cluster looked at and touched by its tools: what they show follows what happens, in bounded time.
+//! Tests that the tools reflect changes of a running cluster in bounded time.
 #![allow(clippy::panic, clippy::expect_used)] // a test may
 
 mod common;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The server of the page, as strangers meet it: whoever has not logged in, comes from elsewhere, sends too much, half of it, or
-//! too often is refused with a reason, and the others are served on.
+//! Tests that the web server rejects unauthenticated, cross-origin, oversized, incomplete and too frequent requests
+//! with a reason, and keeps serving other clients.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the tests on real clusters share.
+//! Shared fixtures for tests on real clusters.
 
 use anyhow::{Context, Result};
 use demo::cluster::{Cluster, Options, wait_for};

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a page shows what a program has said.
-//!
-//! Words count, and their order. Where lines are broken does not: that is the terminal's business. `...` stands for what a
-//! page leaves out: lines where it is alone, the rest of a line at its end. What is another one each time, by the table
-//! below, is as good as any other of its kind.
+//! Compares documented output with actual output, word by word, ignoring line breaks. `...` matches omitted lines, or
+//! the rest of a line. Variable values are masked by the table below.
 
 use crate::terminal::COLUMNS;
 use regex_lite::Regex;

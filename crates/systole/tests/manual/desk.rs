@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where the commands of a page are typed: in a folder of the page's own, with all our names before the system's.
-//!
-//! The folder passes for the project's: it has the example's configuration in its place. Until the page starts a cluster
-//! (`systole demo`), it is as if it was typed on a node of the example's.
+//! Runs a page's commands in a temporary directory with the example configuration, and with our tools first in `PATH`.
+//! Until the page runs `systole demo`, they behave as on a node of the example cluster.
 
 use crate::terminal::typed;
 use dev_support::root;

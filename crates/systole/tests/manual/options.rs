@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Whether a command exists, and has the options it is shown with, by what it says when it is asked for help.
+//! Checks documented commands and options against their help output.
 
 use crate::desk::Desk;
 use dev_support::{not_run, root};

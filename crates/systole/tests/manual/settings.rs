@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Holds docs/settings.md to the variables that the daemons read, and to the settings file that is installed.
+//! Checks docs/settings.md against the variables that daemons read and the installed settings file.
 
 use dev_support::root;
 use regex_lite::Regex;

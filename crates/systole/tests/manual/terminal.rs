@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A terminal as most people have one: what programs say there, and not what they say to a pipe.
+//! Runs commands on a pseudo-terminal, where output differs from that to a pipe.
 
 use nix::pty::{OpenptyResult, Winsize, openpty};
 use std::fs::File;

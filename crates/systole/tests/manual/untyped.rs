@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The commands of the pages that no test types, each with the reason. Of these it is looked up that they exist.
-//!
-//! Whoever shows one more has to write it here, and to say why it cannot be typed.
+//! Documented commands that tests cannot run, and only check for existence. Each must be listed with a reason.
 
 use crate::desk::Desk;
 use crate::options;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Cores of different daemons behind one type, so that one world can hold them all.
+//! Type erasure for the daemons' cores.
 
 use crate::digest::Digest;
 use messages::core::{Core, Input, Output};
 use model::{Instant, MachineState, Now};
 use std::any::Any;
 
-/// What happened to one daemon only, of whatever type that daemon has for it.
+/// A type-erased, daemon-specific event.
 pub type AnyEvent = Box<dyn Any>;
-/// What one daemon only asks for, of whatever type that daemon has for it.
+/// A type-erased, daemon-specific effect.
 pub type AnyEffect = Box<dyn Any>;
 
 /// A core whose own events and effects are of any type.

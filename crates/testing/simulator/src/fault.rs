@@ -6,30 +6,30 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-/// Something that is done to a cluster. Whatever makes no sense at its moment (a dead node that dies) does nothing.
+/// A fault, repair or administrator command. Has no effect if inapplicable, such as a crash of a dead node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// A node loses its power.
     Crash(String),
-    /// It has power again, and starts its cluster software.
+    /// A node powers on and starts its cluster software.
     Start(String),
-    /// Its cluster software is told to end in good order.
+    /// A node's cluster software shuts down cleanly.
     Stop(String),
-    /// These nodes hear each other, but the others no more.
+    /// These nodes are partitioned from the others.
     Split(Vec<String>),
-    /// A node hears the others no more. It takes a while until anybody sees that.
+    /// A node stops receiving, which is detected after a delay.
     Deaf(String),
     /// A node's link goes down and comes back so many times, each for so long.
     FlappingLink(String, u8, Duration),
-    /// All hear each other again.
+    /// Network and votes are restored.
     Heal,
-    /// There are no votes for a quorum, though all hear each other.
+    /// Quorum is lost without a partition.
     NoQuorum,
-    /// A node stands still.
+    /// A node is suspended.
     Freeze(String),
-    /// A node's daemons stand still, and the cluster layer does not.
+    /// A node's daemons are suspended, but not Corosync.
     Starve(String),
-    /// It goes on.
+    /// A frozen or starved node resumes.
     Thaw(String),
     /// A daemon dies alone, and takes so long to come up again.
     Kill(Service, String, Duration),
@@ -41,7 +41,7 @@ pub enum Fault {
     Fail(String),
     /// The same, and something starts it again there after this time.
     Flap(String, Duration),
-    /// A resource's monitor fails now and then, though it serves. People have said that this is to be ignored.
+    /// A healthy resource's monitor fails intermittently; the failures are configured to be ignored.
     Moody(String),
     /// A resource will not start on a node.
     NoStart(String, String),
@@ -49,9 +49,9 @@ pub enum Fault {
     NoStop(String, String),
     /// An agent's action takes so long.
     Slow(String, String, Duration),
-    /// A resource takes so long to start, and people have allowed for five minutes.
+    /// A start takes this long, with a timeout of five minutes.
     LongStart(String, Duration),
-    /// What was to start a resource cannot be killed, and does it so long after it was given up.
+    /// A start survives the kill, and completes this long after its timeout.
     Unkillable(String, Duration),
     /// An agent says that it has started a resource, and has not.
     NotStarted(String),
@@ -69,31 +69,31 @@ pub enum Fault {
     OldDisk(String),
     /// A node without power gets a disk without any CIB.
     BlankDisk(String),
-    /// A node hears nothing for so long, and then all of it at once.
+    /// Messages to a node are held for this long, then delivered together.
     Burst(String, Duration),
     /// A node's clocks gain so many thousandths, or lose them.
     Drift(String, i8),
-    /// A node hears so much later than others what is said and who is there.
+    /// A node receives messages and memberships with this delay.
     Lag(String, Duration),
     /// A node's calendar is so many seconds off.
     Calendar(String, i64),
-    /// Agents, switches and disks are as they should be again.
+    /// Daemons, agents, switches, disks and clocks are repaired.
     Mend,
-    /// Somebody changes the configuration by a node.
+    /// A client on this node changes the configuration.
     Change(String),
-    /// A resource is to run on a node, or not to.
+    /// A resource is moved to a node, or banned from it.
     Place(String, String, bool),
-    /// What was said of a resource's place is taken back.
+    /// A resource's moves and bans are cleared.
     Clear(String),
-    /// What is known of a resource on a node is to be forgotten, and looked at anew.
+    /// A resource's history on a node is erased, and it is probed again.
     CleanUp(String, String),
-    /// Nothing is to be started or stopped, or it may be again.
+    /// Maintenance mode is enabled or disabled.
     Maintenance(bool),
-    /// From now on, what runs on a node that is shut down waits for it for a while.
+    /// `shutdown-lock` is enabled, with a time limit.
     ShutdownLock,
-    /// A node is to run nothing.
+    /// A node enters standby.
     Standby(String),
-    /// It may run something again.
+    /// A node leaves standby.
     Online(String),
     /// Somebody on the first node has the second one fenced.
     Fence(String, String),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Runs the plans of many seeds, on as many processors as wanted, and says how far it is.
+//! Runs seeds in parallel and reports progress.
 
 use crate::output::print;
 use crate::{Options, Verdict, report};

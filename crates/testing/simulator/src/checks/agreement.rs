@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! All nodes that hear each other have the same CIB, to the last letter, but for who changed it last, and when: each node
-//! writes that down when its own changes, be it by another's that takes its place, and no digest covers it.
+//! Checks that connected nodes have identical CIBs, except for the last change's author and time, which each node
+//! records locally and no digest covers.
 
 use super::{Check, Evidence, Kind};
 use xml::Element;

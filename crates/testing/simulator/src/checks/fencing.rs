@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nothing is started while another node may have it: one that was not seen to give it up, and whose power nobody has
-//! confirmed to be off. That it has lost it by luck does not count.
+//! Checks that no resource starts while it may be active on a node with neither a confirmed stop nor confirmed fencing.
+//! An unconfirmed loss of power does not count.
 
 use super::{Check, Evidence, Kind, allowance};
 use crate::machines::What;

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What somebody was told with quorum is in the configuration was on that node's disk, and is still in the configuration, if more
-//! than half of the nodes had it on disk and have not lost their disks.
-//!
-//! Quorum is Corosync's: a node counts whose managers get no processor time, or are dead for good. What such a node alone knows
-//! may be outvoted.
+//! Checks that a change acknowledged with quorum was on that node's disk, and survives if a majority stored it and kept
+//! their disks. Corosync's quorum counts nodes whose managers are starved or dead, so changes that only such a node has
+//! may be lost.
 
 use super::{Check, Evidence, Kind};
 

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use xml::Element;
 
-/// What is wrong if a checker finds something.
+/// The class of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// Something happened that must never happen: data may be damaged, or is lost.
@@ -28,14 +28,14 @@ pub enum Kind {
     Liveness,
 }
 
-/// Something that should not be.
+/// A failure of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// How bad it is.
+    /// Safety or liveness.
     pub kind: Kind,
     /// The checker that found it.
     pub check: &'static str,
-    /// What, for people.
+    /// A human-readable description.
     pub text: String,
 }
 
@@ -46,16 +46,16 @@ impl fmt::Display for Violation {
     }
 }
 
-/// A change of the configuration that somebody was told is in.
+/// An acknowledged configuration change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The id of what it has put in.
+    /// The ID of the added element.
     pub id: String,
-    /// It was made with quorum.
+    /// Whether the change was made with quorum.
     pub had_quorum: bool,
     /// The nodes that had it on disk then, still have that disk, and were never in quorum with managers that did nothing.
     pub kept_by: BTreeSet<String>,
-    /// The node that said so, if its disk did not have it.
+    /// The acknowledging node, if the change was not on its disk.
     pub unwritten: Option<String>,
 }
 
@@ -70,7 +70,7 @@ pub struct NodeReport {
     pub state: Option<String>,
 }
 
-/// What is known when it is judged.
+/// The input of the checks.
 #[derive(Clone, Copy, Debug)]
 pub struct Evidence<'a> {
     /// All that happened in the physical world.
@@ -79,29 +79,29 @@ pub struct Evidence<'a> {
     pub allowed: &'a BTreeMap<String, Allowed>,
     /// The configuration says that nothing runs without quorum.
     pub needs_quorum: bool,
-    /// What has to run now, with nothing in its way: and where it does, and is promoted.
+    /// Resources that must run: ID, limits, active nodes, promoted nodes.
     pub wanted: &'a [(String, Allowed, Vec<String>, Vec<String>)],
-    /// What nodes say that hear each other.
+    /// Reports of the connected nodes.
     pub node_reports: &'a [NodeReport],
-    /// What was acknowledged.
+    /// Acknowledged changes.
     pub changes: &'a [Change],
-    /// How many nodes there are.
+    /// The cluster size.
     pub nodes: usize,
 }
 
-/// One thing that must hold.
+/// A property that must hold.
 pub trait Check {
     /// Its name, as it is shown.
     fn name(&self) -> &'static str;
-    /// How bad it is if it does not hold.
+    /// The class of this check's violations.
     fn kind(&self) -> Kind;
-    /// Everything that speaks against it.
+    /// Returns a message for each violation.
     fn judge(&self, evidence: &Evidence<'_>) -> Vec<String>;
 }
 
-/// What must hold at every moment.
+/// Checks that must hold at all times.
 const ALWAYS: [&dyn Check; 4] = [&twice::Twice, &fencing::Fencing, &quorum::Quorum, &unfencing::Unfencing];
-/// What must hold when the faults are over and the cluster has had its time.
+/// Checks that must hold once the cluster has settled.
 const SETTLED: [&dyn Check; 4] = [&serving::Serving, &dc::OneDc, &agreement::Agreement, &kept::Kept];
 
 fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
@@ -112,14 +112,14 @@ fn judge(checks: &[&dyn Check], evidence: &Evidence<'_>) -> Vec<Violation> {
     found.collect()
 }
 
-/// What happened that must never happen.
+/// Runs the checks that must hold at all times.
 pub fn always(facts: &[Fact], allowed: &BTreeMap<String, Allowed>, needs_quorum: bool) -> Vec<Violation> {
     let evidence =
         Evidence { facts, allowed, needs_quorum, wanted: &[], node_reports: &[], changes: &[], nodes: 0 };
     judge(&ALWAYS, &evidence)
 }
 
-/// What is not as it should be after some time without faults.
+/// Runs the checks for a settled cluster.
 pub fn settled(evidence: &Evidence<'_>) -> Vec<Violation> {
     judge(&SETTLED, evidence)
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Where a node has no quorum and the configuration says that nothing runs without, nothing is started on it: those who have the
-//! quorum may have it already.
+//! Checks that an inquorate node starts nothing if the policy forbids it: the quorate partition may run the resource.
 
 use super::{Check, Evidence, Kind};
 use crate::machines::What;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What was asked for before may still wait behind something that takes its time.
+/// Grace period for starts queued before quorum was lost.
 const ON_ITS_WAY: Duration = Duration::from_secs(60);
 
 pub(super) struct Quorum;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! With all nodes there and nothing in its way, everything runs that is wanted, in as many places as it is wanted.
+//! Checks that a healthy cluster runs all configured instances of every resource.
 
 use super::{Check, Evidence, Kind};
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Nothing is active in more places than it may be: two that write the same data damage it.
+//! Checks that no resource is active on more nodes than allowed, which could corrupt data.
 
 use super::{Check, Evidence, Kind, allowance};
 use crate::machines::What;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Makes a plan of faults from a seed: at moments nobody would choose, in the middle of elections, joins, transitions and
-//! fencing.
-//!
-//! Faults hide each other: where nothing can start, nothing is stopped too late. So most seeds leave many kinds of them out, each
-//! seed others, and have the rest all the more often ("swarm testing").
+//! Generates a fault plan from a seed. Faults arrive at random times, including during elections, joins, transitions
+//! and fencing. Faults mask each other, so most seeds use only a subset of the kinds (swarm testing).
 
 mod calm;
 mod special;
@@ -49,10 +46,10 @@ impl FromStr for Choice {
     }
 }
 
-/// Thinks of one kind of fault, given a node; of none if it makes no sense now.
+/// Generates one kind of fault for a node; `None` if inapplicable.
 type Kind = fn(&mut Planner, String) -> Option<Fault>;
 
-/// What goes wrong, or is done by people, and how often in comparison.
+/// Faults and administrator commands, with their weights.
 const TROUBLES: &[(usize, Kind)] = &[
     (4, |plan, node| plan.turn_off(node).map(Fault::Crash)),
     (1, |plan, node| plan.turn_off(node).map(Fault::Stop)),
@@ -94,7 +91,7 @@ const TROUBLES: &[(usize, Kind)] = &[
     (1, |plan, node| Some(Fault::Fence(plan.node(), node))),
 ];
 
-/// What ends them. No seed goes without any of these.
+/// Repairs, which every seed uses.
 const REPAIRS: &[(usize, Kind)] = &[
     (5, |plan, _| plan.off.pop_first().map(Fault::Start)),
     (1, |plan, _| plan.frozen.pop_first().map(Fault::Thaw)),
@@ -110,7 +107,7 @@ fn lots(troubles: impl Iterator<Item = &'static (usize, Kind)>) -> Vec<Kind> {
     troubles.chain(REPAIRS).flat_map(|&(weight, kind)| std::iter::repeat_n(kind, weight)).collect()
 }
 
-/// Thinks of faults for a cluster.
+/// A fault generator.
 pub(crate) struct Planner {
     rng: Rng,
     /// What faults are drawn from.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Resource agents: what they do to the machines, and how long they take.
+//! Simulated resource agents: their effects and durations.
 
 use super::results::{self, Did};
 use super::{Due, Machines, What};

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Changes to CIBs, of which all nodes make the same.
-//!
-//! Every manager makes every change by itself, to a CIB that is the same on all: of the work of a simulation that was more than
-//! a third. What comes out depends on nothing but what goes in, so it is found once, and the others are given the same. That
-//! this is so would not be seen any more by CIBs that differ: now and then a change is made again, and has to come out the same.
+//! Memoizes CIB changes. Every CIB manager applies the same deterministic change, which would take over a third of the
+//! run time. A sample is recomputed and compared, so that the cache cannot hide nondeterminism.
 
 use cib::{Context, Outcome, Refusal, Request, perform};
 use std::cell::{Cell, RefCell};

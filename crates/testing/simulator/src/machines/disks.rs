@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The nodes' disks: what is on them after a crash is what had reached them before.
+//! Simulated disks. Only completed writes survive a crash.
 
 use super::{Due, Machines};
 use crate::AnyEvent;

@@ -28,21 +28,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
 
-/// What happened in the physical world.
+/// A ground-truth event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fact {
-    /// When.
+    /// The virtual time of the event.
     pub at: Instant,
-    /// On which node, or to which.
+    /// The affected node.
     pub node: String,
-    /// What.
+    /// The kind of event.
     pub what: What,
 }
 
 /// Kinds of facts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
-    /// An agent was told to start a resource: it runs or not, who knows.
+    /// A start has begun; the resource may be active.
     Starting(String),
     /// A resource runs.
     Started(String),
@@ -62,9 +62,9 @@ pub enum What {
     Confirmed,
     /// The node has power again: nothing is left of what it did before.
     Booted,
-    /// Its controller was told that there is no quorum.
+    /// The node's controller learned that it has no quorum.
     Outvoted,
-    /// It was told that there is.
+    /// The node's controller learned that it has quorum.
     Quorate,
     /// The cluster cuts the node's power, or the node resets itself.
     Fenced,
@@ -74,17 +74,17 @@ pub enum What {
     Detached,
 }
 
-/// In how many places a resource may be.
+/// A resource's instance limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowed {
-    /// On so many nodes at once.
+    /// Maximum active instances.
     pub copies: usize,
-    /// Promoted on so many of them.
+    /// Maximum promoted instances.
     pub promoted: usize,
 }
 
 impl Allowed {
-    /// What most resources are.
+    /// The limits of a primitive.
     pub const ONE: Allowed = Allowed { copies: 1, promoted: 0 };
 }
 
@@ -150,7 +150,7 @@ pub struct Machines {
     last_pid: u32,
     /// Where agents are said to be.
     finder: Finder,
-    /// What each node's disk has of the CIB.
+    /// Each node's stored CIB.
     pub disks: BTreeMap<String, Disk>,
     /// The journal of each node's attribute manager.
     attrd_journals: BTreeMap<String, String>,
@@ -160,11 +160,11 @@ pub struct Machines {
     blank: BTreeSet<String>,
     /// When the disk of a node has done what it was told.
     busy_until: BTreeMap<String, Instant>,
-    /// How long disks take, if longer than usual.
+    /// Write latency of slow disks, by node.
     pub slow_disks: BTreeMap<String, Duration>,
     /// Disks that have no room left.
     pub full_disks: BTreeSet<String>,
-    /// How long an agent takes, if it takes longer than usual: resource and action.
+    /// Durations of slow actions, by resource and action.
     pub slow: BTreeMap<(String, String), Duration>,
     /// Resources whose start cannot be killed, and how long after it was given up it is done.
     pub unkillable: BTreeMap<String, Duration>,
@@ -172,15 +172,15 @@ pub struct Machines {
     pub not_started: BTreeSet<String>,
     /// Resources whose monitor fails now and then, though they serve.
     pub moody: BTreeSet<String>,
-    /// What the scheduler was given, by the name of its file, if that is to be kept.
+    /// Scheduler inputs by file name; `None` if not recorded.
     pub inputs: Option<BTreeMap<String, String>>,
     facts: Vec<Fact>,
     /// Nodes without power.
     dead: BTreeSet<String>,
     switched_off: Vec<(String, Option<Duration>)>,
-    /// How many more times cutting a node's power fails.
+    /// Remaining fencing failures, by target.
     pub stuck: BTreeMap<String, u32>,
-    /// How long cutting a node's power takes, if longer than usual.
+    /// Durations of slow fencing, by target.
     pub slow_switch: BTreeMap<String, Duration>,
     /// Nodes of which the switch says that they are off, and does nothing.
     pub lying_switch: BTreeSet<String>,
@@ -204,7 +204,7 @@ impl Machines {
         &self.facts
     }
 
-    /// What was done that must never be done.
+    /// Returns the safety violations so far.
     pub fn broken_laws(&self) -> Vec<String> {
         checks::always(&self.facts, &self.allowed, self.needs_quorum)
             .iter()
@@ -249,7 +249,7 @@ impl Machines {
         self.due.retain(|_, due| !is_its(due));
     }
 
-    /// Agents, switches and disks do again what they should.
+    /// Repairs agents, switches and disks.
     pub fn mend(&mut self) {
         self.slow.clear();
         self.moody.clear();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The daemons' programs, as they are installed on every machine, and who carries out what they want.
+//! Creates the daemons' cores and dispatches their effects.
 
 use super::disks::DISK;
 use super::{Disk, Machines, What};

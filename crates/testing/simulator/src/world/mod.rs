@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Virtual time, and what travels in it.
-//!
-//! Here is what is on its way, and what happens when it arrives. What daemons want done is carried out in `outputs`,
-//! who talks with whom is in `connections`, what happens to whole nodes in `nodes`, and what pacemakerd does to processes in
-//! `supervisor`. Corosync is in `membership`, connections to remote nodes are in `links`, and SBD is in `sbd`.
+//! Virtual time and event delivery. Submodules handle daemon `outputs`, IPC `connections`, whole `nodes`, pacemakerd
+//! (`supervisor`), Corosync (`membership`), remote `links` and `sbd`.
 
 mod clock;
 mod connections;
@@ -136,9 +133,9 @@ enum Delivery {
 
 /// Nodes, their daemons, and what is on its way.
 pub struct World {
-    /// The outside.
+    /// The simulated machines.
     pub physics: Machines,
-    /// What happens, as data. Kept if there is one.
+    /// Structured events; `None` if not recorded.
     pub journal: Option<Journal>,
     /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
     pub keeps_record: bool,
@@ -273,17 +270,17 @@ impl World {
         &self.record
     }
 
-    /// What daemons did without an end, if they did: time does not go on after that.
+    /// Describes the livelock, if one occurred. Virtual time stops after it.
     pub fn storm(&self) -> Option<&str> {
         self.storm.as_deref()
     }
 
-    /// Daemons that have ended as if somebody had told them to.
+    /// Daemons that exited cleanly without a request.
     pub fn ended_uncalled(&self) -> &[String] {
         &self.ended_uncalled
     }
 
-    /// What schedulers have found when they looked for unsafe starts in their own graphs.
+    /// Unsafe starts that schedulers found in their own graphs.
     pub fn unsafe_plans(&self) -> &[String] {
         &self.unsafe_plans
     }
@@ -293,7 +290,7 @@ impl World {
         self.broken_invariant.as_slice()
     }
 
-    /// What was done before something that had to be done first had ended.
+    /// Actions that began before their inputs had completed.
     pub fn done_too_early(&self) -> &[String] {
         &self.walks.wrong
     }
@@ -319,7 +316,7 @@ impl World {
         }
     }
 
-    /// Lets time pass until something is so; says whether it came to be so.
+    /// Runs until the condition holds. Returns false on timeout.
     pub fn run_until(&mut self, patience: Duration, mut so: impl FnMut(&mut World) -> bool) -> bool {
         let end = self.clock + patience;
         while self.clock < end {

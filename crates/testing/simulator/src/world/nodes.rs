@@ -111,7 +111,7 @@ impl World {
         }
     }
 
-    /// A node stands still: nothing is lost on it, and it does not know. Soon the others take it for gone.
+    /// Suspends a node without loss of state. Its peers soon treat it as lost.
     pub fn freeze(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.is_off(node) || self.frozen.contains_key(&id) {
@@ -155,7 +155,7 @@ impl World {
         self.network.has_votes()
     }
 
-    /// It goes on where it was, with all that has come for it meanwhile.
+    /// Resumes a node and delivers its queued inputs.
     pub fn thaw(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         let Some(held_up) = self.frozen.remove(&id) else { return };
@@ -170,13 +170,13 @@ impl World {
         }
     }
 
-    /// What the cluster layer has for a node comes so much later than to others: messages, and who is there.
+    /// Delays messages and memberships to a node by `lag`.
     pub fn set_lag(&mut self, node: &str, lag: Duration) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.lag.insert(id, lag);
     }
 
-    /// What the cluster layer has for a node is held back so long, and comes all at once.
+    /// Holds cluster traffic to a node for `span`, then delivers it together.
     pub fn hold_back(&mut self, node: &str, span: Duration) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         let last = self.line.entry(id).or_default();
@@ -248,12 +248,12 @@ impl World {
         Some(request)
     }
 
-    /// What was answered to a request, once it was.
+    /// Takes the reply to a request; `None` if there is none yet.
     pub fn take_answer(&mut self, request: i32) -> Option<Element> {
         self.answers.remove(&request)
     }
 
-    /// What daemons have said on their own to those outside since the last question, and on which node.
+    /// Takes the notifications to external clients, each with its node.
     pub fn take_heard(&mut self) -> Vec<(String, Element)> {
         std::mem::take(&mut self.heard)
     }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What pacemakerd does to the processes of its node, and what the system does for pacemakerd.
+//! Process supervision by pacemakerd and the service manager.
 
 use super::{Delivery, IPC_DELAY, Place, World};
 use crate::AnyEvent;
