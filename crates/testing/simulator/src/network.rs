@@ -119,7 +119,7 @@ impl Network {
         is_news
     }
 
-    /// What the daemon of a group is told on a node.
+    /// Returns a group's membership as seen from a node.
     pub fn membership(&mut self, group: &'static str, on: u32) -> Membership {
         let mut sightings = self.sightings.remove(&(group, on)).unwrap_or_default();
         let is_member = |id: u32| self.up.contains(&id) && self.can_hear(id, on);

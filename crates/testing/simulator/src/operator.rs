@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! People with a command line: what they change, what they are answered, and what they find when they ask every node.
+//! A simulated administrator, which sends commands, records replies and queries the nodes.
 
 use crate::World;
 use crate::checks::{Change, NodeReport};
@@ -285,7 +285,7 @@ impl Operator {
         }
     }
 
-    /// What a node has on disk need not come to light: it has lost it, or counts for quorum and says nothing.
+    /// Stops counting a node's stored changes: it lost its disk, or counts for quorum while unresponsive.
     pub fn discount(&mut self, node: &str) {
         for change in &mut self.changes {
             change.kept_by.remove(node);

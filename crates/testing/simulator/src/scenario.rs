@@ -28,16 +28,16 @@ pub const NODES_MAX: usize = 32;
 pub struct Moment {
     /// Since the beginning.
     pub at: Duration,
-    /// What.
+    /// The fault to inject.
     pub fault: Fault,
 }
 
 /// All that makes a run what it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scenario {
-    /// What it guards, in a sentence.
+    /// The property that the scenario guards, in a sentence.
     pub guards: String,
-    /// How many nodes there are: `n1`, `n2`, ...
+    /// The number of nodes, named `n1`, `n2`, ...
     pub nodes: usize,
     /// Makes the configuration.
     pub seed: u64,
@@ -47,9 +47,9 @@ pub struct Scenario {
     pub topology: Topology,
     /// Nodes that do not start by themselves.
     pub absent: Vec<String>,
-    /// How long starts, stops, promotions and demotions take when nothing is wrong, if not just a moment.
+    /// The normal duration of starts, stops, promotions and demotions; `None` for 20 ms.
     pub agents_take: Option<Duration>,
-    /// What is done to them, in order.
+    /// The faults, in order.
     pub faults: Vec<Moment>,
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Makes a scenario that breaks something as short as it can be while it breaks the same.
+//! Minimizes a failing scenario while the same check fails.
 
 use crate::scenario::{Moment, Scenario};
 use std::time::Duration;

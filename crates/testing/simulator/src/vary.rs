@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Makes new plans out of those that have once broken something: where one mistake was, another is rarely far.
+//! Generates variations of scenarios that once failed, since bugs tend to cluster.
 
 use crate::generate::Planner;
 use crate::rng::Rng;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a cluster is to run: a configuration made from a seed, and what it means in reality, said beside it and not worked
-//! out from it.
+//! Generates a configuration from a seed, with expected results that are stated independently of it.
 
 use crate::machines::Allowed;
 use crate::rng::Rng;
@@ -28,7 +27,7 @@ pub(crate) const WITH_ATTRIBUTE: &str = "app";
 pub struct Workload {
     /// The CIB of a new cluster.
     pub cib: Element,
-    /// What is to run when all nodes are there: each resource, and in how many places.
+    /// Resources that must run when all nodes are up, with their instance counts.
     pub wanted: BTreeMap<String, Allowed>,
     /// Nothing may be started without quorum.
     pub needs_quorum: bool,

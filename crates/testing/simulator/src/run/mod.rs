@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Carries a scenario out: starts a cluster, does to it what the plan says, lets it come to rest, and has it judged.
+//! Runs a scenario: starts the cluster, injects the faults, waits until it settles, and runs the checks.
 
 mod procedures;
 
@@ -35,20 +35,20 @@ const REST: Duration = Duration::from_secs(120);
 /// How long it takes the others at most to see that a node which said nothing is gone, and to have a DC.
 const TO_NOTICE: Duration = Duration::from_secs(5);
 
-/// What came of a scenario.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// What should not be.
+    /// Failed checks.
     pub violations: Vec<Violation>,
-    /// How much virtual time went by.
+    /// Elapsed virtual time.
     pub lasted: Duration,
-    /// What truly happened.
+    /// Ground-truth events.
     pub facts: Vec<Fact>,
     /// All that was logged and done, a line each, if somebody has watched.
     pub record: Vec<String>,
     /// The same as data.
     pub journal: Option<Journal>,
-    /// What the scheduler was given, by the name of its file, if that was to be kept.
+    /// Scheduler inputs by file name; empty unless requested.
     pub inputs: BTreeMap<String, String>,
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who is DC, since when, and how it was elected: from the states that controllers log.
+//! DC terms and elections, derived from the states that controllers log.
 
 use super::Event;
 use super::lane::{Item, Run, list, span};

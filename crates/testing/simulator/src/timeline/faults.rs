@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What was done to the cluster, in words.
+//! Descriptions of the injected faults.
 
 use super::lane::{Item, Run};
 use crate::Scenario;

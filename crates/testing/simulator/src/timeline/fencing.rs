@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Fencing: who asked for it, who did it, and what the power switch truly did.
+//! Fencing operations: requester, executing node, and the device's actual effect.
 
 use super::lane::{Item, Run, span};
 use super::{Event, Work};

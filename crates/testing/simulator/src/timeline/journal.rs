@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What happened in a world, as data: kept beside its record when somebody wants to see it as a picture.
-//!
-//! Decides: what of an agent's work is worth keeping. Given: what the world does, as it does it. Leaves to others: what it
-//! means (`machines`, `cluster`).
+//! Structured events of a run, recorded for the timeline.
 
 use crate::AnyEvent;
 use crate::machines::changes_role;
@@ -78,7 +75,7 @@ impl Message {
     }
 }
 
-/// What an agent does, and what will come of it.
+/// An agent action and its outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Work {
     /// The resource, or the node whose power is cut.

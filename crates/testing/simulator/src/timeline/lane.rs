@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the picture is made of: lanes with rows, rows with items, and the run from which they are read.
+//! The timeline's data model: lanes, rows, items and their source run.
 
 use super::{Entry, Event, Journal};
 use crate::machines::Fact;

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The lines of the log that the page has.
-//!
-//! Decides: which are left out where all would be too many. What is around a violation stays. Leaves to others: saying so
-//! (`page/log.js`).
+//! Selects the page's log lines. Long logs are trimmed, except around violations; `page/log.js` reports omissions.
 
 use super::lane::{Run, micros};
 use super::{Entry, Event};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! How each machine is: whether it has power, stands still, runs its cluster software, and whom it hears.
+//! Each machine's state: power, suspension, cluster software and connectivity.
 
 use super::lane::{Item, Run, list};
 use super::{Entry, Event};

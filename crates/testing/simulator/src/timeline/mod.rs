@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A run as one page for a browser, with nothing to fetch: what ran where and when, what was done to the cluster and what it
-//! did about it, what went wrong, and the log around each moment.
-//!
-//! Here the parts are put together. What the page shows is worked out here, as data; how it looks is in `page/`, which knows
-//! nothing of clusters but the kinds of items (`page/kinds.js`).
+//! Renders a run as a self-contained HTML page with resources, faults, recovery, violations and logs. This module
+//! computes the data; `page/` draws it, and knows only the item kinds (`page/kinds.js`).
 
 mod controllers;
 mod faults;

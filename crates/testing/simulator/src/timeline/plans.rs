@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What the DC set out to do (its transitions), with the reasons that the scheduler gives, and how far it came.
+//! The DC's transitions, with the scheduler's reasons and their progress.
 
 use super::Event;
 use super::lane::{Item, Run, span};

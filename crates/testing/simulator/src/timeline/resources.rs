@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What truly runs on a node, and what agents do to it: a row for each resource.
+//! Actual resource states and agent actions on a node, one row per resource.
 
 use super::lane::{Item, Row, Run, span};
 use super::{Event, Work};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Who sees whom, and who has quorum: what controllers log of it, with those who say the same taken together.
+//! Membership and quorum as controllers log them, with identical views grouped.
 
 use super::lane::{Item, Run, list};
 use messages::core::Service;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What a node's daemons say to other nodes. One event brings dozens of messages: those of one second are one item.
+//! A node's cluster messages. One event causes dozens, so each second is one item.
 
 use super::lane::{Item, Run, list};
 use super::{Event, Message};

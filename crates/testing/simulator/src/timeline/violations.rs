@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! What went wrong, in plain words, and at which moment.
+//! Descriptions and times of violations.
 
 use super::lane::{Run, micros};
 use crate::checks::{self, Kind, Violation};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Processes that begin and end, and who is connected with whom.
+//! Process lifecycles and IPC connections.
 
 use super::sbd::SbdInput;
 use super::supervisor::pid_of;
