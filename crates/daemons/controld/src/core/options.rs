@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The cluster options that the controller uses.
 
+use model::options::{Key, cluster as option};
 use model::{Interval, WallTime};
 use std::time::Duration;
 use xml::Element;
@@ -61,34 +62,47 @@ impl Options {
             let interval = value(name).and_then(|text| text.parse::<Interval>().ok());
             interval.map(Duration::from)
         };
-        let span = |name: &str, default_s: u64| {
-            configured(name).filter(|span| !span.is_zero()).unwrap_or(Duration::from_secs(default_s))
+        let span = |key: Key<Interval>| {
+            configured(key.name())
+                .filter(|span| !span.is_zero())
+                .unwrap_or_else(|| Duration::from(key.default_value()))
         };
-        let attempts = value("fencing-max-attempts");
+        let attempts = value(option::FENCING_MAX_ATTEMPTS.name());
         let attempts = attempts.map(|text| if text.ends_with("INFINITY") { "1000000" } else { text });
         Options {
-            dc_deadtime: span("dc-deadtime", 20),
-            election_timeout: span("election-timeout", 120),
-            recheck_interval: Some(configured("cluster-recheck-interval"))
-                .map(|configured| configured.unwrap_or(Duration::from_secs(15 * 60)))
+            dc_deadtime: span(option::DC_DEADTIME),
+            election_timeout: span(option::ELECTION_TIMEOUT),
+            recheck_interval: Some(configured(option::CLUSTER_RECHECK_INTERVAL.name()))
+                .map(|configured| {
+                    configured.unwrap_or(Duration::from(option::CLUSTER_RECHECK_INTERVAL.default_value()))
+                })
                 .filter(|span| !span.is_zero()),
-            shutdown_escalation: span("shutdown-escalation", 20 * 60),
-            join_integration_timeout: span("join-integration-timeout", 3 * 60),
-            join_finalization_timeout: span("join-finalization-timeout", 30 * 60),
-            fencing_max_attempts: attempts.and_then(|text| text.parse().ok()).unwrap_or(10),
-            freezes_without_quorum: value("no-quorum-policy") == Some("freeze"),
-            fences_without_quorum: matches!(value("no-quorum-policy"), Some("fence" | "suicide")),
-            startup_fencing: value("startup-fencing").and_then(model::parse_bool).unwrap_or(true),
-            panic_when_fenced: value("fencing-reaction") == Some("panic"),
-            load_threshold: value("load-threshold")
+            shutdown_escalation: span(option::SHUTDOWN_ESCALATION),
+            join_integration_timeout: span(option::JOIN_INTEGRATION_TIMEOUT),
+            join_finalization_timeout: span(option::JOIN_FINALIZATION_TIMEOUT),
+            fencing_max_attempts: attempts
+                .and_then(|text| text.parse().ok())
+                .unwrap_or_else(|| option::FENCING_MAX_ATTEMPTS.default_text().parse().unwrap_or_default()),
+            freezes_without_quorum: value(option::NO_QUORUM_POLICY.name()) == Some("freeze"),
+            fences_without_quorum: matches!(
+                value(option::NO_QUORUM_POLICY.name()),
+                Some("fence" | "suicide")
+            ),
+            startup_fencing: option::STARTUP_FENCING.get(&cluster.options),
+            panic_when_fenced: value(option::FENCING_REACTION.name()) == Some("panic"),
+            load_threshold: value(option::LOAD_THRESHOLD.name())
                 .and_then(|text| text.trim_end_matches('%').trim().parse().ok())
-                .unwrap_or(80),
-            node_action_limit: value("node-action-limit").and_then(|text| text.parse().ok()).unwrap_or(0),
+                .unwrap_or_else(|| u32::try_from(option::LOAD_THRESHOLD.default_value()).unwrap_or_default()),
+            node_action_limit: value(option::NODE_ACTION_LIMIT.name())
+                .and_then(|text| text.parse().ok())
+                .unwrap_or_else(|| {
+                    u32::try_from(option::NODE_ACTION_LIMIT.default_value()).unwrap_or_default()
+                }),
             shutdown_lock: cluster.options.shutdown_lock,
             shutdown_lock_limit: Some(Duration::from_millis(cluster.options.shutdown_lock_limit_ms))
                 .filter(|limit| !limit.is_zero()),
             has_pending_timeout: cluster.options.node_pending_timeout_ms > 0,
-            enable_acl: value("enable-acl").and_then(model::parse_bool) == Some(true),
+            enable_acl: option::ENABLE_ACL.get(&cluster.options),
             watchdog_timeout: cluster.watchdog_timeout().map(str::to_owned),
             crm_config: crm_config.cloned(),
         }

@@ -5,6 +5,7 @@ use super::parameters::{HostCheck, host_map};
 use messages::execd::Parameters;
 use messages::fencer::{self, ActionLimits, PeerDevice, RemapLimits, SupportFlags};
 use model::Instant;
+use model::options::fencing as parameter;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -52,8 +53,8 @@ impl Device {
     pub fn new(device: fencer::Device) -> Device {
         let parameters = device.parameters;
         let text = |name: &str| parameters.get(name).map(String::as_str).unwrap_or_default();
-        let aliases = host_map(text("pcmk_host_map"));
-        let mut targets = agents::fence::targets(text("pcmk_host_list"));
+        let aliases = host_map(text(parameter::PCMK_HOST_MAP.name()));
+        let mut targets = agents::fence::targets(text(parameter::PCMK_HOST_LIST.name()));
         targets.extend(aliases.keys().cloned());
         let mut flags = SupportFlags::default();
         if device.provides.as_deref() == Some("unfencing") {

@@ -7,10 +7,8 @@ use super::device::Device;
 use messages::execd::Parameters;
 use messages::fencer::{SupportFlags, is_fencing_action};
 use model::Interval;
+use model::options::fencing as parameter;
 use std::collections::BTreeMap;
-
-/// The default number of attempts for an action.
-const TRIES: u32 = 2;
 
 /// `pcmk_host_check`: the way to determine which nodes a device can fence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,8 +43,10 @@ impl Device {
     }
 
     pub fn host_check(&self) -> HostCheck {
-        let is_configured = || self.own("pcmk_host_list").or(self.own("pcmk_host_map")).is_some();
-        match self.own("pcmk_host_check") {
+        let is_configured = || {
+            self.own(parameter::PCMK_HOST_LIST.name()).or(self.own(parameter::PCMK_HOST_MAP.name())).is_some()
+        };
+        match self.own(parameter::PCMK_HOST_CHECK.name()) {
             Some(text) => HostCheck::read(text),
             None if is_configured() => HostCheck::Static,
             None if self.flags.has(SupportFlags::LIST) && !self.cannot_list => HostCheck::Dynamic,
@@ -65,25 +65,33 @@ impl Device {
     /// Returns the number of attempts (`pcmk_ACTION_retries`).
     pub fn tries(&self, action: &str) -> u32 {
         let text = self.own(&format!("pcmk_{}_retries", self.real_action(action)));
-        text.and_then(|text| text.trim().parse().ok()).unwrap_or(TRIES).max(1)
+        // All actions have the same default.
+        let default = u32::try_from(parameter::REBOOT.retries.default_value()).unwrap_or_default();
+        text.and_then(|text| text.trim().parse().ok()).unwrap_or(default).max(1)
     }
 
     /// Returns the limit on concurrent actions; `None` for unlimited.
     pub fn limit(&self) -> Option<usize> {
-        match self.own("pcmk_action_limit").and_then(|text| text.trim().parse::<i64>().ok()) {
+        match self.own(parameter::PCMK_ACTION_LIMIT.name()).and_then(|text| text.trim().parse::<i64>().ok()) {
             Some(limit) if limit < 0 => None,
             Some(limit) if limit > 0 => usize::try_from(limit).ok(),
-            _ => Some(1),
+            _ => usize::try_from(parameter::PCMK_ACTION_LIMIT.default_value()).ok(),
         }
     }
 
     pub fn delay_max_s(&self, action: &str) -> u32 {
-        self.own("pcmk_delay_max").filter(|_| is_fencing_action(action)).map(span_s).unwrap_or_default()
+        self.own(parameter::PCMK_DELAY_MAX.name())
+            .filter(|_| is_fencing_action(action))
+            .map(span_s)
+            .unwrap_or_default()
     }
 
     /// Returns `pcmk_delay_base`, which is one duration or one for each node: `n1:5s;n2:0`.
     pub fn delay_base_s(&self, action: &str, target: Option<&str>) -> u32 {
-        let Some(text) = self.own("pcmk_delay_base").filter(|_| is_fencing_action(action)) else { return 0 };
+        let Some(text) = self.own(parameter::PCMK_DELAY_BASE.name()).filter(|_| is_fencing_action(action))
+        else {
+            return 0;
+        };
         let of_target = |target: &str| {
             let pairs = text.split([';', ' ', '\t']).filter_map(|pair| pair.split_once(':'));
             pairs.into_iter().find(|(node, _)| node.eq_ignore_ascii_case(target)).map(|(_, span)| span)
@@ -168,7 +176,8 @@ pub(super) fn parameter_warnings(parameters: &Parameters) -> Vec<String> {
         }
     }
     let of = |name: &str| parameters.get(name).and_then(|text| text.trim().parse::<Interval>().ok());
-    if let (Some(base), Some(max)) = (of("pcmk_delay_base"), of("pcmk_delay_max"))
+    if let (Some(base), Some(max)) =
+        (of(parameter::PCMK_DELAY_BASE.name()), of(parameter::PCMK_DELAY_MAX.name()))
         && base > max
         && !max.is_zero()
     {

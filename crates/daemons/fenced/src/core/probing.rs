@@ -7,6 +7,7 @@ use super::parameters::HostCheck;
 use super::search::{Finding, Search, TIMEOUT_S, Wanted};
 use messages::core::Level;
 use messages::fencer::{ActionResult, SupportFlags};
+use model::options::fencing as parameter;
 use model::{ExecStatus, Now};
 
 impl Fencer {
@@ -145,8 +146,8 @@ impl Fencer {
             self.log(Level::Info, text);
             return false;
         }
-        let may_know_status =
-            !device.parameters.contains_key("pcmk_host_check") && device.flags.has(SupportFlags::STATUS);
+        let may_know_status = !device.parameters.contains_key(parameter::PCMK_HOST_CHECK.name())
+            && device.flags.has(SupportFlags::STATUS);
         if may_know_status {
             device.cannot_list = true;
             let text = format!("Switching to pcmk_host_check='status' for {id} because list failed ({why})");

@@ -3,6 +3,7 @@
 //!
 //! Rules are not evaluated, so the scheduler may find more.
 
+use model::options::{cluster as option, meta};
 use model::parse_bool;
 use std::collections::BTreeSet;
 use xml::Element;
@@ -21,8 +22,9 @@ impl Unmanaged {
     pub fn of(configuration: &Element) -> Unmanaged {
         let section = |name| configuration.child(name).into_iter().flat_map(Element::elements);
         let options = section("crm_config");
-        let mut all =
-            options.flat_map(Element::elements).any(|option| is_set_to(option, "maintenance-mode", true));
+        let mut all = options
+            .flat_map(Element::elements)
+            .any(|option| is_set_to(option, option::MAINTENANCE_MODE.name(), true));
         all |= section("rsc_defaults").any(|set| is_unmanaged(set) == Some(true));
         let is_kept = |node: &&Element| node.elements().flat_map(Element::elements).any(is_in_maintenance);
         let nodes = section("nodes").filter(is_kept).filter_map(|node| Some(node.id()?.to_owned())).collect();
@@ -63,12 +65,13 @@ fn is_set_to(attribute: &Element, name: &str, value: bool) -> bool {
 }
 
 fn is_in_maintenance(attribute: &Element) -> bool {
-    is_set_to(attribute, "maintenance", true)
+    is_set_to(attribute, meta::MAINTENANCE.name(), true)
 }
 
 /// Whether a set of meta-attributes makes a resource unmanaged; `None` if it does not decide.
 fn is_unmanaged(set: &Element) -> Option<bool> {
-    let has_value = |value| set.elements().any(|attribute| is_set_to(attribute, "is-managed", value));
+    let has_value =
+        |value| set.elements().any(|attribute| is_set_to(attribute, meta::IS_MANAGED.name(), value));
     if has_value(false) || set.elements().any(is_in_maintenance) {
         return Some(true);
     }

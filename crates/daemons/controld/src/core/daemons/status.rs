@@ -6,6 +6,7 @@ use crate::core::context::CibClient;
 use crate::core::executor::quotable;
 use crate::core::liveness::{Fields, NodeId, Peer, cluster_node};
 use messages::core::{ClusterNode, Level};
+use model::options::cluster as option;
 use model::status::UNPROBED;
 use xml::Element;
 
@@ -172,7 +173,7 @@ impl CibClient<'_> {
     /// Sets `cluster-name` from the cluster layer unless it is configured. Called after the join: before it, the DC's CIB may lack a
     /// name that the others' has, and the update would overwrite that.
     pub fn write_cluster_name(&mut self) {
-        const NAME: &str = "cluster-name";
+        const NAME: &str = option::CLUSTER_NAME.name();
         let sets_name = |config: &Element| config.descendants().any(|pair| pair.attr("name") == Some(NAME));
         let is_configured = self.view.options.crm_config.as_ref().is_some_and(sets_name);
         if let Some(name) = self.view.cluster_name.as_deref().filter(|_| !is_configured) {

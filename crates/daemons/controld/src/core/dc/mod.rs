@@ -25,6 +25,7 @@ pub(super) use handover::{Absence, Candidacy};
 use join::Join;
 use messages::core::Level;
 use model::Instant;
+use model::options::cluster as option;
 use scheduler_input::FenceReasons;
 pub(super) use scheduling::Scheduling;
 use starvation::Starvation;
@@ -144,8 +145,12 @@ impl Dc {
         cib.set_primary(true);
         cib.announce_takeover();
         cib.write_dc_version();
-        cib.write_property("cluster-infrastructure", &config.infrastructure, Purpose::Takeover);
-        cib.write_property("have-watchdog", &config.have_watchdog.to_string(), Purpose::Takeover);
+        cib.write_property(option::CLUSTER_INFRASTRUCTURE.name(), &config.infrastructure, Purpose::Takeover);
+        cib.write_property(
+            option::HAVE_WATCHDOG.name(),
+            &config.have_watchdog.to_string(),
+            Purpose::Takeover,
+        );
         cib.read_options();
     }
 

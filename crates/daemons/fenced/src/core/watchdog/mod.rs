@@ -3,8 +3,8 @@
 //! reset by its watchdog, which SBD no longer feeds. The other nodes wait for that (`waiting`), but only with `evidence` that it
 //! must happen. Fencers `exchange` that evidence, and a clean stop ends with its `withdrawal`.
 //!
-//! The device `watchdog` stands for it. Each node has one for itself alone, unless the configuration says for which nodes there
-//! is one. It has no agent.
+//! The device `watchdog` represents this method and runs no agent. Each node has one that targets only itself,
+//! unless the configuration restricts it to certain nodes.
 
 mod evidence;
 mod exchange;
@@ -18,11 +18,12 @@ use evidence::Timeout;
 use exchange::Exchange;
 use messages::core::{Level, Output};
 use messages::fencer::{ActionResult, Device, SbdState, SupportFlags, WATCHDOG_ID};
+use model::options::fencing as parameter;
 use model::{ExecStatus, ExitCode, Instant, Now, lenient};
 use std::time::Duration;
 use withdrawal::Withdrawal;
 
-/// The agent that describes it, and what C's fencers call it among themselves.
+/// The watchdog device's agent name, and the internal name that Pacemaker's fencers use.
 const AGENTS: [&str; 2] = ["fence_watchdog", "#watchdog"];
 
 /// The state of watchdog fencing.
@@ -58,7 +59,7 @@ impl Watchdog {
     }
 }
 
-/// Whether that is how a device means to fence.
+/// Whether a device fences by watchdog.
 pub(super) fn is_watchdog(device: &Device) -> bool {
     device.id == WATCHDOG_ID || AGENTS.contains(&device.agent.as_str())
 }
@@ -70,7 +71,7 @@ impl Fencer {
         self
     }
 
-    /// Reads `fencing-watchdog-timeout`. Below zero, it is twice what the node's own watchdog waits.
+    /// Reads `fencing-watchdog-timeout`. A negative value means twice the local watchdog timeout.
     pub(super) fn configure_watchdog(&mut self, option: Option<&str>) {
         let ms = option.and_then(lenient::timeout_ms).unwrap_or(0);
         let own = self.watchdog.own.unwrap_or_default();
@@ -78,14 +79,14 @@ impl Fencer {
             Ok(ms) => Duration::from_millis(ms),
             Err(_) => own * 2,
         };
-        // Rather a moment too long than too short.
+        // Round up: too short a wait is unsafe.
         let seconds = timeout.as_secs() + u64::from(timeout.subsec_nanos() > 0);
         self.watchdog.timeout =
             Timeout { seconds: u32::try_from(seconds).unwrap_or(u32::MAX), is_automatic: ms < 0 };
         self.watchdog.targets = None;
     }
 
-    /// The device that stands for it, as the configuration or the executor has it; `None` if it is not for this node.
+    /// Returns the watchdog device as the CIB or the executor defines it; `None` if it excludes this node.
     pub(super) fn take_watchdog(&mut self, mut device: Device) -> Result<Option<Device>, ActionResult> {
         let problem = if self.watchdog.timeout.seconds == 0 {
             Some("fencing-watchdog-timeout is not set".to_owned())
@@ -101,8 +102,9 @@ impl Fencer {
             self.log(Level::Error, reason.clone());
             return Err(ActionResult::not_done(ExecStatus::NoFenceDevice, reason));
         }
-        let listed =
-            agents::fence::targets(device.parameters.get("pcmk_host_list").map_or("", String::as_str));
+        let listed = agents::fence::targets(
+            device.parameters.get(parameter::PCMK_HOST_LIST.name()).map_or("", String::as_str),
+        );
         if device.agent == AGENTS[0] && !listed.is_empty() {
             self.watchdog.targets = Some(listed);
         }
@@ -116,8 +118,8 @@ impl Fencer {
         Ok(Some(device))
     }
 
-    /// Nodes that are to be fenced so have the device also if nobody has configured one. A node on which it would not work must
-    /// not be in the cluster: the others would take it for dead, and it would live.
+    /// Registers the watchdog device even if none is configured. A node without a working watchdog must
+    /// not be in the cluster: its peers would treat it as fenced while it still runs.
     pub(super) fn add_watchdog(&mut self, now: Now) {
         let local = self.local_name().to_owned();
         if local == NO_NODE_NAME || !self.watchdog.is_for(&local) {
@@ -142,12 +144,12 @@ impl Fencer {
         self.announce_local(now);
         if self.devices.get(WATCHDOG_ID).is_none_or(|device| device.stale) {
             let device = Device { id: WATCHDOG_ID.into(), agent: AGENTS[1].into(), ..Device::default() };
-            // If it is refused, that has been told.
+            // A rejection has already been reported.
             let _ = self.register_device(device, Origin::Cib, now);
         }
     }
 
-    /// What clients may ask of the device that is not fencing: it has no agent to answer.
+    /// Handles actions other than fencing, since the device has no agent to run.
     pub(super) fn ask_watchdog(&self, action: &str) -> ActionResult {
         if self.watchdog.timeout.seconds == 0 {
             return ActionResult::not_done(ExecStatus::NoFenceDevice, "Watchdog fence device not configured");
@@ -157,10 +159,10 @@ impl Fencer {
         ActionResult { output, ..ActionResult::ok() }
     }
 
-    /// This node is to end itself.
+    /// Self-fences the local node.
     pub(super) fn end_by_watchdog(&mut self) {
         self.log(Level::Critical, "Watchdog self-fencing required: ending this node".to_owned());
-        // Pacemakerd ends the machine.
+        // Pacemakerd resets the machine.
         self.outputs.push_back(Output::Exit { code: ExitCode::PANIC });
     }
 }

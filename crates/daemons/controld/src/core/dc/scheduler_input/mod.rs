@@ -12,6 +12,7 @@ use crate::core::liveness::{
     Entry, Expected, FenceReason, Join, NodeId, Peer, Recorded, Since, Verdict, WaitReason,
 };
 use model::WallTime;
+use model::options::{cluster as option, meta};
 use model::status::FENCE_REASON;
 use std::collections::BTreeMap;
 use xml::Element;
@@ -88,7 +89,7 @@ fn apply_verdict(view: &View, peer: &Peer, reason: Option<FenceReason>, state: &
 
 /// Sets `have-watchdog` to this node's value, whatever the configuration says.
 fn force_have_watchdog(cib: &mut Element, have_watchdog: bool) {
-    const NAME: &str = "have-watchdog";
+    const NAME: &str = option::HAVE_WATCHDOG.name();
     let config = cib.child_or_insert("configuration").child_or_insert("crm_config");
     let mut found = false;
     for set in config.elements_mut().filter(|set| set.name() == "cluster_property_set") {
@@ -131,7 +132,7 @@ fn is_reachable(state: &Element) -> bool {
 
 fn has_failure_timeout(cib: &Element) -> bool {
     let mut pairs = cib.child("configuration").into_iter().flat_map(Element::descendants);
-    pairs.any(|pair| pair.attr("name") == Some("failure-timeout"))
+    pairs.any(|pair| pair.attr("name") == Some(meta::FAILURE_TIMEOUT.name()))
 }
 
 #[cfg(test)]
