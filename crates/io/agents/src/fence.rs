@@ -4,6 +4,7 @@
 //! See <https://github.com/ClusterLabs/fence-agents/blob/main/doc/FenceAgentAPI.md>.
 
 use crate::{Description, End, Finder, Invocation, Outcome, Verdict, find::BadName, verdict_without_code};
+use model::options::fencing as parameter;
 use model::{ExecStatus, OcfCode};
 use std::collections::BTreeMap;
 
@@ -62,7 +63,11 @@ pub fn options(call: &Call<'_>) -> Vec<(String, String)> {
     let mut host_argument = None;
     if let Some(target) = call.target {
         set("nodename", target);
-        let name = call.parameters.get("pcmk_host_argument").map(String::as_str).or(call.host_argument);
+        let name = call
+            .parameters
+            .get(parameter::PCMK_HOST_ARGUMENT.name())
+            .map(String::as_str)
+            .or(call.host_argument);
         host_argument = name.filter(|name| {
             let configured = call.parameters.get(*name);
             // The wrapper of Linux-HA's plugins takes its target from `nodename` alone.

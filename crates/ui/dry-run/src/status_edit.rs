@@ -3,6 +3,7 @@
 
 use super::histories::Histories;
 use diagnostics::Failure;
+use model::options::meta;
 use model::{
     ExecStatus, ExitCode, FeatureSet, Interval, OcfCode, OpKey, TransitionKey, TransitionMagic, WallTime,
 };
@@ -83,7 +84,7 @@ fn node_id(cib: &Element, name: &str) -> Option<String> {
         let is_guest = || {
             let nvpairs = primitive.elements_named("meta_attributes").flat_map(Element::elements);
             nvpairs.into_iter().any(|nvpair| {
-                nvpair.attr("name") == Some("remote-node")
+                nvpair.attr("name") == Some(meta::REMOTE_NODE.name())
                     && nvpair.attr("value").is_some_and(|value| value.eq_ignore_ascii_case(name))
             })
         };

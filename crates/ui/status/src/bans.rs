@@ -4,6 +4,7 @@
 use super::View;
 use super::nodes::display_name;
 use super::resources::printable_id;
+use model::options::cluster as option;
 use model::{Role, Score};
 use output::Entry;
 use output::outline::Outline;
@@ -17,7 +18,7 @@ fn shown<'a>(view: View<'a>) -> impl Iterator<Item = Ban<'a>> {
     let wanted = move |location: &&'a Location| {
         let named = |id| view.resources.has(printable_id(cluster.resource(id)));
         // Skip implicit node health constraints, whose ID is the strategy's name.
-        Some(location.id.as_str()) != cluster.options.value("node-health-strategy")
+        Some(location.id.as_str()) != cluster.options.value(option::NODE_HEALTH_STRATEGY.name())
             && location.id.starts_with(view.ban_prefix)
             && (named(location.resource) || named(cluster.top_of(location.resource)))
     };

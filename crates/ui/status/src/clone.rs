@@ -4,6 +4,7 @@
 use super::resources::{self, active_on, is_active, is_disabled, is_elsewhere, unmanaged_word};
 use super::{View, failures};
 use model::Role;
+use model::options::meta;
 use output::Entry;
 use output::outline::Outline;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, ResourceState};
@@ -98,8 +99,8 @@ fn title(view: View<'_>, id: ResourceId) -> String {
 /// The role that is configured for it, or for any of its instances.
 fn configured_role_word(cluster: &Cluster, id: ResourceId) -> Option<&str> {
     let clone = cluster.resource(id);
-    let of_instance = || cluster.resource(*clone.children.first()?).meta.get("target-role");
-    clone.meta.get("target-role").or_else(of_instance).map(|role| &**role)
+    let of_instance = || cluster.resource(*clone.children.first()?).meta.get(meta::TARGET_ROLE.name());
+    clone.meta.get(meta::TARGET_ROLE.name()).or_else(of_instance).map(|role| &**role)
 }
 
 fn configured_role(cluster: &Cluster, id: ResourceId) -> Option<Role> {

@@ -44,6 +44,7 @@ pub use sections::{Sections, Show};
 pub use summary::friendly_state;
 pub use summary::{Daemons, maintenance_notice};
 
+use model::options::cluster as option;
 use output::{Entry, Lists, Outline};
 use scheduler::{Cluster, ResourceId};
 
@@ -198,7 +199,7 @@ pub fn state_of(cluster: &Cluster, id: ResourceId) -> String {
 /// Returns whether the `migrate-on-red` or `only-green` health strategy bans resources from a node.
 pub fn is_banned_by_health(cluster: &Cluster, node: scheduler::NodeId) -> bool {
     let health = nodes::health(cluster, cluster.node(node));
-    match cluster.options.value("node-health-strategy") {
+    match cluster.options.value(option::NODE_HEALTH_STRATEGY.name()) {
         Some("migrate-on-red") => health == nodes::Health::Red,
         Some("only-green") => health != nodes::Health::Green,
         _ => false,

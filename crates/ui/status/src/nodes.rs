@@ -3,6 +3,7 @@
 
 use super::{Medium, Show, View, brief, primitive, summary};
 use model::Score;
+use model::options::cluster as option;
 use output::Entry;
 use output::outline::{Outline, Span, span};
 use scheduler::{Cluster, Node, NodeId, NodeKind, ResourceId};
@@ -54,7 +55,7 @@ impl Health {
 
 /// The worst of a node's health attributes, if a health strategy is set.
 pub(super) fn health(cluster: &Cluster, node: &Node) -> Health {
-    let strategy = cluster.options.value("node-health-strategy").unwrap_or("none");
+    let strategy = option::NODE_HEALTH_STRATEGY.text(&cluster.options);
     if strategy == "none" {
         return Health::Green;
     }
@@ -66,9 +67,9 @@ pub(super) fn health(cluster: &Cluster, node: &Node) -> Health {
         "migrate-on-red" => (Score::MINUS_INFINITY, Score::ZERO, Score::ZERO),
         "only-green" => (Score::MINUS_INFINITY, Score::MINUS_INFINITY, Score::ZERO),
         _ => (
-            configured("node-health-red", Score::MINUS_INFINITY),
-            configured("node-health-yellow", Score::ZERO),
-            configured("node-health-green", Score::ZERO),
+            configured(option::NODE_HEALTH_RED.name(), option::NODE_HEALTH_RED.default_value()),
+            configured(option::NODE_HEALTH_YELLOW.name(), option::NODE_HEALTH_YELLOW.default_value()),
+            configured(option::NODE_HEALTH_GREEN.name(), option::NODE_HEALTH_GREEN.default_value()),
         ),
     };
     let of = |value: &str| match value.to_ascii_lowercase().as_str() {

@@ -3,6 +3,7 @@
 
 use super::resources::{description, is_active, printable_id, unmanaged_word};
 use super::{Show, View, failures};
+use model::options::meta;
 use model::{Role, parse_bool};
 use output::Entry;
 use output::outline::{Outline, Span};
@@ -163,7 +164,7 @@ fn flags(view: View<'_>, id: ResourceId, node: Option<NodeId>) -> Vec<String> {
     if let Some(action) = pending_action(resource, view.show) {
         flags.push(action.to_owned());
     }
-    if let Some(text) = resource.meta.get("target-role") {
+    if let Some(text) = resource.meta.get(meta::TARGET_ROLE.name()) {
         match text.parse() {
             Ok(Role::Stopped) => flags.push("disabled".to_owned()),
             Ok(Role::Unpromoted) if cluster.is_promotable(id) => flags.push(format!("target-role:{text}")),
@@ -193,7 +194,7 @@ pub(super) fn entry(view: View<'_>, id: ResourceId) -> Option<Entry> {
         .attr("id", printable_id(resource))
         .attr("resource_agent", configured_agent(resource))
         .attr("role", displayed_state(view, id))
-        .attr_opt("target_role", resource.meta.get("target-role").map(|role| &**role))
+        .attr_opt("target_role", resource.meta.get(meta::TARGET_ROLE.name()).map(|role| &**role))
         .attr("active", is_active(cluster, id, true))
         .attr("orphaned", state.removed)
         .attr("removed", state.removed)

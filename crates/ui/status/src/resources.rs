@@ -3,6 +3,7 @@
 
 use super::{View, brief, bundle, clone, group, primitive};
 use model::Role;
+use model::options::meta;
 use output::Entry;
 use output::outline::Outline;
 use scheduler::{Cluster, NodeId, Resource, ResourceId, Variant};
@@ -35,7 +36,8 @@ pub(super) fn unmanaged_word(resource: &Resource) -> Option<&'static str> {
 
 /// Whether its configuration wants a resource stopped (or not promoted).
 pub fn is_disabled(cluster: &Cluster, id: ResourceId) -> bool {
-    let role = cluster.resource(id).meta.get("target-role").and_then(|role| role.parse::<Role>().ok());
+    let role =
+        cluster.resource(id).meta.get(meta::TARGET_ROLE.name()).and_then(|role| role.parse::<Role>().ok());
     match role {
         Some(Role::Stopped) => true,
         Some(Role::Unpromoted) => cluster.is_promotable(id),

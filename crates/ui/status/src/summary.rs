@@ -3,6 +3,7 @@
 
 use super::nodes::display_name;
 use super::{Counts, Medium, View};
+use model::options::cluster as option;
 use output::Entry;
 use output::Lists;
 use output::date;
@@ -44,7 +45,7 @@ pub fn friendly_state(state: &str) -> &'static str {
 
 /// Returns the name of the cluster stack.
 fn stack(cluster: &Cluster) -> &str {
-    cluster.options.value("cluster-infrastructure").unwrap_or("unknown")
+    cluster.options.value(option::CLUSTER_INFRASTRUCTURE.name()).unwrap_or("unknown")
 }
 
 /// Returns a node's feature set, if known. A node that publishes none predates the attribute.
@@ -122,7 +123,7 @@ pub(super) fn render(out: &mut Outline, view: View<'_>) -> bool {
 
 fn dc_spans(view: View<'_>) -> Vec<Span> {
     let Some(dc) = view.cluster.dc else { return vec![Span::classed("warning", "NONE")] };
-    let version = view.cluster.options.value("dc-version").unwrap_or("unknown");
+    let version = view.cluster.options.value(option::DC_VERSION.name()).unwrap_or("unknown");
     let mut spans = vec![span(format!("{} (version {version}) -", display_name(view, dc)))];
     if is_mixed(view.cluster) {
         spans.push(Span::classed("warning", " MIXED-VERSION"));
@@ -264,7 +265,7 @@ fn dc_entry(cluster: &Cluster) -> Entry {
     let Some(dc) = cluster.dc.map(|dc| cluster.node(dc)) else { return entry.attr("present", false) };
     entry
         .attr("present", true)
-        .attr("version", cluster.options.value("dc-version").unwrap_or_default())
+        .attr("version", cluster.options.value(option::DC_VERSION.name()).unwrap_or_default())
         .attr("name", &*dc.name)
         .attr("id", &*dc.id)
         .attr("with_quorum", cluster.quorate)
@@ -280,7 +281,7 @@ fn options_entry(cluster: &Cluster) -> Entry {
         QuorumPolicy::Ignore => "ignore",
         QuorumPolicy::Fence => "fence",
     };
-    let timeout = options.value("fencing-timeout").or(options.value("stonith-timeout"));
+    let timeout = options.value(option::FENCING_TIMEOUT.name()).or(options.value("stonith-timeout"));
     let timeout = timeout.and_then(|text| text.parse::<model::Interval>().ok());
     let ms = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
     let timeout_ms = ms(timeout.unwrap_or(model::Interval::from_secs(60)).as_ms());

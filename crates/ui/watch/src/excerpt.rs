@@ -3,6 +3,7 @@
 //! proportional to the change and not to the cluster.
 
 use crate::verdict::{Key, RESOURCE_SECTIONS};
+use model::options::meta;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use xml::{Element, Node};
@@ -181,7 +182,7 @@ fn has_failed(history: &Element) -> bool {
 fn is_entangled(resource: &Element) -> bool {
     resource.descendants().any(|element| {
         element.attr("id-ref").is_some()
-            || element.attr("name") == Some("remote-node")
+            || element.attr("name") == Some(meta::REMOTE_NODE.name())
             || (element.attr("type") == Some("remote") && element.name() == "primitive")
     })
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //! The series of saved inputs: file names, sequence numbers and retention.
 
+use model::options::cluster as option;
+
 /// A series of saved inputs. Inputs are separated by severity, so that those with problems are kept longer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Series {
@@ -27,9 +29,9 @@ impl Series {
     /// Returns the cluster option that limits the number of files.
     pub const fn option(self) -> &'static str {
         match self {
-            Series::Error => "pe-error-series-max",
-            Series::Warn => "pe-warn-series-max",
-            Series::Input => "pe-input-series-max",
+            Series::Error => option::PE_ERROR_SERIES_MAX.name(),
+            Series::Warn => option::PE_WARN_SERIES_MAX.name(),
+            Series::Input => option::PE_INPUT_SERIES_MAX.name(),
         }
     }
 

@@ -2,6 +2,7 @@
 //! Explains a resource's scheduled actions: the reason for each, and the actions that it waits for.
 
 use super::{ActionView, Question, View, Wait};
+use model::options::meta;
 use scheduler::{
     Action, ActionId, ConfiguredSide, FenceReason, Loss, NodeId, Reason, ResourceId, ResourcePlan, Variant,
 };
@@ -89,7 +90,8 @@ impl View<'_> {
 
     fn stop_purpose(&self, id: ResourceId) -> String {
         let resource = self.cluster.resource(id);
-        let target = resource.meta.get("target-role").filter(|role| role.eq_ignore_ascii_case("stopped"));
+        let target =
+            resource.meta.get(meta::TARGET_ROLE.name()).filter(|role| role.eq_ignore_ascii_case("stopped"));
         if resource.state.removed {
             "it is no longer configured".to_owned()
         } else if target.is_some() {

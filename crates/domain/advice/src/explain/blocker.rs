@@ -4,6 +4,7 @@
 
 use super::View;
 use super::describe::NO_DEVICE;
+use model::options::meta;
 use model::{Role, Score};
 use scheduler::{Action, Cause, Loss, NodeId, NodeKind, Reason, ResourceId, Variant};
 
@@ -95,7 +96,12 @@ impl View<'_> {
         if state.maintenance {
             return Some("it or its node is in maintenance mode".to_owned());
         }
-        let own = self.cluster.resource(id).meta.get("is-managed").and_then(|value| model::parse_bool(value));
+        let own = self
+            .cluster
+            .resource(id)
+            .meta
+            .get(meta::IS_MANAGED.name())
+            .and_then(|value| model::parse_bool(value));
         let holder = self.chain(id).skip(1).find(|&holder| !self.cluster.resource(holder).state.managed);
         match (planned == Some(false), holder) {
             (_, Some(holder)) if own != Some(false) => Some(format!(
@@ -318,7 +324,7 @@ impl View<'_> {
         }
         let mut text = self.term(id, first, &common).text;
         // Further down the chain, "its" refers to the resource named last.
-        let target = self.cluster.resource(id).meta.get("target-role");
+        let target = self.cluster.resource(id).meta.get(meta::TARGET_ROLE.name());
         if let (Cause::Role { .. }, Some(target)) = (&common.cause, target)
             && trace.resources.first() != Some(&id)
         {

@@ -6,6 +6,7 @@ use super::View;
 use super::describe::score;
 use crate::edit;
 use model::Role;
+use model::options::meta;
 use scheduler::{Cause, ResourceId};
 
 impl View<'_> {
@@ -44,7 +45,7 @@ impl View<'_> {
         if !self.is_promotable(clone) || parts.iter().any(is_promoted) {
             return None;
         }
-        let target = self.cluster.resource(clone).meta.get("target-role");
+        let target = self.cluster.resource(clone).meta.get(meta::TARGET_ROLE.name());
         if let Some(target) = target.filter(|role| role.parse().is_ok_and(|role: Role| role < Role::Promoted))
             && !target.eq_ignore_ascii_case("Started")
         {

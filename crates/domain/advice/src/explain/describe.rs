@@ -3,6 +3,7 @@
 
 use super::{Term, View};
 use crate::edit;
+use model::options::{cluster as option, meta};
 use model::{OcfCode, Score};
 use scheduler::{Cause, Cluster, FailureKind, NodeId, QuorumPolicy, ResourceId};
 use std::collections::BTreeSet;
@@ -76,7 +77,7 @@ impl View<'_> {
             Cause::Stickiness => {
                 let role = self.cluster.resource(of);
                 let from = match role.xml.elements_named("meta_attributes").next().is_some_and(|set| {
-                    set.elements().any(|pair| pair.attr("name") == Some("resource-stickiness"))
+                    set.elements().any(|pair| pair.attr("name") == Some(meta::RESOURCE_STICKINESS.name()))
                 }) {
                     true => "set on the resource",
                     false => "inherited or default",
@@ -226,7 +227,7 @@ impl View<'_> {
     }
 
     fn describe_role(&self, of: ResourceId, role: model::Role) -> String {
-        match self.cluster.resource(of).meta.get("target-role") {
+        match self.cluster.resource(of).meta.get(meta::TARGET_ROLE.name()) {
             Some(target) if target.parse() == Ok(role) => format!("target-role is {target}"),
             _ => format!("its role is limited to {role}"),
         }
@@ -278,7 +279,7 @@ pub(crate) fn without_quorum(cluster: &Cluster) -> Option<String> {
         }
         QuorumPolicy::Fence => "all nodes in the partition are fenced",
     };
-    let configured = cluster.options.value("no-quorum-policy").unwrap_or("stop");
+    let configured = option::NO_QUORUM_POLICY.text(&cluster.options);
     Some(format!("the partition has no quorum (no-quorum-policy={configured}): {what}"))
 }
 

@@ -23,6 +23,7 @@ mod verify;
 pub(crate) use actions::fencing;
 use describe::NO_DEVICE;
 pub(crate) use describe::{blockers, is_cli_constraint};
+use model::options::{cluster as option, meta};
 
 pub use change::{Budget, Change, Perform, Search, SearchRequest, smallest_changes};
 pub use overview::{Item, Outlook, Overview, overview};
@@ -313,7 +314,7 @@ impl View<'_> {
         if state.removed {
             notes.push("it was removed from the configuration but still has operation history".to_owned());
         }
-        let policy = self.cluster.options.value("no-quorum-policy").unwrap_or("stop");
+        let policy = option::NO_QUORUM_POLICY.text(&self.cluster.options);
         if !self.cluster.quorate && resource.parent.is_none() && policy != "ignore" {
             notes.push(format!("the partition has no quorum (no-quorum-policy={policy})"));
         }
@@ -340,7 +341,8 @@ impl View<'_> {
         if state.failed {
             notes.push("it has failed and needs recovery".to_owned());
         }
-        if let Some(target) = resource.meta.get("target-role").filter(|role| &***role != "Started") {
+        if let Some(target) = resource.meta.get(meta::TARGET_ROLE.name()).filter(|role| &***role != "Started")
+        {
             notes.push(format!("target-role is {target}"));
         }
         if let Some(node) = state.lock_node {

@@ -5,6 +5,7 @@ use super::AgentRecommendations;
 use super::facts::{Facts, ms};
 use super::rules::fencing::targets;
 use model::WallTime;
+use model::options::cluster as option;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -43,7 +44,7 @@ pub(crate) fn fence_targets(cib: &Element, now: WallTime) -> Vec<FenceTargets> {
 pub(crate) fn waits_for_watchdogs(cib: &Element, now: WallTime) -> bool {
     let advice = AgentRecommendations::new();
     let facts = Facts::new(cib, now, &advice);
-    let timeout = facts.property_value("fencing-watchdog-timeout");
+    let timeout = facts.property_value(option::FENCING_WATCHDOG_TIMEOUT.name());
     facts.cluster.options.have_watchdog && ms(timeout).is_some_and(|ms| ms != 0)
 }
 
@@ -54,7 +55,8 @@ pub(crate) fn fencing_timeout_ms(cib: &Element, now: WallTime, device: &str) -> 
     let configured = facts.devices().find(|known| known.id() == Some(device));
     let own = ["pcmk_reboot_timeout", "pcmk_off_timeout"];
     let own = own.into_iter().filter_map(|name| ms(facts.parameter(configured?, name))).min();
-    let whole = own.or_else(|| ms(facts.property_value("fencing-timeout"))).unwrap_or(TIMEOUT_MS);
+    let whole =
+        own.or_else(|| ms(facts.property_value(option::FENCING_TIMEOUT.name()))).unwrap_or(TIMEOUT_MS);
     u64::try_from(whole).unwrap_or(0)
 }
 

@@ -11,6 +11,7 @@ use crate::replay::own;
 use cib::upgrade::Note;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
+use model::options::meta;
 use model::{CompatLevel, WallTime, lenient};
 use scheduler::{About, Cluster, Severity, Variant};
 use xml::Element;
@@ -134,7 +135,8 @@ fn check_date_rules(config: &Element, zone: Option<TimeZone>, findings: &mut Vec
 
 /// Changes of Pacemaker 3.0.0 that no schema transform covers (its ChangeLog.md, "CIB").
 fn check_changed_defaults(cluster: &Cluster, config: &Element, findings: &mut Vec<Finding>) {
-    let sets_unique = |element: &Element| pairs(element).any(|(name, _)| name == "globally-unique");
+    let sets_unique =
+        |element: &Element| pairs(element).any(|(name, _)| name == meta::GLOBALLY_UNIQUE.name());
     let has_default = config.child("rsc_defaults").is_some_and(sets_unique);
     let clones = cluster
         .resources
@@ -152,7 +154,7 @@ fn check_changed_defaults(cluster: &Cluster, config: &Element, findings: &mut Ve
     }
     let is_negative = |value: &str| lenient::parse_score(value).is_some_and(|score| score.value() < 0);
     for set in config.descendants().filter(|element| element.name() == "meta_attributes") {
-        if pairs(set).any(|(name, value)| name == "migration-threshold" && is_negative(value)) {
+        if pairs(set).any(|(name, value)| name == meta::MIGRATION_THRESHOLD.name() && is_negative(value)) {
             findings.push(Warning.finding(
                 "changed-default",
                 format!(

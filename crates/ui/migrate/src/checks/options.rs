@@ -7,6 +7,7 @@ use crate::finding::Severity::{Blocker, Note, Warning};
 use crate::replay::NEW_OPTION_NAMES;
 use crate::source::Facts;
 use model::CompatLevel;
+use model::options::cluster as option;
 use scheduler::{Cluster, NodeKind, QuorumPolicy};
 use xml::Element;
 
@@ -41,7 +42,7 @@ pub fn check(
             findings.push(Blocker.finding("new-option", text, "Delete the option"));
         }
     }
-    if is_set("cluster-ipc-limit") {
+    if is_set(option::CLUSTER_IPC_LIMIT.name()) {
         findings.push(Note.finding("option", "Systole ignores the cluster option cluster-ipc-limit", ""));
     }
     let options = &cluster.options;
@@ -50,7 +51,10 @@ pub fn check(
             .software
             .iter()
             .any(|software| software.features.iter().any(|name| name == "default-concurrent-fencing"));
-    if options.fencing_enabled && cluster.nodes.len() > 2 && !has_new_default && !is_set("concurrent-fencing")
+    if options.fencing_enabled
+        && cluster.nodes.len() > 2
+        && !has_new_default
+        && !is_set(option::CONCURRENT_FENCING.name())
     {
         findings.push(Note.finding(
             "concurrent-fencing",
@@ -66,7 +70,7 @@ pub fn check(
             "End maintenance mode before the change-over",
         ));
     }
-    if options.value("enable-acl").and_then(model::parse_bool) == Some(true) {
+    if options.value(option::ENABLE_ACL.name()).and_then(model::parse_bool) == Some(true) {
         findings.push(Warning.finding(
             "acls",
             "ACLs are enabled. Systole applies them also to fencing, cleanup, refresh and transient attributes",

@@ -8,6 +8,7 @@ use super::own::Scheduled;
 use super::transition::{Difference, Transition};
 use super::{Loaded, NEW_OPTION_NAMES, Setup, deliberate, upstream};
 use cib::upgrade::Note;
+use model::options::cluster as option;
 use xml::Element;
 
 /// Known causes sort before unknown ones.
@@ -84,7 +85,7 @@ impl Case<'_> {
     }
 
     fn is_due_to_concurrent_fencing(&self) -> bool {
-        const OPTION: &str = "concurrent-fencing";
+        const OPTION: &str = option::CONCURRENT_FENCING.name();
         let is_set = self.input.cib.descendants().any(|element| element.attr("name") == Some(OPTION));
         if is_set
             || !self.difference.ordered_by_pacemaker.iter().any(|(a, b)| a.is_fencing() && b.is_fencing())

@@ -7,6 +7,7 @@ use agents::secrets::sum_of;
 use cib_client::CibSession;
 use diagnostics::Failure;
 use model::ExitCode;
+use model::options::meta;
 use output::{Entry, Message, Output};
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -180,7 +181,7 @@ fn nodes(cib: &Element) -> Vec<String> {
     let primitives: Vec<&Element> = resources.filter(|element| element.name() == "primitive").collect();
     for primitive in &primitives {
         let pairs = primitive.elements_named("meta_attributes").flat_map(|set| set.elements_named("nvpair"));
-        let guests = pairs.filter(|pair| pair.attr("name") == Some("remote-node"));
+        let guests = pairs.filter(|pair| pair.attr("name") == Some(meta::REMOTE_NODE.name()));
         names.extend(guests.filter_map(|pair| pair.attr("value")));
     }
     let is_remote = |primitive: &&&Element| {

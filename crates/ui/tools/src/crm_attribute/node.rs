@@ -7,6 +7,7 @@ use crate::attrd_updater::local_node;
 use crate::controller::{Controller, REPLY_TIMEOUT};
 use diagnostics::Failure;
 use model::ExitCode;
+use model::options::meta;
 use xml::Element;
 
 /// A node, as the CIB knows it.
@@ -74,7 +75,7 @@ fn find(cib: &Element, name: &str) -> Option<Node> {
             return Some(node(primitive.id()?, true));
         }
         let metas = primitive.elements_named("meta_attributes").flat_map(|set| set.elements_named("nvpair"));
-        let mut guests = metas.filter(|pair| pair.attr("name") == Some("remote-node"));
+        let mut guests = metas.filter(|pair| pair.attr("name") == Some(meta::REMOTE_NODE.name()));
         if let Some(guest) = guests.find_map(|pair| pair.attr("value").filter(|value| is(Some(value)))) {
             return Some(node(guest, true));
         }

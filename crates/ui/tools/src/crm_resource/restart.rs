@@ -9,6 +9,7 @@ use super::site::{self, Site};
 use super::wait::whole_seconds;
 use super::{now, refused};
 use diagnostics::Failure;
+use model::options::meta;
 use model::{ExitCode, StandardRc};
 use output::Output;
 use scheduler::{Cluster, NodeId, ResourceId, Variant};
@@ -20,7 +21,7 @@ use std::time::Duration;
 /// How long nothing is looked at, in seconds.
 const PAUSE_S: u64 = 2;
 
-const TARGET_ROLE: &str = "target-role";
+const TARGET_ROLE: &str = meta::TARGET_ROLE.name();
 
 /// It cannot be done now (`EAGAIN`).
 const NOT_NOW: StandardRc = StandardRc::new(11);

@@ -5,6 +5,7 @@ use super::options::Options;
 use super::{now, site};
 use cib_client::CibSession;
 use diagnostics::Failure;
+use model::options::cluster as option;
 use model::{CompatLevel, ExitCode};
 use output::Output;
 use scheduler::{Action, Cluster, Schedule};
@@ -66,7 +67,7 @@ pub(super) fn until_stable(
 fn is_of_other_version(cluster: &Cluster) -> bool {
     // A Systole DC names the release of the cluster's level.
     let level = ::cib::compat::level_of(&cluster.cib).unwrap_or(CompatLevel::NEWEST);
-    let dc = cluster.options.value("dc-version").unwrap_or_default();
+    let dc = cluster.options.value(option::DC_VERSION.name()).unwrap_or_default();
     ![level, CompatLevel::NEWEST].iter().any(|level| dc.split('-').next() == Some(level.release()))
 }
 

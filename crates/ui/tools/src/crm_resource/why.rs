@@ -4,6 +4,7 @@
 use super::Said;
 use super::site::Site;
 use diagnostics::Failure;
+use model::options::{cluster as option, meta};
 use model::{ExitCode, Role};
 use output::{Entry, Output};
 use scheduler::{Cluster, NodeId, ResourceId};
@@ -25,7 +26,7 @@ impl<'c> Checks<'c> {
     pub fn of(cluster: &'c Cluster, id: ResourceId, node: Option<NodeId>) -> Checks<'c> {
         let resource = cluster.resource(id);
         let top = cluster.outermost(id);
-        let role = resource.meta.get("target-role").and_then(|role| role.parse::<Role>().ok());
+        let role = resource.meta.get(meta::TARGET_ROLE.name()).and_then(|role| role.parse::<Role>().ok());
         let unhealthy = match node {
             Some(node) => status::is_banned_by_health(cluster, node),
             None => {
@@ -39,11 +40,11 @@ impl<'c> Checks<'c> {
             unpromotable: role == Some(Role::Unpromoted) && cluster.traits(top).promotable,
             unmanaged: resource
                 .meta
-                .get("is-managed")
+                .get(meta::IS_MANAGED.name())
                 .is_some_and(|value| model::parse_bool(value) != Some(true)),
             locked_to: resource.state.lock_node.map(|node| &*cluster.node(node).name),
             unhealthy,
-            strategy: cluster.options.value("node-health-strategy").unwrap_or("none"),
+            strategy: option::NODE_HEALTH_STRATEGY.text(&cluster.options),
         }
     }
 

@@ -7,6 +7,7 @@ use dry_run::execute::{Recording, fail_count};
 use dry_run::histories::Histories;
 use dry_run::reporter::Reporter;
 use dry_run::status_edit::{self, AgentRef, Membership, OperationResult};
+use model::options::cluster as option;
 use model::{ExitCode, OcfCode, OpKey};
 use output::Entry;
 use scheduler::Cluster;
@@ -34,7 +35,7 @@ pub(super) fn inject(
     }
     if let Some(watchdog) = watchdog {
         reporter.text_item(format_args!("Setting watchdog: {watchdog}"));
-        set_property(cib, "have-watchdog", watchdog);
+        set_property(cib, option::HAVE_WATCHDOG.name(), watchdog);
     }
     inject_nodes(reporter, cib, options)?;
     inject_tickets(reporter, cib, options);

@@ -13,6 +13,7 @@ use super::View;
 use super::change::Candidate;
 use super::describe::shell_word;
 use crate::edit;
+use model::options::cluster as option;
 use scheduler::{NodeId, NodeKind, ResourceId};
 use std::collections::BTreeMap;
 use xml::Element;
@@ -116,7 +117,7 @@ impl Scope<'_> {
             found.push(suspect(super::describe::NO_DEVICE.to_owned(), off));
         }
         if !cluster.quorate {
-            let policy = cluster.options.value("no-quorum-policy").unwrap_or("stop");
+            let policy = option::NO_QUORUM_POLICY.text(&cluster.options);
             let mut cib = self.cib.clone();
             cib.set_attr("have-quorum", "1");
             let text = "restore quorum: start more nodes, or repair the network between them".to_owned();

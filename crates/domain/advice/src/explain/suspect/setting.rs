@@ -5,6 +5,7 @@ use super::{Class, Scope, Suspect};
 use crate::edit;
 use crate::explain::change::Candidate;
 use crate::explain::describe::shell_word;
+use model::options::meta;
 use scheduler::{ResourceId, Variant};
 use std::collections::BTreeSet;
 use xml::Element;
@@ -47,7 +48,8 @@ impl Scope<'_> {
         let view = self.view;
         let clones = view.schedule.top.iter().copied().filter(|&id| {
             let resource = view.cluster.resource(id);
-            let is_interleaved = resource.meta.get("interleave").and_then(|value| model::parse_bool(value));
+            let is_interleaved =
+                resource.meta.get(meta::INTERLEAVE.name()).and_then(|value| model::parse_bool(value));
             resource.variant == Variant::Clone
                 && is_interleaved != Some(true)
                 && self.distance(id).is_some_and(|distance| distance < 2)

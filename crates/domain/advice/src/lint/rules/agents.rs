@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, agent, at, is_true, name};
 use crate::lint::{Found, Rule, Severity};
+use model::options::meta;
 use std::collections::{BTreeMap, BTreeSet};
 use xml::Element;
 
@@ -69,12 +70,15 @@ fn not_notified(facts: &Facts<'_>, found: &mut Vec<Found>) {
             continue;
         }
         let clone = clone_of(facts, primitive);
-        let promotable =
-            clone.is_some_and(|clone| clone.name() == "master" || is_true(facts.meta(clone, "promotable")));
+        let promotable = clone.is_some_and(|clone| {
+            clone.name() == "master" || is_true(facts.meta(clone, meta::PROMOTABLE.name()))
+        });
         let missing = match clone {
             None => "not in a clone",
             Some(_) if !promotable => "in a clone that is not promotable",
-            Some(clone) if !is_true(facts.meta(clone, "notify")) => "in a clone without notify=true",
+            Some(clone) if !is_true(facts.meta(clone, meta::NOTIFY.name())) => {
+                "in a clone without notify=true"
+            }
             Some(_) => continue,
         };
         found.push(at(primitive, format!("{} ({agent}) is {missing}", name(primitive))));
@@ -86,7 +90,7 @@ fn local_cloned(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let Some(clone) = clone_of(facts, primitive) else { continue };
         let kind = facts.parameter(primitive, "fstype").unwrap_or_default();
         let forced = is_true(facts.parameter(primitive, "force_clones"));
-        let one = facts.meta(clone, "clone-max") == Some("1");
+        let one = facts.meta(clone, meta::CLONE_MAX.name()) == Some("1");
         if LOCAL.contains(&kind) && !forced && !one {
             found.push(at(
                 primitive,

@@ -4,6 +4,7 @@
 use crate::lint::facts::{Facts, at, is_true, ms, overall};
 use crate::lint::{Found, Rule, Severity};
 use cib::schema::SchemaVersion;
+use model::options::cluster as option;
 use xml::Element;
 
 pub(super) const RULES: &[Rule] = &[
@@ -74,7 +75,7 @@ pub(super) const RULES: &[Rule] = &[
 ];
 
 fn quorum_ignored(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let Some(pair) = facts.property("no-quorum-policy") else { return };
+    let Some(pair) = facts.property(option::NO_QUORUM_POLICY.name()) else { return };
     if pair.attr("value") != Some("ignore") {
         return;
     }
@@ -165,7 +166,7 @@ fn obsolete_option(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn by_watchdog(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let Some(pair) = facts.property("fencing-watchdog-timeout") else { return };
+    let Some(pair) = facts.property(option::FENCING_WATCHDOG_TIMEOUT.name()) else { return };
     if facts.cluster.options.have_watchdog {
         return;
     }
@@ -176,7 +177,7 @@ fn by_watchdog(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn acls_without_users(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let Some(pair) = facts.property("enable-acl") else { return };
+    let Some(pair) = facts.property(option::ENABLE_ACL.name()) else { return };
     let users = facts.section("acls").into_iter().flat_map(Element::elements);
     let any = users.into_iter().any(|user| matches!(user.name(), "acl_target" | "acl_group"));
     if is_true(pair.attr("value")) && !any {

@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, at, is_true, ms, name, overall};
 use crate::lint::{Found, Rule, Severity};
+use model::options::{cluster as option, fencing as parameter};
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -85,13 +86,13 @@ fn disabled(facts: &Facts<'_>, found: &mut Vec<Found>) {
     if facts.is_fencing_enabled() {
         return;
     }
-    if let Some(pair) = facts.property("fencing-enabled") {
+    if let Some(pair) = facts.property(option::FENCING_ENABLED.name()) {
         found.push(at(pair, "fencing is disabled"));
     }
 }
 
 fn has_watchdog(facts: &Facts<'_>) -> bool {
-    let timeout = facts.property_value("fencing-watchdog-timeout");
+    let timeout = facts.property_value(option::FENCING_WATCHDOG_TIMEOUT.name());
     facts.cluster.options.have_watchdog && ms(timeout).is_some_and(|ms| ms != 0)
 }
 
@@ -107,7 +108,7 @@ fn no_device(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 /// Returns a device's configured targets; `None` if they are determined at run time.
 pub(in crate::lint) fn targets<'a>(facts: &Facts<'a>, device: &'a Element) -> Option<BTreeSet<String>> {
-    if facts.parameter(device, "pcmk_host_check") == Some("none") {
+    if facts.parameter(device, parameter::PCMK_HOST_CHECK.name()) == Some("none") {
         return Some(facts.node_names().into_iter().map(str::to_owned).collect());
     }
     scheduler::static_targets(|name| facts.parameter(device, name))
@@ -151,10 +152,10 @@ fn symmetric_delays(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let is_set = |value: Option<&str>| {
         value.is_some_and(|value| value.contains(':') || ms(Some(value)).is_some_and(|ms| ms > 0))
     };
-    let random = devices.iter().any(|device| is_set(delay(device, "pcmk_delay_max")));
+    let random = devices.iter().any(|device| is_set(delay(device, parameter::PCMK_DELAY_MAX.name())));
     let bases: BTreeSet<Option<&str>> =
-        devices.iter().map(|device| delay(device, "pcmk_delay_base")).collect();
-    let any_base = devices.iter().any(|device| is_set(delay(device, "pcmk_delay_base")));
+        devices.iter().map(|device| delay(device, parameter::PCMK_DELAY_BASE.name())).collect();
+    let any_base = devices.iter().any(|device| is_set(delay(device, parameter::PCMK_DELAY_BASE.name())));
     let by_node = bases.iter().flatten().any(|base| base.contains(':'));
     if random || by_node || any_base && bases.len() > 1 {
         return;
@@ -201,11 +202,11 @@ fn dead_levels(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn short_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    let whole = ms(facts.property_value("fencing-timeout")).unwrap_or(60_000);
+    let whole = ms(facts.property_value(option::FENCING_TIMEOUT.name())).unwrap_or(60_000);
     for device in facts.devices() {
         let parameter = |name: &str| facts.parameter(device, name);
         let delay = |name: &str| ms(parameter(name).filter(|value| !value.contains(':'))).unwrap_or(0);
-        let delays = delay("pcmk_delay_max").max(delay("pcmk_delay_base"));
+        let delays = delay(parameter::PCMK_DELAY_MAX.name()).max(delay(parameter::PCMK_DELAY_BASE.name()));
         for action in ["reboot", "off"] {
             let parameter_name = format!("pcmk_{action}_timeout");
             let Some(own) = ms(parameter(&parameter_name)) else { continue };
@@ -229,7 +230,7 @@ fn short_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn no_startup_fencing(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    if let Some(pair) = facts.property("startup-fencing")
+    if let Some(pair) = facts.property(option::STARTUP_FENCING.name())
         && !is_true(pair.attr("value"))
     {
         found.push(at(pair, "nodes that are not seen at startup are not fenced"));

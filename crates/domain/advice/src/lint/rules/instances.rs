@@ -4,6 +4,7 @@
 use crate::lint::facts::{Facts, at, is_true, ms, name};
 use crate::lint::{Found, Rule, Severity};
 use model::Role;
+use model::options::meta;
 use std::collections::BTreeSet;
 use xml::Element;
 
@@ -64,7 +65,12 @@ fn is_clone(element: &Element) -> bool {
 
 fn is_promotable(facts: &Facts<'_>, clone: &Element) -> bool {
     clone.name() == "master"
-        || is_true(facts.resources().find(|r| r.id() == clone.id()).and_then(|r| facts.meta(r, "promotable")))
+        || is_true(
+            facts
+                .resources()
+                .find(|r| r.id() == clone.id())
+                .and_then(|r| facts.meta(r, meta::PROMOTABLE.name())),
+        )
 }
 
 /// The clone a resource is, or is in.
@@ -83,7 +89,7 @@ fn not_interleaved(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let (Some(follower), Some(leader)) = (clone_of(facts, then), clone_of(facts, first)) else {
             continue;
         };
-        if follower.id() == leader.id() || is_true(facts.meta(follower, "interleave")) {
+        if follower.id() == leader.id() || is_true(facts.meta(follower, meta::INTERLEAVE.name())) {
             continue;
         }
         if reported.insert(name(follower)) {
@@ -130,10 +136,11 @@ fn number(facts: &Facts<'_>, clone: &Element, names: &[&str]) -> Option<usize> {
 
 fn crowded(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for clone in facts.resources().filter(|resource| is_clone(resource)) {
-        let Some(per_node) = number(facts, clone, &["clone-node-max"]).filter(|&count| count > 1) else {
+        let Some(per_node) = number(facts, clone, &[meta::CLONE_NODE_MAX.name()]).filter(|&count| count > 1)
+        else {
             continue;
         };
-        if !is_true(facts.meta(clone, "globally-unique")) {
+        if !is_true(facts.meta(clone, meta::GLOBALLY_UNIQUE.name())) {
             let text = format!("{} has clone-node-max={per_node} and is not globally unique", name(clone));
             found.push(at(clone, text));
         }
@@ -142,7 +149,7 @@ fn crowded(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn no_stickiness(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for clone in facts.resources().filter(|resource| is_clone(resource)) {
-        if let Some(pair) = facts.value(clone, "meta_attributes", "resource-stickiness")
+        if let Some(pair) = facts.value(clone, "meta_attributes", meta::RESOURCE_STICKINESS.name())
             && pair.attr("value") == Some("0")
         {
             found.push(at(pair, format!("{} has resource-stickiness=0", name(clone))));
@@ -153,8 +160,8 @@ fn no_stickiness(facts: &Facts<'_>, found: &mut Vec<Found>) {
 fn too_many(facts: &Facts<'_>, found: &mut Vec<Found>) {
     let nodes = facts.cluster.nodes.len();
     for clone in facts.resources().filter(|resource| is_clone(resource)) {
-        let Some(max) = number(facts, clone, &["clone-max"]) else { continue };
-        let per_node = number(facts, clone, &["clone-node-max"]).unwrap_or(1);
+        let Some(max) = number(facts, clone, &[meta::CLONE_MAX.name()]) else { continue };
+        let per_node = number(facts, clone, &[meta::CLONE_NODE_MAX.name()]).unwrap_or(1);
         if nodes > 0 && max > nodes.saturating_mul(per_node) {
             let text = format!(
                 "{} has clone-max={max}, but there are {nodes} nodes and clone-node-max={per_node}",
@@ -167,8 +174,8 @@ fn too_many(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn too_many_promoted(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for clone in facts.resources().filter(|resource| is_clone(resource) && is_promotable(facts, resource)) {
-        let promoted = number(facts, clone, &["promoted-max", "master-max"]);
-        let max = number(facts, clone, &["clone-max"]).unwrap_or(facts.cluster.nodes.len());
+        let promoted = number(facts, clone, &[meta::PROMOTED_MAX.name(), "master-max"]);
+        let max = number(facts, clone, &[meta::CLONE_MAX.name()]).unwrap_or(facts.cluster.nodes.len());
         if let Some(promoted) = promoted.filter(|&promoted| promoted > max) {
             found.push(at(clone, format!("{} has promoted-max={promoted} and {max} instances", name(clone))));
         }

@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, Operation, at, ms, name};
 use crate::lint::{Found, Rule, Severity};
+use model::options::meta;
 use std::collections::BTreeMap;
 use xml::Element;
 
@@ -265,13 +266,13 @@ fn holders<'a>(facts: &Facts<'a>, meta: &str) -> Vec<&'a Element> {
 }
 
 fn threshold_without_timeout(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    if !holders(facts, "failure-timeout").is_empty() {
+    if !holders(facts, meta::FAILURE_TIMEOUT.name()).is_empty() {
         return;
     }
     let finite = |pair: &&Element| {
         pair.attr("value").is_some_and(|v| v.parse::<u32>().is_ok_and(|n| n > 0 && n < 1_000_000))
     };
-    if let Some(pair) = holders(facts, "migration-threshold").into_iter().find(finite) {
+    if let Some(pair) = holders(facts, meta::MIGRATION_THRESHOLD.name()).into_iter().find(finite) {
         let value = pair.attr("value").unwrap_or_default();
         found.push(at(pair, format!("migration-threshold is {value}, but failure-timeout is not set")));
     }

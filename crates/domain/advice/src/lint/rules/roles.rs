@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, at, is_true, name};
 use crate::lint::{Found, Rule, Severity};
+use model::options::meta;
 use model::{Role, Score};
 use scheduler::Variant;
 use std::collections::{BTreeMap, BTreeSet};
@@ -88,7 +89,8 @@ fn promotable<'a>(facts: &Facts<'a>, id: &str) -> Option<&'a str> {
     let own = facts.by_id.get(id).copied();
     let clone = own.into_iter().chain(facts.holders(id));
     let is_it = |element: &&Element| {
-        element.name() == "master" || element.name() == "clone" && is_true(facts.meta(element, "promotable"))
+        element.name() == "master"
+            || element.name() == "clone" && is_true(facts.meta(element, meta::PROMOTABLE.name()))
     };
     clone.into_iter().find(is_it).and_then(Element::id)
 }
@@ -230,7 +232,8 @@ fn clone_with_single(facts: &Facts<'_>, found: &mut Vec<Found>) {
         let is_clone = facts.variant(top) == Some(Variant::Clone);
         // Colocating only one role is common.
         let by_role = role(colocation, "rsc-role").is_some_and(|role| role != Role::Started);
-        let one = facts.by_id.get(top).is_some_and(|clone| facts.meta(clone, "clone-max") == Some("1"));
+        let one =
+            facts.by_id.get(top).is_some_and(|clone| facts.meta(clone, meta::CLONE_MAX.name()) == Some("1"));
         let by_name = colocation.attr("node-attribute").is_none_or(|attribute| attribute == "#uname");
         if is_clone && !by_role && !one && by_name && is_infinite(colocation) && is_single(facts, primary) {
             found.push(at(colocation, format!("{} runs only where {primary} does", name_of(facts, top))));

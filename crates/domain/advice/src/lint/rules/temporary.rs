@@ -3,6 +3,7 @@
 
 use crate::lint::facts::{Facts, at, is_false, is_true, name};
 use crate::lint::{Found, Rule, Severity};
+use model::options::{cluster as option, meta};
 use xml::Element;
 
 pub(super) const RULES: &[Rule] = &[
@@ -108,12 +109,11 @@ fn transient_maintenance(facts: &Facts<'_>, found: &mut Vec<Found>) {
 
 fn managed_within(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for resource in facts.resources() {
-        let holder = facts
-            .holders(name(resource))
-            .into_iter()
-            .find(|holder| own_meta(holder, "is-managed").any(|pair| is_false(pair.attr("value"))));
+        let holder = facts.holders(name(resource)).into_iter().find(|holder| {
+            own_meta(holder, meta::IS_MANAGED.name()).any(|pair| is_false(pair.attr("value")))
+        });
         let Some(holder) = holder else { continue };
-        for pair in own_meta(resource, "is-managed").filter(|pair| is_true(pair.attr("value"))) {
+        for pair in own_meta(resource, meta::IS_MANAGED.name()).filter(|pair| is_true(pair.attr("value"))) {
             found.push(at(
                 pair,
                 format!("{} is managed, but its parent {} is not", name(resource), name(holder)),
@@ -150,13 +150,17 @@ fn left_behind(facts: &Facts<'_>, found: &mut Vec<Found>) {
 }
 
 fn maintenance_mode(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    if let Some(pair) = facts.property("maintenance-mode").filter(|pair| is_true(pair.attr("value"))) {
+    if let Some(pair) =
+        facts.property(option::MAINTENANCE_MODE.name()).filter(|pair| is_true(pair.attr("value")))
+    {
         found.push(at(pair, "the whole cluster is in maintenance mode"));
     }
 }
 
 fn stop_all(facts: &Facts<'_>, found: &mut Vec<Found>) {
-    if let Some(pair) = facts.property("stop-all-resources").filter(|pair| is_true(pair.attr("value"))) {
+    if let Some(pair) =
+        facts.property(option::STOP_ALL_RESOURCES.name()).filter(|pair| is_true(pair.attr("value")))
+    {
         found.push(at(pair, "all resources are stopped"));
     }
 }
@@ -169,10 +173,10 @@ fn own_meta<'a>(resource: &'a Element, meta: &'a str) -> impl Iterator<Item = &'
 
 fn unmanaged(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for resource in facts.resources() {
-        for pair in own_meta(resource, "is-managed").filter(|pair| is_false(pair.attr("value"))) {
+        for pair in own_meta(resource, meta::IS_MANAGED.name()).filter(|pair| is_false(pair.attr("value"))) {
             found.push(at(pair, format!("{} is not managed", name(resource))));
         }
-        for pair in own_meta(resource, "maintenance").filter(|pair| is_true(pair.attr("value"))) {
+        for pair in own_meta(resource, meta::MAINTENANCE.name()).filter(|pair| is_true(pair.attr("value"))) {
             found.push(at(pair, format!("{} is in maintenance", name(resource))));
         }
     }
@@ -182,7 +186,7 @@ fn stopped(facts: &Facts<'_>, found: &mut Vec<Found>) {
     for resource in facts.resources() {
         let is_stopped =
             |pair: &&Element| pair.attr("value").is_some_and(|v| v.eq_ignore_ascii_case("stopped"));
-        for pair in own_meta(resource, "target-role").filter(is_stopped) {
+        for pair in own_meta(resource, meta::TARGET_ROLE.name()).filter(is_stopped) {
             found.push(at(pair, format!("{} has target-role=Stopped", name(resource))));
         }
     }
