@@ -10,7 +10,7 @@ use crate::{CibAccess, acl_facts};
 use ::cib::{Context, Operation, Request, Version, acl};
 use messages::cib::{Command, option};
 use model::WallTime;
-use model::options::cluster as option;
+use model::options::cluster::ENABLE_ACL;
 use std::time::Duration;
 use xml::{Element, Escaping};
 
@@ -45,7 +45,7 @@ fn differs(view: &Element, pong: Option<&Element>) -> bool {
     let mut options =
         view.descend(&["configuration", "crm_config"]).into_iter().flat_map(Element::descendants);
     options.any(|pair| {
-        pair.attr("name") == Some(option::ENABLE_ACL.name())
+        pair.attr("name") == Some(ENABLE_ACL.name())
             && pair.attr("value").and_then(model::parse_bool) == Some(true)
     })
 }
