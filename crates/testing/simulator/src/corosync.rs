@@ -36,7 +36,7 @@ struct Ring {
     synchronized_at: Duration,
 }
 
-/// One process in its group, and what it was told last.
+/// A process in its group, with the state last reported to it.
 #[derive(Debug)]
 struct Client {
     pid: u32,
@@ -60,7 +60,7 @@ pub(crate) struct Corosync {
     has_seen_all: BTreeSet<u32>,
     /// The partition that has the quorum device's vote.
     device_choice: BTreeSet<u32>,
-    /// How long the quorum device takes to vote in a new ring.
+    /// The quorum device's delay before it votes in a new ring.
     pub device_delay: Duration,
 }
 
@@ -216,7 +216,7 @@ impl Client {
         Client { pid, tracker, list: list.clone(), ring: None, processes: BTreeMap::new(), quorum: None }
     }
 
-    /// Reports who has left, then who has joined, as `cpg_sync_activate` in Corosync's `cpg.c` does.
+    /// Reports departures, then joins, as `cpg_sync_activate` in Corosync's `cpg.c` does.
     fn change_processes(&mut self, ring: &Ring, now: BTreeMap<u32, u32>) {
         let before = std::mem::replace(&mut self.processes, now);
         let was_member = |node: &u32| self.ring.as_ref().is_none_or(|old| old.members.contains(node));

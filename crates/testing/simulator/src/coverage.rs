@@ -9,7 +9,7 @@ use model::MachineState;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// How often each state was counted.
+/// A count per state.
 #[derive(Clone, Debug, Default)]
 struct Counts(BTreeMap<MachineState, usize>);
 
@@ -37,7 +37,7 @@ impl Counts {
     }
 }
 
-/// In how many runs each state was reached, and how often each kind of fault met it.
+/// Per state, the number of runs that reached it and the number of faults of each kind injected in it.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
     reached: Counts,
@@ -45,7 +45,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Counts what a run has reached, if it has a journal.
+    /// Adds a run's coverage. Does nothing if the run has no journal.
     pub fn add(&mut self, scenario: &Scenario, outcome: &Outcome) {
         let Some(Journal { entries }) = &outcome.journal else { return };
         self.reached.count(entries.iter().filter_map(|entry| match &entry.event {
@@ -55,7 +55,7 @@ impl Coverage {
         let mut entries = entries.iter().peekable();
         let mut daemons: BTreeMap<(u32, Service), &BTreeSet<MachineState>> = BTreeMap::new();
         for moment in &scenario.faults {
-            // Not what happens at its very moment: that is what the fault has done.
+            // Exclude events at the time of the fault: they are its effects.
             while let Some(Entry { node, event, .. }) = entries.next_if(|entry| entry.at < moment.at) {
                 match event {
                     Event::States(service, states) => _ = daemons.insert((*node, *service), states),
@@ -68,7 +68,7 @@ impl Coverage {
         }
     }
 
-    /// Adds what others have reached.
+    /// Adds the coverage of other runs.
     pub fn merge(&mut self, others: &Coverage) {
         self.reached.merge(&others.reached);
         for (fault, counts) in &others.met {
@@ -76,19 +76,19 @@ impl Coverage {
         }
     }
 
-    /// The kinds of faults that have never met a state.
+    /// Returns the kinds of faults never injected in a state.
     fn strangers(&self, state: MachineState) -> Vec<&str> {
         self.met.iter().filter(|(_, met)| met.of(state) == 0).map(|(fault, _)| fault.as_str()).collect()
     }
 }
 
-/// Its word in a scenario. The death of each daemon is a kind of its own.
+/// Returns the fault's scenario keyword. Killing each daemon counts as a separate kind.
 fn kind(fault: &Fault) -> String {
     let words = if matches!(fault, Fault::Kill(..) | Fault::Doom(..)) { 2 } else { 1 };
     fault.to_string().split(' ').take(words).collect::<Vec<_>>().join(" ")
 }
 
-/// A table for each machine, and below them what is missing.
+/// Prints a table per state machine, then the gaps in coverage.
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut all = Vec::new();

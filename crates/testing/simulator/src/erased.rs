@@ -35,7 +35,7 @@ where
 {
     fn handle(&mut self, now: Now, input: Input<AnyEvent>) {
         let typed = input.try_map(|event| event.downcast::<C::Event>().ok().map(|event| *event));
-        // An event of another daemon's type is a mistake of the simulation, and must not pass unseen.
+        // An event of another daemon's type is a simulator bug.
         assert!(typed.is_some(), "an event of the wrong daemon was delivered");
         if let Some(input) = typed {
             self.0.handle(now, input);

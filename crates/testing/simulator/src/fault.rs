@@ -19,7 +19,7 @@ pub enum Fault {
     Split(Vec<String>),
     /// A node stops receiving, which is detected after a delay.
     Deaf(String),
-    /// A node's link goes down and comes back so many times, each for so long.
+    /// A node's link flaps: node, count, duration of each outage.
     FlappingLink(String, u8, Duration),
     /// Network and votes are restored.
     Heal,
@@ -31,15 +31,15 @@ pub enum Fault {
     Starve(String),
     /// A frozen or starved node resumes.
     Thaw(String),
-    /// A daemon dies alone, and takes so long to come up again.
+    /// A daemon is killed, and takes the given time to restart.
     Kill(Service, String, Duration),
     /// A daemon dies, and again whenever it is started.
     Doom(Service, String),
-    /// A node's scheduler dies whenever it has made a plan.
+    /// A node's scheduler dies after each transition it calculates.
     ShortLived(String),
-    /// A resource ends by itself.
+    /// A resource crashes.
     Fail(String),
-    /// The same, and something starts it again there after this time.
+    /// A resource crashes, and restarts outside cluster control after the given time.
     Flap(String, Duration),
     /// A healthy resource's monitor fails intermittently; the failures are configured to be ignored.
     Moody(String),
@@ -47,23 +47,23 @@ pub enum Fault {
     NoStart(String, String),
     /// A resource will not stop on a node.
     NoStop(String, String),
-    /// An agent's action takes so long.
+    /// An agent action is slow: resource, action, duration.
     Slow(String, String, Duration),
     /// A start takes this long, with a timeout of five minutes.
     LongStart(String, Duration),
     /// A start survives the kill, and completes this long after its timeout.
     Unkillable(String, Duration),
-    /// An agent says that it has started a resource, and has not.
+    /// An agent reports a successful start without starting the resource.
     NotStarted(String),
-    /// A node's power switch fails so many times.
+    /// A node's power switch fails the given number of times.
     Stuck(String, u32),
-    /// A node's power switch takes so long.
+    /// A node's power switch takes the given time.
     SlowSwitch(String, Duration),
-    /// The switch says that a node is off, and does nothing.
+    /// A node's power switch reports success without cutting the power.
     FalseSwitch(String),
-    /// A node's disk takes so long for a write.
+    /// Each write to a node's disk takes the given time.
     SlowDisk(String, Duration),
-    /// A node's disk has no room left.
+    /// A node's disk is full.
     FullDisk(String),
     /// A node without power gets back the disk it had at the beginning.
     OldDisk(String),
@@ -71,11 +71,11 @@ pub enum Fault {
     BlankDisk(String),
     /// Messages to a node are held for this long, then delivered together.
     Burst(String, Duration),
-    /// A node's clocks gain so many thousandths, or lose them.
+    /// A node's clocks drift, in milliseconds per second.
     Drift(String, i8),
     /// A node receives messages and memberships with this delay.
     Lag(String, Duration),
-    /// A node's calendar is so many seconds off.
+    /// A node's wall clock is offset, in seconds.
     Calendar(String, i64),
     /// Daemons, agents, switches, disks and clocks are repaired.
     Mend,
@@ -95,11 +95,11 @@ pub enum Fault {
     Standby(String),
     /// A node leaves standby.
     Online(String),
-    /// Somebody on the first node has the second one fenced.
+    /// A client on the first node requests fencing of the second.
     Fence(String, String),
     /// The history of all resources is erased on all nodes, and they are probed again.
     Refresh,
-    /// The quorum device takes so long to vote in each new ring.
+    /// The quorum device takes the given time to vote in each new ring.
     SlowQuorumDevice(Duration),
     /// All nodes lose power. These start again, without Corosync's ring number.
     LoseRings(Vec<String>),
@@ -283,10 +283,10 @@ fn number<N: FromStr>(text: &str) -> Result<N, String> {
     text.parse().map_err(|_| format!("'{text}' is no number that fits here"))
 }
 
-/// Sums of longer times could be more than can be counted.
+/// Limits durations so that their sums cannot overflow.
 const LONGEST: Duration = Duration::from_secs(366 * 86_400);
 
-/// Seconds with a fraction, as people write them.
+/// Parses decimal seconds, up to a year.
 pub(crate) fn span(text: &str) -> Result<Duration, String> {
     let wrong = || format!("'{text}' are no seconds (like 12 or 0.250, and at most a year)");
     let seconds: f64 = text.parse().map_err(|_| wrong())?;
@@ -295,7 +295,7 @@ pub(crate) fn span(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_millis(u64::try_from((rounded.as_micros() + 500) / 1000).map_err(|_| wrong())?))
 }
 
-/// The same the other way, to the millisecond.
+/// Displays a duration as decimal seconds, to the millisecond.
 pub(crate) struct Seconds(pub Duration);
 
 impl fmt::Display for Seconds {

@@ -8,13 +8,13 @@ use model::flaw::put_back;
 use simulator::{Coverage, run};
 use std::process::ExitCode;
 
-/// What seeds begin with, and how many are tried, unless `--seeds` says otherwise.
+/// The default for `--seeds`.
 const SEEDS: std::ops::Range<u64> = 0..2_000;
 
-/// After how many seeds in vain that is said, each time.
+/// The number of seeds between progress messages.
 const TELL_EVERY: u64 = 100;
 
-/// The one of this name, or all.
+/// Returns the named mutant, or every mutant for `all`.
 pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
     let wanted: Vec<Flaw> =
         Flaw::ALL.iter().copied().filter(|flaw| name == "all" || flaw.name() == name).collect();
@@ -26,7 +26,7 @@ pub(crate) fn called(name: &str) -> Result<Vec<Flaw>, ExitCode> {
     Ok(wanted)
 }
 
-/// Looks for them one after the other, and prints a table. Fails if one was not found.
+/// Tests each mutant and prints a table. Fails if any goes undetected.
 pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
     let (mut missed, seeds) = (0, options.seeds.clone().unwrap_or(SEEDS));
     print("| name | mutant | seeds | found by |\n|---|---|---|---|\n");
@@ -42,7 +42,7 @@ pub(crate) fn look_for(wanted: &[Flaw], options: &Options) -> ExitCode {
                 let by = outcome.and_then(|outcome| Some(outcome.violations.first()?.check));
                 (verdict != Verdict::Well).then(|| by.unwrap_or("a crash"))
             };
-            // What is wrong without it as well, it has not done.
+            // Ignore seeds that also fail without the mutant.
             let by = violated(Some(flaw)).filter(|_| violated(None).is_none())?;
             Some((tried + 1, by))
         });

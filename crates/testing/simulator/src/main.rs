@@ -18,7 +18,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A quarter of the time would go into glibc's.
+/// glibc's allocator would take a quarter of the run time.
 #[global_allocator]
 static ALLOCATOR: sys::Allocator = sys::Allocator::new();
 
@@ -57,7 +57,7 @@ struct Options {
     /// Compatibility level of generated clusters
     #[arg(long, value_name = "RELEASE", default_value_t = model::CompatLevel::NEWEST)]
     level: model::CompatLevel,
-    /// Their topology: default, all (drawn from all features), plain, or features such as watchdog,remote
+    /// Cluster topology: default, all (drawn from all features), plain, or features such as watchdog,remote
     #[arg(long, value_name = "NAMES", default_value = "default")]
     topology: generate::Choice,
     /// Generate variations of the scenarios in a file or directory
@@ -108,10 +108,10 @@ fn hours(text: &str) -> Result<Duration, &'static str> {
     span.ok_or("should be a number of hours, like 8 or 0.5")
 }
 
-/// Plans that have once broken something.
+/// Regression scenarios.
 type Known = Arc<[Scenario]>;
 
-/// Those in a file or a folder.
+/// Loads the scenarios in a file or directory.
 fn known(path: &str) -> Result<Known, String> {
     let mut files = vec![PathBuf::from(path)];
     if files.iter().all(|path| path.is_dir()) {
@@ -132,7 +132,7 @@ fn read(path: &Path) -> Result<Scenario, String> {
     text.and_then(|text| text.parse()).map_err(|problem| format!("{}: {problem}", path.display()))
 }
 
-/// What a run came to, from good to bad.
+/// The result of a run, in order of increasing severity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
     Well,
@@ -152,7 +152,7 @@ impl Verdict {
     }
 }
 
-/// A run that may crash, which is an outcome, too.
+/// Runs a scenario, and converts a panic to a verdict.
 fn attempt(scenario: &Scenario, play: fn(&Scenario) -> Outcome) -> (Verdict, Option<Outcome>) {
     let Ok(outcome) = std::panic::catch_unwind(|| play(scenario)) else { return (Verdict::Crashed, None) };
     let worst = outcome.violations.iter().map(|violation| violation.kind).min();
@@ -164,7 +164,7 @@ fn attempt(scenario: &Scenario, play: fn(&Scenario) -> Outcome) -> (Verdict, Opt
     (verdict, Some(outcome))
 }
 
-/// The same in one word: what a shorter scenario has to break, too.
+/// Returns the names of the failed checks, which a minimized scenario must also fail.
 fn broken(scenario: &Scenario) -> Vec<&'static str> {
     match attempt(scenario, run) {
         (_, Some(outcome)) => outcome.violations.iter().map(|violation| violation.check).collect(),
@@ -207,7 +207,7 @@ fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (V
     if verdict != Verdict::Well {
         let found = outcome.iter().flat_map(|outcome| &outcome.violations);
         let lines: String = found.map(|violation| format!("  {violation}\n")).collect();
-        // At once: others may have something to say, too.
+        // Print in one call, so that parallel runs do not interleave.
         print(format_args!("{}\n{lines}", scenario.guards));
         if options.shrink {
             let first = broken(scenario).first().copied();

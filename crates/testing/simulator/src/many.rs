@@ -8,10 +8,10 @@ use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-/// How often it is said.
+/// The interval between progress messages.
 const EVERY: Duration = Duration::from_secs(10);
 
-/// What the runs so far came to.
+/// Totals of the completed runs.
 struct Tally {
     began: Instant,
     told: Instant,
@@ -36,19 +36,19 @@ impl Tally {
     }
 }
 
-/// Seeds that nobody has run before.
+/// Returns a range of fresh seeds.
 pub(crate) fn new_seeds() -> Range<u64> {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     since.as_secs() * 1_000..u64::MAX
 }
 
-/// Runs them all, or as many as there is time for.
+/// Runs the seeds until they are exhausted or the time limit expires.
 pub(crate) fn many(seeds: Range<u64>, options: &Options) -> Verdict {
     let now = Instant::now();
     let (worst, coverage, lasted) = (Verdict::Well, Coverage::default(), Duration::ZERO);
     let tally = Tally { began: now, told: now, seeds, runs: 0, wrong: 0, worst, lasted, coverage };
     let (tally, jobs) = (Mutex::new(tally), options.jobs.max(1));
-    // What a run that crashed has left is whole: nothing is done here but adding up.
+    // Poisoning is harmless: the lock only guards counters.
     let lock = || tally.lock().unwrap_or_else(PoisonError::into_inner);
     let work = || {
         loop {

@@ -5,27 +5,27 @@ use cluster::NodeHistory;
 use messages::core::{ClusterNode, Membership};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One daemon's place in its group: the group, and the node it is on.
+/// A process group member: group name and node ID.
 pub(crate) type Seat = (&'static str, u32);
 
 /// The cluster layer of all nodes.
 #[derive(Debug, Default)]
 pub(crate) struct Network {
     nodes: Vec<ClusterNode>,
-    /// The partition each node is in; nodes of one partition hear each other.
+    /// Each node's partition. Nodes in the same partition can communicate.
     partition: BTreeMap<u32, u32>,
     /// The nodes that the cluster layer counts as up.
     up: BTreeSet<u32>,
-    /// Those of them that stand still, and that the others have given up.
+    /// Frozen nodes that their peers have declared lost.
     unseen: BTreeSet<u32>,
     /// The processes that have joined groups.
     processes: BTreeMap<Seat, u32>,
-    /// What each of them has seen since.
+    /// The membership history of each process since it joined.
     sightings: BTreeMap<Seat, NodeHistory>,
     generation: u64,
-    /// How often the nodes have agreed on who is up.
+    /// The ring sequence number.
     ring: u64,
-    /// There are not votes enough for anybody.
+    /// Whether all partitions lack the votes for quorum.
     lacks_votes: bool,
 }
 
@@ -51,7 +51,7 @@ impl Network {
         self.processes.remove(&(group, node));
     }
 
-    /// The node is gone, with all its daemons.
+    /// Removes a node and its daemons from the membership.
     pub fn lose(&mut self, node: u32) {
         self.generation += 1;
         self.ring += 1;
@@ -60,7 +60,7 @@ impl Network {
         self.processes.retain(|(_, on), _| *on != node);
     }
 
-    /// Puts nodes into partitions of their own number.
+    /// Moves a node to a partition.
     pub fn cut(&mut self, node: u32, partition: u32) {
         self.generation += 1;
         self.ring += 1;
@@ -71,14 +71,14 @@ impl Network {
         self.partition.get(&node).copied()
     }
 
-    /// A node that stands still is given up by the others, and will find itself alone.
+    /// Declares a frozen node lost. It will resume in a membership of its own.
     pub fn lose_sight(&mut self, node: u32) {
         self.generation += 1;
         self.ring += 1;
         self.unseen.insert(node);
     }
 
-    /// A node that stood still is heard again; says whether it had been given up.
+    /// Makes a frozen node reachable again. Returns whether it had been declared lost.
     pub fn hear_again(&mut self, node: u32) -> bool {
         self.generation += 1;
         self.ring += 1;
@@ -98,7 +98,7 @@ impl Network {
         self.unseen.contains(&node)
     }
 
-    /// The nodes that are up and that this one hears.
+    /// Returns the running nodes reachable from this one.
     pub fn members_with(&self, node: u32) -> BTreeSet<u32> {
         self.up.iter().copied().filter(|other| self.can_hear(*other, node)).collect()
     }
@@ -111,7 +111,7 @@ impl Network {
         !self.lacks_votes
     }
 
-    /// Says whether that is news.
+    /// Sets whether there are enough votes for quorum. Returns whether that changed.
     pub fn set_votes(&mut self, enough: bool) -> bool {
         let is_news = self.lacks_votes == enough;
         self.generation += u64::from(is_news);

@@ -16,32 +16,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
 
-/// How long daemons that have nothing to do take to answer.
+/// The time allowed for an idle daemon to reply.
 const ANSWER: Duration = Duration::from_millis(20);
 
-/// The people.
+/// The simulated administrator.
 #[derive(Debug, Default)]
 pub(crate) struct Operator {
     changes: Vec<Change>,
-    /// What was asked for and not answered yet.
+    /// Changes awaiting a reply.
     waiting: BTreeMap<i32, Wish>,
     asked: usize,
-    /// Nodes that were told to run nothing.
+    /// Nodes put in standby.
     standby: BTreeSet<String>,
-    /// Resources of which it was said where they are to run.
+    /// Resources that were moved or banned.
     placed: BTreeSet<String>,
-    /// Resources whose monitors nobody heeds.
+    /// Resources whose monitor failures are ignored.
     unheeded: BTreeSet<String>,
     is_in_maintenance: bool,
 }
 
-/// A change that nobody has answered yet.
+/// An unacknowledged change.
 #[derive(Debug)]
 struct Wish {
     id: String,
-    /// The node that was asked.
+    /// The node that received the request.
     by: String,
-    /// It has been among the majority all the time.
+    /// Whether that node has been in the majority ever since.
     had_quorum: bool,
 }
 
@@ -50,7 +50,7 @@ impl Operator {
         &self.changes
     }
 
-    /// Puts something into the configuration that can be found again.
+    /// Makes a uniquely identifiable configuration change.
     pub fn change(&mut self, world: &mut World, by: &str, majority: &[String]) {
         self.asked += 1;
         let id = format!("change-{}", self.asked);
@@ -63,7 +63,7 @@ impl Operator {
         }
     }
 
-    /// Has a node fenced, as `stonith_admin --reboot` does.
+    /// Requests fencing of a node, as `stonith_admin --reboot` does.
     pub fn fence(&mut self, world: &mut World, by: &str, node: &str) {
         let target = world.uname(node);
         let mut tell = |request: fencer::Request, options: u32| {
@@ -76,7 +76,7 @@ impl Operator {
         tell(fencer::Request::Fence(fence), fencer::options::TIMEOUT_UPDATES);
     }
 
-    /// Tells a node to run nothing, or that it may again.
+    /// Enables or disables standby for a node.
     pub fn standby(&mut self, world: &mut World, by: &str, node: &str, on: bool) {
         let number = node.trim_start_matches('n');
         let entry = pair(&format!("standby-{number}"), "standby", if on { "on" } else { "off" });
@@ -88,7 +88,7 @@ impl Operator {
         }
     }
 
-    /// Says that a resource is to run on a node, or is not to, as `crm_resource --move` and `--ban` do.
+    /// Moves a resource to a node or bans it there, as `crm_resource --move` and `--ban` do.
     pub fn place(&mut self, world: &mut World, resource: &str, node: &str, is_wanted: bool) {
         let [prefer, ban] = constraints(resource);
         let (id, score) = if is_wanted { (prefer, "INFINITY") } else { (ban, "-INFINITY") };
@@ -99,7 +99,7 @@ impl Operator {
         }
     }
 
-    /// Takes that back.
+    /// Removes a resource's move and ban constraints.
     pub fn clear(&mut self, world: &mut World, by: &str, resource: &str) {
         for id in constraints(resource) {
             let constraint = Element::new("rsc_location").with_attr("id", id);
@@ -108,7 +108,7 @@ impl Operator {
         }
     }
 
-    /// Has what is known of a resource on a node forgotten, as `crm_resource --refresh` does.
+    /// Erases a resource's history on a node, as `crm_resource --refresh` does.
     pub fn clean_up(&mut self, world: &mut World, resource: &str, node: &str) {
         let failures = ClearFailure {
             resource: Some(resource.to_owned()),
@@ -137,7 +137,7 @@ impl Operator {
         world.tell(node, Service::Controld, forget.with_payload(request).to_xml("operator", feature_set));
     }
 
-    /// Sets an attribute of a node, as `attrd_updater` does; says whether that node's CIB has it a moment later.
+    /// Sets a node attribute, as `attrd_updater` does. Returns whether it is in that node's CIB shortly afterwards.
     pub fn set_attribute(&mut self, world: &mut World, node: &str, name: &str) -> bool {
         let body = Body::Update(vec![Update::set(name, "1")]);
         world.tell(node, Service::Attrd, attrd::Message::new("operator", body).to_xml("operator"));
@@ -146,15 +146,15 @@ impl Operator {
         cib.is_some_and(|cib| cib.descendants().any(|element| element.attr("name") == Some(name)))
     }
 
-    /// Tells the cluster to start and stop nothing, or that it may again.
+    /// Enables or disables maintenance mode.
     pub fn maintain(&mut self, world: &mut World, by: &str, on: bool) {
         let entry = pair("maintenance", "maintenance-mode", if on { "true" } else { "false" });
         self.is_in_maintenance |= set_options(world, by, [entry]) && on;
     }
 
-    /// Has the cluster ignore it when a resource's monitor fails, or heed it again.
+    /// Sets `on-fail` of a resource's monitor to `ignore`, or back to `restart`.
     pub fn ignore_monitor(&mut self, world: &mut World, by: &str, resource: &str, on: bool) {
-        // What is said of the monitor of a promoted instance holds for its demotion, too, which nobody means.
+        // Use the unpromoted monitor: `on-fail` of the promoted one would also apply to demotion.
         let id = format!("{resource}-{}", if resource.starts_with('p') { "u" } else { "m" });
         let operation = Element::new("op").with_attr("id", &id);
         let operation = operation.with_attr("on-fail", if on { "ignore" } else { "restart" });
@@ -175,13 +175,13 @@ impl Operator {
         command_to(world, by, &command.data(Element::new("operations").with_child(start)));
     }
 
-    /// Lets resources wait for a node that is shut down under them.
+    /// Enables `shutdown-lock`.
     pub fn lock_on_shutdown(&mut self, world: &mut World, by: &str) {
         let limit = pair("lock-limit", "shutdown-lock-limit", "3min");
         set_options(world, by, [pair("lock", "shutdown-lock", "true"), limit]);
     }
 
-    /// Has all resources probed again on all nodes, as `crm_resource --refresh` does.
+    /// Reprobes all resources on all nodes, as `crm_resource --refresh` does.
     pub fn refresh(&mut self, world: &mut World, by: &str) {
         let message = attrd::Message::new("operator", Body::ClearFailure(ClearFailure::default()));
         world.tell(by, Service::Attrd, message.to_xml("operator"));
@@ -247,7 +247,7 @@ impl Operator {
         );
     }
 
-    /// Takes back all that was said. Whoever was not answered says it again.
+    /// Reverts earlier commands. May be repeated if the requests were lost.
     pub fn take_back(&mut self, world: &mut World, nodes: &[String]) {
         for node in nodes.iter().filter(|node| self.standby.contains(*node)).cloned().collect::<Vec<_>>() {
             self.standby(world, &node, &node, false);
@@ -264,7 +264,8 @@ impl Operator {
         }
     }
 
-    /// Takes answers in. What a node without quorum was asked for may be lost, and what was before there was no quorum at all.
+    /// Collects replies. A change may be lost if it was requested without quorum, or before a cluster-wide loss of
+    /// quorum.
     pub fn listen(&mut self, world: &mut World, majority: &[String]) {
         for wish in self.waiting.values_mut() {
             wish.had_quorum &= majority.contains(&wish.by);
@@ -278,7 +279,7 @@ impl Operator {
                 let has_it = |disk: &Disk| disk.cib.descendants().any(|e| e.id() == Some(&id));
                 let disks = world.physics.disks.iter().filter(|(_, disk)| has_it(disk));
                 let kept_by: BTreeSet<String> = disks.map(|(node, _)| node.clone()).collect();
-                // Without quorum it may have given way to another configuration in the meantime.
+                // Without quorum, another configuration may have replaced it in the meantime.
                 let unwritten = (had_quorum && !kept_by.contains(&by)).then_some(by);
                 self.changes.push(Change { id, had_quorum, kept_by, unwritten });
             }
@@ -325,12 +326,12 @@ fn pair(id: &str, name: &str, value: &str) -> Element {
     Element::new("nvpair").with_attr("id", id).with_attr("name", name).with_attr("value", value)
 }
 
-/// What `crm_resource` calls its constraints.
+/// Returns the constraint IDs that `crm_resource` uses.
 fn constraints(resource: &str) -> [String; 2] {
     [format!("cli-prefer-{resource}"), format!("cli-ban-{resource}")]
 }
 
-/// Sets options of the cluster; says whether anybody was there to be told.
+/// Sets cluster options. Returns whether the request could be sent.
 fn set_options<const N: usize>(world: &mut World, by: &str, entries: [Element; N]) -> bool {
     let set = Element::new("cluster_property_set").with_attr("id", "options").with_children(entries);
     modify(world, by, "crm_config", set).is_some()
@@ -344,7 +345,7 @@ fn modify(world: &mut World, by: &str, section: &str, entry: Element) -> Option<
 }
 
 fn command_to(world: &mut World, by: &str, command: &Command) -> Option<i32> {
-    // Each has a number of its own, or answers would be taken for those to others.
+    // Call IDs must be unique to match replies to requests.
     let call = world.tell(by, Service::Based, register("operator", 0))?;
     world.tell(by, Service::Based, command.to_xml().with_attr("cib_callid", call))
 }

@@ -13,7 +13,7 @@ impl Rng {
         Rng(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(1))
     }
 
-    /// A number below `sides`; zero if there are none.
+    /// Returns a number below `sides`, or zero if `sides` is zero.
     pub fn roll(&mut self, sides: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % sides.max(1)
@@ -24,12 +24,12 @@ impl Rng {
         self.roll(sides) == 0
     }
 
-    /// A span below `most`, to the millisecond.
+    /// Returns a duration below `most`, in whole milliseconds.
     pub fn span(&mut self, most: Duration) -> Duration {
         Duration::from_millis(self.roll(u64::try_from(most.as_millis()).unwrap_or(u64::MAX)))
     }
 
-    /// One of several.
+    /// Returns a random element; `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, from: &'a [T]) -> Option<&'a T> {
         let index = self.roll(from.len() as u64);
         from.get(usize::try_from(index).unwrap_or(0))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A plan of faults as text that people can read and change.
+//! Scenarios: fault plans in an editable text format.
 //!
 //! ```text
 //! # A node that was cut off does not win with its own CIB.
@@ -10,8 +10,8 @@
 //!     13.000 crash n1
 //! ```
 //!
-//! The first line says what the scenario guards. The seed makes the configuration; all nodes start at the beginning but
-//! those that are `absent`; what is done to them follows, each with its second.
+//! The first line states the property that the scenario guards. The seed determines the configuration. All nodes except
+//! the `absent` ones start at time zero. Each fault is preceded by its time in seconds.
 
 use crate::fault::{Fault, Seconds, span};
 use crate::topology::{Feature, Topology};
@@ -20,26 +20,26 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-/// The most nodes a cluster has here.
+/// The maximum cluster size.
 pub const NODES_MAX: usize = 32;
 
 /// A fault and when it happens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// Since the beginning.
+    /// The time since the start of the run.
     pub at: Duration,
     /// The fault to inject.
     pub fault: Fault,
 }
 
-/// All that makes a run what it is.
+/// The complete input of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scenario {
     /// The property that the scenario guards, in a sentence.
     pub guards: String,
     /// The number of nodes, named `n1`, `n2`, ...
     pub nodes: usize,
-    /// Makes the configuration.
+    /// The seed for the generated configuration.
     pub seed: u64,
     /// The cluster's compatibility level.
     pub level: CompatLevel,

@@ -4,19 +4,19 @@
 use crate::scenario::{Moment, Scenario};
 use std::time::Duration;
 
-/// Nobody minds what is shorter.
+/// Pauses below this are not worth shortening.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// Leaves out faults and shortens the pauses between them, as long as `breaks` says that what is left still breaks the same.
+/// Removes faults and shortens pauses while `breaks` reports the same failure.
 pub fn shrink(scenario: &Scenario, mut breaks: impl FnMut(&Scenario) -> bool) -> Scenario {
     let mut best = scenario.clone();
-    // Where less happens in less time, other faults may not be needed.
+    // Each reduction may enable further ones.
     while leave_out(&mut best, &mut breaks) | hurry(&mut best, &mut breaks) {}
     let whole = Scenario { absent: Vec::new(), ..best.clone() };
     if !best.absent.is_empty() && breaks(&whole) { whole } else { best }
 }
 
-/// Leaves out many faults at once, and then fewer. Says whether that has helped.
+/// Removes faults in chunks of decreasing size. Returns whether any were removed.
 fn leave_out(best: &mut Scenario, breaks: &mut impl FnMut(&Scenario) -> bool) -> bool {
     let count = best.faults.len();
     let mut size = count.div_ceil(2);
@@ -36,7 +36,7 @@ fn leave_out(best: &mut Scenario, breaks: &mut impl FnMut(&Scenario) -> bool) ->
                 from += size;
             }
         }
-        // Once more with the same size if that has helped: what was needed before may not be now.
+        // Retry the same size after progress: more faults may have become unnecessary.
         if !is_shorter {
             size /= 2;
         }
@@ -44,7 +44,7 @@ fn leave_out(best: &mut Scenario, breaks: &mut impl FnMut(&Scenario) -> bool) ->
     best.faults.len() < count
 }
 
-/// Makes pauses a fifth as long, or three quarters. Says whether that has helped much.
+/// Cuts pauses to a fifth or three quarters. Returns whether the plan became significantly shorter.
 fn hurry(best: &mut Scenario, breaks: &mut impl FnMut(&Scenario) -> bool) -> bool {
     let lasts = |scenario: &Scenario| scenario.faults.last().map_or(Duration::ZERO, |moment| moment.at);
     let before = lasts(best);

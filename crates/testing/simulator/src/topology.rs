@@ -68,7 +68,7 @@ const NAMES: [(Feature, &str); 14] = [
 /// The port of a bundle's replicas. A remote node that hosts one uses the default port itself.
 pub(crate) const REPLICA_PORT: u16 = 3122;
 
-/// Pairs that no topology has together.
+/// Mutually exclusive features.
 const CONFLICTS: [(Feature, Feature); 12] = [
     (Feature::TwoNode, Feature::QuorumDevice),
     (Feature::TwoNode, Feature::NodeList),
@@ -86,7 +86,7 @@ const CONFLICTS: [(Feature, Feature); 12] = [
 ];
 
 impl Feature {
-    /// All of them.
+    /// Returns all features.
     pub fn all() -> impl Iterator<Item = Feature> {
         NAMES.iter().map(|(feature, _)| *feature)
     }

@@ -6,10 +6,10 @@ use crate::rng::Rng;
 use crate::scenario::{Moment, Scenario};
 use std::time::Duration;
 
-/// The most that is done to a plan after it was chosen.
+/// The maximum number of mutations per plan.
 const CHANGES_MAX: u64 = 8;
 
-/// A plan that is a little different from one of these, or two of them at once. The same seed makes the same one.
+/// Returns a variation of one known scenario, or a combination of two. Deterministic for a given seed.
 pub fn vary(known: &[Scenario], seed: u64) -> Scenario {
     let mut rng = Rng::new(seed);
     let mut scenario = rng.pick(known).cloned().unwrap_or_else(|| crate::generate::scenario(seed, 5, 0));
@@ -31,13 +31,13 @@ pub fn vary(known: &[Scenario], seed: u64) -> Scenario {
     scenario
 }
 
-/// Some of these pauses are shorter than a message takes, some longer than a fencing.
+/// Draws a pause, from less than a message delay to more than a fencing operation.
 fn pause(rng: &mut Rng) -> Duration {
     let most = rng.pick(&[50, 1_000, 10_000, 60_000, 200_000]).copied().unwrap_or(1_000);
     rng.span(Duration::from_millis(most))
 }
 
-/// Does to the nodes what is done to those of another plan, before, after, or meanwhile.
+/// Adds another plan's faults before, after or among the existing ones.
 fn add(scenario: &mut Scenario, other: &Scenario, rng: &mut Rng) {
     let last = |faults: &[Moment]| faults.last().map_or(Duration::ZERO, |moment| moment.at);
     let later = if rng.one_in(2) { last(&scenario.faults) } else { Duration::ZERO } + pause(rng);
@@ -49,7 +49,7 @@ fn add(scenario: &mut Scenario, other: &Scenario, rng: &mut Rng) {
     scenario.faults.sort_by_key(|moment| moment.at);
 }
 
-/// Shortens all pauses that are longer.
+/// Caps all pauses at `longest`.
 fn hurry(faults: &mut [Moment], longest: Duration) {
     let (mut before, mut now) = (Duration::ZERO, Duration::ZERO);
     for moment in faults {

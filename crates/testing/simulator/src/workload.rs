@@ -22,7 +22,7 @@ pub(crate) const WITH_TICKET: &str = "t1";
 pub(crate) const REMOTE_ATTRIBUTE: &str = "link";
 pub(crate) const WITH_ATTRIBUTE: &str = "app";
 
-/// A configuration and what has to come of it.
+/// A configuration and its expected results.
 #[derive(Clone, Debug)]
 pub struct Workload {
     /// The CIB of a new cluster.
@@ -45,7 +45,7 @@ struct Draft {
     resources: String,
     constraints: String,
     wanted: BTreeMap<String, Allowed>,
-    /// What constraints may speak of, and whether it is in one place only.
+    /// Resources that constraints may refer to, and whether each has a single instance.
     parts: Vec<(String, bool)>,
     independent: BTreeSet<String>,
     /// The parts that are ordered after another.
@@ -53,7 +53,7 @@ struct Draft {
 }
 
 impl Workload {
-    /// That of a scenario.
+    /// Generates a scenario's workload.
     pub fn of(scenario: &Scenario) -> Workload {
         Workload::new(&scenario.names(), scenario.seed, &scenario.topology)
     }
@@ -198,7 +198,7 @@ fn parse(text: &str) -> Element {
 }
 
 impl Draft {
-    /// Adds the resources of a topology. Clones have so many `copies`.
+    /// Adds the resources of a topology. Clones have `copies` instances.
     fn extend(&mut self, topology: &Topology, copies: usize) {
         if !topology.is_plain() {
             self.clone(9, copies);
@@ -306,7 +306,7 @@ impl Draft {
         self.parts.push((format!("p{number}"), false));
     }
 
-    /// Whatever is said here can be had when all nodes are there.
+    /// Adds constraints that are satisfiable when all nodes are online.
     fn constrain(&mut self, nodes: &[String], rng: &mut Rng) {
         for (index, pair) in self.parts.windows(2).enumerate() {
             let [(first, _), (then, then_is_one)] = pair else { continue };
@@ -330,7 +330,7 @@ impl Draft {
     }
 }
 
-/// Something that is different for different names.
+/// Returns a simple hash of a name.
 fn sum(name: &str) -> u32 {
     name.bytes().map(u32::from).sum()
 }

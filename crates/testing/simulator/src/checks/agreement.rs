@@ -5,7 +5,7 @@
 use super::{Check, Evidence, Kind};
 use xml::Element;
 
-/// What each node writes down by itself.
+/// CIB attributes that each node sets locally.
 const OWN: [&str; 4] = ["cib-last-written", "update-origin", "update-client", "update-user"];
 
 fn agreed(cib: &Element) -> String {

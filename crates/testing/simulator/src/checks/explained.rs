@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! No node is fenced, no resource is stopped and no quorum is lost without a fault or an order that explains it.
+//! Checks that a fault or command explains every fencing, resource stop and loss of quorum.
 //!
-//! A cause holds from its fault until the cluster has been whole and quiet for [`QUIET`]. A single failure explains the fencing of
-//! its own node only. Failures of several nodes explain anything: the protocol may then fence nodes that it cannot vouch for.
+//! A cause is active from its fault until the cluster has been healthy and quiet for [`QUIET`]. A single failure
+//! explains the fencing of its own node only. Failures of several nodes explain anything: the protocol may then fence
+//! nodes whose state it cannot verify.
 
 use super::{Kind, Violation};
 use crate::fault::Fault;
@@ -19,10 +20,10 @@ const QUIET: Duration = Duration::from_secs(130);
 const FEW_CAUSES: usize = 6;
 const LONG_QUIET: Duration = Duration::from_secs(900);
 
-/// The time that maintenance mode takes to reach all controllers of a whole cluster.
+/// The time that maintenance mode takes to reach all controllers of a healthy cluster.
 const MAINTENANCE_DELAY: Duration = Duration::from_secs(1);
 
-/// The causes that hold.
+/// The active causes.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Open {
     /// Any resource may be stopped.
@@ -40,21 +41,21 @@ struct Open {
     anything: bool,
 }
 
-/// Follows a run, and collects what nothing explains.
+/// Tracks causes during a run and collects unexplained events.
 #[derive(Debug)]
 pub(crate) struct Causes {
     topology: Topology,
     independent: BTreeSet<String>,
     open: Open,
-    /// The number of faults and orders that are open.
+    /// The number of active faults and commands.
     count: usize,
     quiet_since: Duration,
     maintenance_since: Option<Duration>,
     /// The ticket was revoked in a cluster without faults.
     is_revoked: bool,
-    /// Nodes whose controller believes in quorum.
+    /// Nodes whose controller reports quorum.
     quorate: BTreeSet<String>,
-    /// The number of facts that were judged.
+    /// The number of facts already checked.
     judged: usize,
     pub violations: Vec<Violation>,
 }
@@ -66,7 +67,7 @@ impl Open {
 }
 
 impl Causes {
-    /// Begins with the start of a cluster, without the nodes that are `absent`.
+    /// Creates the state for a cluster that starts without the `absent` nodes.
     pub fn new(topology: &Topology, independent: &BTreeSet<String>, absent: &[String]) -> Causes {
         Causes {
             topology: topology.clone(),
@@ -82,7 +83,7 @@ impl Causes {
         }
     }
 
-    /// Takes in a fault.
+    /// Records a fault as a cause.
     pub fn add(&mut self, at: Duration, fault: &Fault) {
         let is_calm = self.open == Open::default();
         let is_unmanaged = self.maintenance_since.is_some_and(|since| since + MAINTENANCE_DELAY <= at);
@@ -166,14 +167,14 @@ impl Causes {
         self.quiet_since = at;
     }
 
-    /// Records an order that explains stops of these resources.
+    /// Records a command that explains stops of these resources.
     pub fn allow_stops(&mut self, at: Duration, resources: &BTreeSet<String>) {
         self.open.stoppable.extend(resources.iter().cloned());
         self.quiet_since = at;
     }
 
-    /// Judges the new facts. `outvoted` are the nodes that have truly lost quorum since the last call; `is_whole` is asked whether
-    /// all machines and the network work now.
+    /// Checks the new facts. `outvoted` lists the nodes that actually lost quorum since the last call; `is_whole`
+    /// returns whether all machines and the network are healthy.
     pub fn observe(
         &mut self,
         at: Duration,
@@ -266,7 +267,7 @@ mod tests {
     use super::*;
     use model::Instant;
 
-    /// Returns what is unexplained of a fact that follows these faults in a cluster at rest, after so many quiet seconds.
+    /// Counts the violations for a fact that occurs `after_s` seconds after these faults in a settled cluster.
     fn unexplained(faults: &[&str], after_s: u64, node: &str, what: What) -> usize {
         let mut causes = Causes::new(&Topology::default(), &["c".to_owned()].into(), &[]);
         causes.observe(QUIET, &[], Vec::new(), || true);

@@ -22,9 +22,9 @@ use xml::Element;
 /// The class of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// Something happened that must never happen: data may be damaged, or is lost.
+    /// A forbidden event occurred: data may be corrupted or lost.
     Safety,
-    /// Something did not happen that should have: the cluster does not do its work.
+    /// The cluster failed to make required progress.
     Liveness,
 }
 
@@ -53,7 +53,8 @@ pub struct Change {
     pub id: String,
     /// Whether the change was made with quorum.
     pub had_quorum: bool,
-    /// The nodes that had it on disk then, still have that disk, and were never in quorum with managers that did nothing.
+    /// Nodes that had stored the change when it was acknowledged, still have that disk, and never counted for quorum
+    /// with an unresponsive CIB manager.
     pub kept_by: BTreeSet<String>,
     /// The acknowledging node, if the change was not on its disk.
     pub unwritten: Option<String>,
@@ -62,9 +63,9 @@ pub struct Change {
 /// A node's state as its daemons report it at the end of a run.
 #[derive(Clone, Debug, Default)]
 pub struct NodeReport {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// Its whole CIB.
+    /// The node's complete CIB.
     pub cib: Option<Element>,
     /// The state of its controller.
     pub state: Option<String>,
@@ -73,11 +74,11 @@ pub struct NodeReport {
 /// The input of the checks.
 #[derive(Clone, Copy, Debug)]
 pub struct Evidence<'a> {
-    /// All that happened in the physical world.
+    /// Ground-truth events.
     pub facts: &'a [Fact],
     /// Resources that may run on more nodes than one.
     pub allowed: &'a BTreeMap<String, Allowed>,
-    /// The configuration says that nothing runs without quorum.
+    /// Whether the quorum policy forbids running resources without quorum.
     pub needs_quorum: bool,
     /// Resources that must run: ID, limits, active nodes, promoted nodes.
     pub wanted: &'a [(String, Allowed, Vec<String>, Vec<String>)],
@@ -91,7 +92,7 @@ pub struct Evidence<'a> {
 
 /// A property that must hold.
 pub trait Check {
-    /// Its name, as it is shown.
+    /// The name shown in reports.
     fn name(&self) -> &'static str;
     /// The class of this check's violations.
     fn kind(&self) -> Kind;
@@ -135,7 +136,7 @@ mod tests {
     use model::Instant;
     use std::time::Duration;
 
-    /// What is wrong with this, each fact a second after the other.
+    /// Returns the checks that fail for these facts, spaced one second apart.
     fn wrong(facts: &[(&str, What)], allowed: &[(&str, Allowed)]) -> Vec<&'static str> {
         let at = |second| Instant::since_origin(Duration::from_secs(second));
         let fact = |(second, (node, what)): (u64, &(&str, What))| Fact {
