@@ -280,7 +280,7 @@ fn service(program: &str) -> Result<Service, String> {
 }
 
 fn number<N: FromStr>(text: &str) -> Result<N, String> {
-    text.parse().map_err(|_| format!("'{text}' is no number that fits here"))
+    text.parse().map_err(|_| format!("'{text}' is not a number in the valid range"))
 }
 
 /// Limits durations so that their sums cannot overflow.

@@ -98,14 +98,14 @@ impl Options {
 }
 
 fn range(text: &str) -> Result<Range<u64>, String> {
-    let (from, to) = text.split_once("..").ok_or("should be like 0..1000")?;
-    let number = |text: &str| text.parse::<u64>().map_err(|_| format!("'{text}' is no number"));
+    let (from, to) = text.split_once("..").ok_or("expected a range such as 0..1000")?;
+    let number = |text: &str| text.parse::<u64>().map_err(|_| format!("'{text}' is not a number"));
     Ok(number(from)?..number(to)?)
 }
 
 fn hours(text: &str) -> Result<Duration, &'static str> {
     let span = text.parse::<f64>().ok().and_then(|hours| Duration::try_from_secs_f64(hours * 3600.0).ok());
-    span.ok_or("should be a number of hours, like 8 or 0.5")
+    span.ok_or("expected a number of hours, such as 8 or 0.5")
 }
 
 /// Regression scenarios.
@@ -122,7 +122,7 @@ fn known(path: &str) -> Result<Known, String> {
         files.sort();
     }
     if files.is_empty() {
-        return Err("there is no file called *.scenario in this folder".to_owned());
+        return Err("no *.scenario files in this directory".to_owned());
     }
     files.iter().map(|path| read(path)).collect()
 }
@@ -202,7 +202,7 @@ fn report(scenario: &Scenario, options: &Options, coverage: &mut Coverage) -> (V
         eprintln!("{}: {error}", folder.display());
     }
     if options.html.is_some() && outcome.is_none() {
-        eprintln!("The run has crashed, and there is no page of it.");
+        eprintln!("Cannot write the timeline: the run crashed");
     }
     if verdict != Verdict::Well {
         let found = outcome.iter().flat_map(|outcome| &outcome.violations);

@@ -30,7 +30,7 @@ impl Tally {
         let hours = self.lasted.as_secs_f64() / 3600.0;
         let each = if jobs > 1 { " on each processor" } else { "" };
         eprintln!(
-            "{} runs, {} with faults, {hours:.1} virtual hours, {speed:.0} times real time{each}",
+            "{} runs, {} failed, {hours:.1} virtual hours, {speed:.0} times real time{each}",
             self.runs, self.wrong
         );
     }

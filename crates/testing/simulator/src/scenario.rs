@@ -122,7 +122,7 @@ impl Scenario {
                 self.nodes = nodes.ok_or(format!("a cluster has 2 to {NODES_MAX} nodes, not '{rest}'"))?;
             }
             "seed" => {
-                self.seed = rest.trim().parse().map_err(|_| format!("'{rest}' is no seed (a number)"))?;
+                self.seed = rest.trim().parse().map_err(|_| format!("invalid seed '{rest}': expected a number"))?;
             }
             "level" => self.level = rest.trim().parse().map_err(|unknown| format!("{unknown}"))?,
             "topology" => self.topology = rest.parse()?,

@@ -42,7 +42,7 @@ impl Check for Agreement {
                 };
                 Some(format!("{first} has '{}', {node} '{}'", around(text), around(other)))
             }
-            _ => Some(format!("{first} or {node} does not show its CIB")),
+            _ => Some(format!("{first} or {node} did not return its CIB")),
         };
         texts.iter().filter_map(differs).collect()
     }

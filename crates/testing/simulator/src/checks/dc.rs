@@ -27,6 +27,6 @@ impl Check for OneDc {
             .zip(states())
             .map(|(node, state)| format!("{}: {state}", node.node))
             .collect();
-        vec![format!("the controllers are {}", all.join(", "))]
+        vec![format!("controller states: {}", all.join(", "))]
     }
 }

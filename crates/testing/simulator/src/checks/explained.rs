@@ -232,7 +232,7 @@ impl Causes {
             What::Outvoted
                 if self.quorate.remove(node) && !may_be_fenced && !open.departed.contains(node) =>
             {
-                return Some(format!("{node} is told that it has lost quorum"));
+                return Some(format!("{node} is notified of quorum loss"));
             }
             What::Fenced if !may_be_fenced => return Some(format!("{node} is fenced")),
             What::Stopped(resource) if open.stoppable.contains(resource) => {}

@@ -30,7 +30,7 @@ impl Check for Fencing {
                         let (at, others) = (fact.at.elapsed(), nodes.iter().filter(|other| **other != node));
                         let others: Vec<_> = others.collect();
                         wrong.push(format!(
-                            "{resource} is started on {node} while {others:?} may have it, after {at:.3?}"
+                            "{resource} is started on {node} while possibly active on {others:?}, after {at:.3?}"
                         ));
                     }
                 }

@@ -22,7 +22,7 @@ impl Check for Serving {
             .map(|(resource, wanted, running, promoted)| {
                 let role =
                     if wanted.promoted > 0 { format!(", promoted on {promoted:?}") } else { String::new() };
-                format!("{resource} should run in {} places, and runs on {running:?}{role}", wanted.copies)
+                format!("{resource} should have {} instances, but runs on {running:?}{role}", wanted.copies)
             })
             .collect()
     }

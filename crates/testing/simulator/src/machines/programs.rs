@@ -150,7 +150,7 @@ impl Machines {
         match effect.downcast::<fenced::core::Effect>() {
             Ok(effect) => self.fence_agent(now, node, *effect),
             // A daemon whose effects nobody carries out would wait for ever, and the run with it.
-            Err(_) => unreachable!("{service:?} wants something that the simulation does not know"),
+            Err(_) => unreachable!("{service:?} requested an effect that is not simulated"),
         }
     }
 

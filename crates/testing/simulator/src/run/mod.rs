@@ -504,7 +504,7 @@ impl Run {
             }
             self.pass_to(self.clock() + LOOK_EVERY);
         }
-        let text = "one that is set on a node which is well does not get into its CIB".to_owned();
+        let text = "an attribute set on a healthy node was not written to its CIB".to_owned();
         Some(Violation { kind: Kind::Liveness, check: "attributes are written", text })
     }
 
@@ -522,7 +522,7 @@ impl Run {
                 return None;
             }
         }
-        let text = format!("{whole} of {} nodes are well, and no DC has done its work", self.names.len());
+        let text = format!("{whole} of {} nodes are healthy, but there is no idle DC", self.names.len());
         Some(Violation { kind: Kind::Liveness, check: "goes on without some", text })
     }
 

@@ -9,13 +9,13 @@ use crate::scenario::Moment;
 pub(super) fn items(run: &Run<'_>, scenario: &Scenario) -> Vec<Item> {
     let item = |Moment { at, fault }: &Moment| {
         let text = words(&fault.to_string());
-        Item::moment((*at).min(run.end), "fault", text.clone(), format!("Done to the cluster: {text}"))
+        Item::moment((*at).min(run.end), "fault", text.clone(), format!("Injected: {text}"))
     };
     let mut items: Vec<Item> = scenario.faults.iter().map(item).collect();
     let text = "No more is done to the cluster. All that was broken is mended, all machines are started: now it has to come \
                 to rest, with everything running.";
     let over = items.last().map(|last| last.from).unwrap_or_default();
-    items.push(Item::moment(over, "mended", "all is mended", text));
+    items.push(Item::moment(over, "mended", "all repaired", text));
     items
 }
 
@@ -28,64 +28,64 @@ fn words(fault: &str) -> String {
         ["split", nodes @ ..] => {
             format!("{} cut off from the others", nodes.join(", "))
         }
-        ["deaf", node] => format!("{node} hears the others no more, and nobody has seen it yet"),
-        ["heal"] => "the network is whole again".to_owned(),
-        ["freeze", node] => format!("{node} stands still"),
-        ["thaw", node] => format!("{node} goes on"),
-        ["no-quorum"] => "there are not votes enough for a quorum".to_owned(),
-        ["starve", node] => format!("the daemons of {node} stand still, its Corosync does not"),
-        ["doom", daemon, node] => format!("{daemon} on {node} ends whenever it is started"),
+        ["deaf", node] => format!("{node} stops receiving, which is not detected yet"),
+        ["heal"] => "the network is restored".to_owned(),
+        ["freeze", node] => format!("{node} is suspended"),
+        ["thaw", node] => format!("{node} resumes"),
+        ["no-quorum"] => "there are too few votes for quorum".to_owned(),
+        ["starve", node] => format!("the daemons on {node} are suspended, but not Corosync"),
+        ["doom", daemon, node] => format!("{daemon} on {node} dies whenever it is started"),
         ["short-lived-scheduler", node] => {
             format!("the scheduler on {node} dies whenever it has made a plan")
         }
         ["kill", daemon, node, back] => format!("{daemon} on {node} is killed, and is back after {back} s"),
-        ["fail", resource] => format!("{resource} ends by itself"),
+        ["fail", resource] => format!("{resource} crashes"),
         ["moody", resource] => {
             format!(
-                "the monitor of {resource} fails now and then, though it serves, and that is to be ignored"
+                "the monitor of healthy {resource} fails intermittently, and failures are ignored"
             )
         }
         ["no-start", resource, node] => format!("{resource} will not start on {node}"),
         ["no-stop", resource, node] => format!("{resource} will not stop on {node}"),
         ["slow", resource, action, takes] => format!("{action} of {resource} takes {takes} s"),
         ["unkillable", resource, late] => {
-            format!("a start of {resource} cannot be killed, and is done {late} s after it was given up")
+            format!("a start of {resource} cannot be killed, and completes {late} s after its timeout")
         }
-        ["not-started", resource] => format!("the agent says that it has started {resource}, and has not"),
-        ["flap", resource, away] => format!("{resource} ends, and starts again by itself after {away} s"),
+        ["not-started", resource] => format!("the agent falsely reports that {resource} has started"),
+        ["flap", resource, away] => format!("{resource} crashes, and restarts by itself after {away} s"),
         ["old-disk", node] => format!("{node} gets back the disk it had at the beginning"),
-        ["move", resource, node] => format!("{resource} is told to run on {node}"),
-        ["ban", resource, node] => format!("{resource} is told not to run on {node}"),
+        ["move", resource, node] => format!("{resource} is moved to {node}"),
+        ["ban", resource, node] => format!("{resource} is banned from {node}"),
         ["clear", resource] => format!("{resource} may run anywhere again"),
         ["clean-up", resource, node] => {
-            format!("what is known of {resource} on {node} is to be forgotten")
+            format!("the history of {resource} on {node} is erased")
         }
         ["maintenance"] => "the cluster is put into maintenance".to_owned(),
         ["no-maintenance"] => "maintenance is over".to_owned(),
         ["shutdown-lock"] => {
-            "what runs on a node that is shut down waits for it, up to three minutes".to_owned()
+            "shutdown-lock is enabled, with a limit of three minutes".to_owned()
         }
         ["stuck-switch", node, times] => format!("the power switch of {node} fails {times} times"),
         ["slow-switch", node, takes] => format!("the power switch of {node} takes {takes} s"),
-        ["false-switch", node] => format!("the power switch of {node} lies"),
+        ["false-switch", node] => format!("the power switch of {node} falsely reports success"),
         ["slow-disk", node, takes] => format!("the disk of {node} takes {takes} s for a write"),
         ["full-disk", node] => format!("the disk of {node} is full"),
         ["blank-disk", node] => format!("{node} gets a disk without any CIB"),
         ["long-start", resource, takes] => {
-            format!("{resource} takes {takes} s to start, and is given that time")
+            format!("{resource} takes {takes} s to start, with an extended timeout")
         }
         ["flapping-link", node, times, each] => {
             format!("the link of {node} goes down {times} times, for {each} s each")
         }
-        ["burst", node, after] => format!("{node} hears nothing for {after} s, and then all at once"),
+        ["burst", node, after] => format!("messages to {node} are held for {after} s, then delivered"),
         ["drift", node, gain] => format!("the clocks of {node} drift by {gain} ms a second"),
-        ["lag", node, lag] => format!("{node} hears everything {lag} s late"),
+        ["lag", node, lag] => format!("{node} receives messages {lag} s late"),
         ["calendar", node, seconds] => format!("the clock of {node} is {seconds} s off"),
         ["mend"] => "agents, switches and disks work again".to_owned(),
-        ["change", node] => format!("somebody changes the configuration, on {node}"),
+        ["change", node] => format!("a client on {node} changes the configuration"),
         ["standby", node] => format!("{node} is put into standby"),
         ["online", node] => format!("{node} is taken out of standby"),
-        ["fence", by, node] => format!("somebody has {node} fenced, on {by}"),
+        ["fence", by, node] => format!("a client on {by} requests fencing of {node}"),
         ["refresh"] => "all resources are probed again".to_owned(),
         ["slow-qdevice", takes] => format!("the quorum device takes {takes} s to vote"),
         ["lose-rings", nodes @ ..] => {

@@ -39,7 +39,7 @@ pub(super) fn requests(run: &Run<'_>) -> Vec<Item> {
             }
             Event::PowerLost | Event::Ended(Service::Controld) => {
                 for asked in open.extract_if(.., |asked| asked.by == node) {
-                    let said = format!("{} was gone before there was an answer", run.name(node));
+                    let said = format!("{} was lost before the result arrived", run.name(node));
                     items.push(answered(run, &asked, at, false, &said));
                 }
             }
@@ -47,7 +47,7 @@ pub(super) fn requests(run: &Run<'_>) -> Vec<Item> {
         }
     }
     for asked in open {
-        items.push(answered(run, &asked, run.end, false, "no answer until the end"));
+        items.push(answered(run, &asked, run.end, false, "none before the end of the run"));
     }
     items.sort_by_key(|item| item.from);
     items
@@ -57,10 +57,10 @@ fn answered(run: &Run<'_>, asked: &Asked<'_>, at: Duration, is_done: bool, said:
     let (by, target) = (run.name(asked.by), asked.target);
     let (kind, how) = if is_done { ("fenced", "fenced") } else { ("unfenced", "not fenced") };
     let text = format!(
-        "{by}, as DC, asked for {target} to be fenced (its power cut, so that nothing runs there).\nAnswer after {}: {said}",
+        "DC {by} requested fencing of {target}.\nResult after {}: {said}",
         span(at.saturating_sub(asked.at))
     );
-    Item { from: asked.at, to: at, kind, label: format!("{target} {how}, asked by {by}"), text }
+    Item { from: asked.at, to: at, kind, label: format!("{target} {how}, requested by {by}"), text }
 }
 
 /// What fence agents did with the power switch, and whether it did what it said.
@@ -80,12 +80,12 @@ pub(super) fn switching(run: &Run<'_>) -> Vec<Item> {
             }
             None => (
                 "lie",
-                format!("switch lies: {on} is not off"),
-                format!("The switch says that {on} is off. That is not true: {on} has kept its power."),
+                format!("false success: {on} is not off"),
+                format!("The switch reports that {on} is off, but {on} still has power."),
             ),
         };
         let text =
-            format!("{by} has the power switch cut off {on} ({action}). {came} It took {}.", span(*takes));
+            format!("{by} runs the fence agent against {on} ({action}). {came} It took {}.", span(*takes));
         items.push(Item { from, to, kind, label, text });
     }
     items

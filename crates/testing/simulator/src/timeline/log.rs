@@ -78,11 +78,11 @@ impl<'a> Line<'a> {
                 Some(Line { entry, by: Some(*by), level: *level, text: Cow::Borrowed(text) })
             }
             Event::Began(service) => happens(format!("{} begins", service.program()).into()),
-            Event::Ended(service) => happens(format!("{} is no more", service.program()).into()),
+            Event::Ended(service) => happens(format!("{} exited", service.program()).into()),
             Event::PowerLost => happens("power lost".into()),
             Event::Frozen => happens("stands still".into()),
             Event::Thawed => happens("goes on".into()),
-            Event::Partition(number) => happens(format!("is in part {number} of the network").into()),
+            Event::Partition(number) => happens(format!("is in network partition {number}").into()),
             // Daemons say it, too.
             Event::Agent(_) | Event::Switch(_) | Event::Sent(_) | Event::States(..) => None,
         }

@@ -80,7 +80,7 @@ fn describe(run: &Run<'_>, states: &[State], state: &State) -> (&'static str, St
         State { runs: false, .. } => ("idle", "cluster software is stopped".to_owned()),
         _ if unheard.is_empty() => ("up", "up".to_owned()),
         // The larger part goes on without the others; who is in the smaller one is cut off.
-        _ if unheard.len() * 2 < states.len() => ("up", format!("up, does not hear {}", list(&unheard))),
+        _ if unheard.len() * 2 < states.len() => ("up", format!("up, cannot reach {}", list(&unheard))),
         _ => ("cut", format!("cut off from {}", list(&unheard))),
     }
 }

@@ -47,7 +47,7 @@ pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
                 }
             }
             Event::PowerLost | Event::Ended(Service::Controld) => {
-                end(plans.remove(&node), "its DC was gone before the end");
+                end(plans.remove(&node), "its DC was lost before completion");
             }
             _ => {}
         }
@@ -64,9 +64,9 @@ impl Plan {
     fn end(self, run: &Run<'_>, node: u32, at: Duration, how: &str) -> Option<Item> {
         let from = self.begun.filter(|_| !self.steps.is_empty())?;
         let name = run.name(node);
-        let aborted = self.aborted.map(|why| format!(" It was interrupted: {why}.")).unwrap_or_default();
+        let aborted = self.aborted.map(|why| format!(" It was aborted: {why}.")).unwrap_or_default();
         let text = format!(
-            "{name}, as DC, set out to:\n{}\nAfter {}: {how}.{aborted}",
+            "DC {name} scheduled:\n{}\nAfter {}: {how}.{aborted}",
             self.steps.join("\n"),
             span(at.saturating_sub(from))
         );
@@ -78,8 +78,8 @@ impl Plan {
 /// What the controller says of the end, for people.
 fn ending(said: &str) -> &str {
     match said {
-        "Complete" => "all of it was done",
-        "Stopped" => "it was stopped before its end",
+        "Complete" => "it completed",
+        "Stopped" => "it was stopped before completion",
         other => other,
     }
 }

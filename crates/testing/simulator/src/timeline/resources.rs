@@ -45,9 +45,9 @@ fn running<'a>(run: &Run<'a>, node: &str, rows: &mut BTreeMap<&'a str, Vec<Item>
             }
             What::Stopped(resource) => close(&mut open, resource, "then it was stopped"),
             What::Failed(resource) => {
-                close(&mut open, resource, "then it ended by itself");
-                let text = format!("{resource} on {node} has ended by itself");
-                rows.entry(resource).or_default().push(Item::moment(at, "failed", "ended by itself", text));
+                close(&mut open, resource, "then it crashed");
+                let text = format!("{resource} crashed on {node}");
+                rows.entry(resource).or_default().push(Item::moment(at, "failed", "crashed", text));
             }
             What::Dead => {
                 for resource in open.keys().copied().collect::<Vec<_>>() {

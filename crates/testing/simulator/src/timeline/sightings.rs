@@ -55,10 +55,10 @@ impl Sighting<'_> {
         let by = list(&self.by);
         let (kind, label, text) = match self.what {
             What::Lost(name) => {
-                ("lost", format!("{name} lost"), format!("{by} cannot see {name} any more: it is no member"))
+                ("lost", format!("{name} lost"), format!("{name} left the membership, as seen by {by}"))
             }
             What::Member(name) => {
-                ("member", format!("{name} joins"), format!("{name} is a member of the cluster, for {by}"))
+                ("member", format!("{name} joins"), format!("{name} joined the membership, as seen by {by}"))
             }
             What::Quorum(true) => (
                 "quorum",

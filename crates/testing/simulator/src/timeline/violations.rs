@@ -56,33 +56,33 @@ fn cause<'a>(
 /// What a checker's complaint means for who runs a cluster.
 fn meaning(check: &str) -> &'static str {
     match check {
-        "active twice" => "Something ran in more places than it may. Two that write the same data damage it.",
+        "active twice" => "Something was active on more nodes than allowed. Concurrent writers can corrupt data.",
         "recovered before fencing" => {
-            "Something was started while another node might still have it: nobody had made sure that node was off."
+            "Something was started while possibly active on another node, whose fencing was not confirmed."
         }
         "unsafe plan" => {
             "The scheduler planned a start that does not wait until the resource has ended elsewhere."
         }
         "started without quorum" => {
-            "Something was started where there was no quorum: those who had it may have started it, too."
+            "Something was started without quorum: the quorate partition may also have started it."
         }
-        "order of a graph" => "The DC did not keep to the order of its own plan.",
+        "order of a graph" => "The DC violated the ordering of its transition graph.",
         "one key, one action" => {
-            "Two actions had the same name: the result of one could pass for that of the other."
+            "Two actions had the same transition key: the result of one could confirm the other."
         }
-        "everything runs" => "When all faults were over, the cluster did not get everything to run again.",
+        "everything runs" => "Some resources were not running after all faults were repaired.",
         "goes on without some" => {
-            "Most nodes were well, and did nothing, because of others that stood still or had lost a daemon."
+            "A healthy majority was blocked by nodes that were suspended or had lost a daemon."
         }
-        "attributes are written" => "Nobody wrote node attributes into the CIB: failures were not counted.",
+        "attributes are written" => "Node attributes were not written to the CIB: failures were not counted.",
         "one DC" => {
-            "When all faults were over, the nodes did not agree on one DC, or it did not come to rest."
+            "After all faults were repaired, the nodes did not agree on one DC, or it did not become idle."
         }
-        "one CIB" => "When all faults were over, nodes that hear each other had different configurations.",
+        "one CIB" => "After all faults were repaired, connected nodes had different CIBs.",
         "acknowledged changes" => {
-            "A change of the configuration is lost, though somebody was told that it is in."
+            "An acknowledged configuration change was lost."
         }
-        "no storm" => "The daemons talked to each other without an end.",
+        "no storm" => "The daemons exchanged messages endlessly.",
         _ => "",
     }
 }

@@ -388,7 +388,7 @@ impl World {
         let nodes = self.network.nodes().len();
         let count = self.inputs.count(self.clock);
         if count > INPUTS_MAX * nodes * nodes.max(5) {
-            self.storm = Some(format!("{count} inputs since second {}, and no end", self.inputs.since));
+            self.storm = Some(format!("livelock: {count} inputs since second {}", self.inputs.since));
         }
         self.storm.is_some()
     }

@@ -19,7 +19,7 @@ impl World {
         self.witness_states(place);
         for round in 0.. {
             if round > OUTPUTS {
-                self.storm = Some(format!("{place:?} never has nothing to do"));
+                self.storm = Some(format!("livelock: {place:?} produces outputs endlessly"));
                 return;
             }
             let Some(process) = self.processes.get_mut(&place) else { return };
@@ -50,7 +50,7 @@ impl World {
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
                         self.storm =
-                            Some(format!("{count} plans since second {}, and no end", self.plans.since));
+                            Some(format!("livelock: {count} scheduler runs since second {}", self.plans.since));
                     }
                     self.scheduler_has_planned(place.0);
                 }
