@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! Plans in episodes: a few faults on one node, their repair, and a rest. Only a cluster that has come to rest shows which fencing
-//! or stop had no cause.
+//! Generates plans in episodes: a few faults on one node, their repair, and a quiet period. Unexplained fencing and
+//! stops can only be detected in a settled cluster.
 
 use super::{Planner, TROUBLES, special};
 use crate::fault::Fault;
@@ -12,7 +12,7 @@ use std::time::Duration;
 const REST: Duration = Duration::from_secs(220);
 
 impl Planner {
-    /// Returns a plan of so many faults, repairs included.
+    /// Returns a plan of `count` faults, including repairs.
     pub(super) fn episodes(&mut self, topology: &Topology, count: usize) -> Vec<Moment> {
         let special = special::lots(topology);
         let common: Vec<_> =
@@ -48,7 +48,7 @@ impl Planner {
         plan
     }
 
-    /// Returns what makes the cluster whole after these faults.
+    /// Returns the repairs for these faults.
     fn repairs(&mut self, faults: &[Fault]) -> Vec<Fault> {
         let mut repairs = vec![Fault::Mend, Fault::Heal];
         repairs.extend(std::mem::take(&mut self.frozen).into_iter().map(Fault::Thaw));
@@ -57,7 +57,7 @@ impl Planner {
                 Fault::Standby(node) => repairs.push(Fault::Online(node.clone())),
                 Fault::Place(resource, ..) => repairs.push(Fault::Clear(resource.clone())),
                 Fault::Ticket(_) if self.rng.one_in(2) => repairs.push(Fault::Ticket(true)),
-                // Pacemakerd has given the daemon up.
+                // Pacemakerd has stopped respawning the daemon.
                 Fault::Doom(_, node) => {
                     repairs.extend([Fault::Crash(node.clone()), Fault::Start(node.clone())])
                 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 const DEFAULT_FEATURES: &[Feature] =
     &[Feature::Levels, Feature::Unfencing, Feature::Migration, Feature::Tickets];
 
-/// By default, one seed of so many has a topology.
+/// By default, one in this many seeds has a topology.
 const TOPOLOGY_SHARE: u64 = 4;
 
 /// The topologies that seeds get.
@@ -30,7 +30,7 @@ pub enum Choice {
     Default,
     /// Drawn from all features.
     All,
-    /// This one.
+    /// The same topology for all seeds.
     Fixed(Topology),
 }
 
@@ -81,7 +81,7 @@ const TROUBLES: &[(usize, Kind)] = &[
     (1, |plan, _| Some(Fault::Unkillable(plan.resource(), plan.seconds(90)))),
     (1, Planner::stuck),
     (1, |plan, node| Some(Fault::SlowSwitch(node, plan.seconds(90)))),
-    // People change what they like, most of all when something is wrong.
+    // Administrators make changes at any time, especially during failures.
     (7, |_, node| Some(Fault::Change(node))),
     (2, |plan, node| Some(Fault::Place(plan.resource(), node, plan.rng.one_in(2)))),
     (3, |plan, node| Some(Fault::CleanUp(plan.resource(), node))),
@@ -102,7 +102,7 @@ const REPAIRS: &[(usize, Kind)] = &[
     (2, |_, _| Some(Fault::Maintenance(false))),
 ];
 
-/// These and the repairs, each as many times as it weighs.
+/// Returns these faults and all repairs, each repeated by its weight.
 fn lots(troubles: impl Iterator<Item = &'static (usize, Kind)>) -> Vec<Kind> {
     troubles.chain(REPAIRS).flat_map(|&(weight, kind)| std::iter::repeat_n(kind, weight)).collect()
 }
@@ -110,7 +110,7 @@ fn lots(troubles: impl Iterator<Item = &'static (usize, Kind)>) -> Vec<Kind> {
 /// A fault generator.
 pub(crate) struct Planner {
     rng: Rng,
-    /// What faults are drawn from.
+    /// The weighted pool of fault kinds.
     lots: Vec<Kind>,
     nodes: Vec<String>,
     resources: Vec<String>,
@@ -119,14 +119,14 @@ pub(crate) struct Planner {
     frozen: BTreeSet<String>,
 }
 
-/// The plan of a seed, for at most so many nodes and with so many faults.
+/// Generates a seed's plan, with at most `nodes` nodes and `faults` faults.
 pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
     scenario_in(&Choice::Default, seed, nodes, faults)
 }
 
-/// The same with another choice of topologies.
+/// Like [`scenario`], with a choice of topologies.
 pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> Scenario {
-    // Its own, so that a plain plan does not depend on the choice.
+    // A separate RNG keeps plain plans independent of the choice.
     let mut rng = Rng::new(seed ^ 0x7090_1061);
     let topology = match choice {
         Choice::Default if rng.one_in(TOPOLOGY_SHARE) => Topology::draw(DEFAULT_FEATURES, &mut rng),
@@ -164,9 +164,9 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
     let share = 1 + planner.rng.roll(3);
     planner.lots = lots(TROUBLES.iter().filter(|_| planner.rng.one_in(share)));
     planner.lots.extend(special::lots(&scenario.topology));
-    // Addresses are up at once; databases are not, and much can happen meanwhile.
+    // IP addresses start at once; databases take long enough to overlap with faults.
     scenario.agents_take = (!planner.rng.one_in(3)).then(|| planner.seconds(15));
-    // Now and then one comes late, or never.
+    // Sometimes a node starts late, or never.
     if planner.rng.one_in(4) {
         scenario.absent = vec![planner.node()];
         planner.off.extend(scenario.absent.iter().cloned());
@@ -191,7 +191,7 @@ pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> S
 }
 
 impl Planner {
-    /// Goes on from what was done to a cluster already.
+    /// Creates a planner that continues after a scenario's existing faults.
     pub(crate) fn new(scenario: &Scenario, rng: Rng) -> Planner {
         let nodes = scenario.names();
         let resources = Workload::of(scenario).resources();
@@ -208,7 +208,7 @@ impl Planner {
         Planner { rng, lots, nodes, resources, off, frozen }
     }
 
-    /// Now and then almost nothing, now and then long.
+    /// Draws a pause, from very short to long.
     fn pause(&mut self) -> Duration {
         let most = [50, 3_000, 20_000, 60_000].get(usize::try_from(self.rng.roll(4)).unwrap_or(0)).copied();
         self.rng.span(Duration::from_millis(most.unwrap_or(50)))
@@ -222,7 +222,7 @@ impl Planner {
         self.rng.pick(&self.resources).cloned().unwrap_or_default()
     }
 
-    /// The next one, if there is one for this throw.
+    /// Draws the next fault; `None` if the drawn kind is inapplicable.
     pub(crate) fn fault(&mut self) -> Option<Fault> {
         let node = self.node();
         let kind = *self.rng.pick(&self.lots)?;
@@ -237,7 +237,7 @@ impl Planner {
         self.rng.roll(limit).try_into().ok()
     }
 
-    /// Not the last one.
+    /// Marks a node as off, unless it is the last one running.
     fn turn_off(&mut self, node: String) -> Option<String> {
         (self.off.len() + 1 < self.nodes.len()).then(|| {
             self.off.insert(node.clone());
@@ -250,7 +250,7 @@ impl Planner {
         node
     }
 
-    /// Some switches are in order at the next try, some when somebody has been there.
+    /// Draws a switch failure that is either transient or lasts until repaired.
     fn stuck(&mut self, node: String) -> Option<Fault> {
         let most = if self.rng.one_in(3) { 60 } else { 4 };
         Some(Fault::Stuck(node, self.below::<u32>(most)? + 1))
@@ -265,7 +265,7 @@ impl Planner {
         Fault::Split(nodes.into_iter().collect())
     }
 
-    /// At once, or after a moment in which everybody sees that it is gone.
+    /// Kills a daemon, which restarts either at once or after its peers have noticed.
     fn kill(&mut self, node: String) -> Fault {
         let service = self.service();
         let back = self.rng.roll(2) * 1_000;

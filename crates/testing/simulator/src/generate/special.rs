@@ -38,7 +38,7 @@ const FAULTS: &[(&[Feature], usize, Kind)] = &[
     (&[Feature::Remote], 2, |_, _| Some(Fault::SetAttribute)),
 ];
 
-/// Returns those of a topology, each as many times as it weighs.
+/// Returns a topology's faults, each repeated by its weight.
 pub(super) fn lots(topology: &Topology) -> Vec<Kind> {
     let allowed =
         FAULTS.iter().filter(|(features, ..)| features.iter().any(|feature| topology.has(*feature)));

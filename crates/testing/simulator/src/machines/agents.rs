@@ -9,10 +9,10 @@ use execd::core::{Effect, Event, Orphan, Run};
 use model::{ExecStatus, Instant, Now, OcfCode, Role};
 use std::time::Duration;
 
-/// How long an agent takes.
+/// The default duration of an agent action.
 pub(super) const AGENT: Duration = Duration::from_millis(20);
 
-/// Moody monitors fail for so many seconds of so many.
+/// The seconds per cycle during which an intermittent monitor fails.
 const BAD_MOOD: u64 = 15;
 const MOOD: u64 = 40;
 
@@ -44,7 +44,7 @@ impl Machines {
         }
     }
 
-    /// What a daemon that begins now finds of the agents of the last one.
+    /// Returns the agents that the previous executor left running.
     pub(super) fn orphans(&self, now: Instant, node: &str) -> Vec<Orphan> {
         let left = self.agents.values().filter(|(end, here, _)| *end > now && here == node);
         left.map(|(.., orphan)| orphan.clone()).collect()
@@ -67,10 +67,10 @@ impl Machines {
         }
         let recurs = run.parameters.get("CRM_meta_interval").is_some_and(|interval| interval != "0");
         if !recurs {
-            // Whoever probes has to be able to believe what he is told.
+            // The result of a probe must stay valid.
             self.leave_to_agent(node, &run.resource);
         } else if self.moody.contains(&run.resource) && now.instant.elapsed().as_secs() % MOOD < BAD_MOOD {
-            // systemd is never wrong about a unit; what it can do is not to answer.
+            // systemd reports unit states correctly, but may fail to reply.
             let (takes, did) = match results::is_unit(run) {
                 true => (limit, Did::Late),
                 false => (takes, Did::This(OcfCode::UNKNOWN_ERROR)),
@@ -81,7 +81,7 @@ impl Machines {
         vec![(takes, exited(results::verdict(&self.finder, run, did)))]
     }
 
-    /// An agent that takes too long. What it was to start runs all the same, perhaps; what it was to stop does for sure.
+    /// Simulates a timeout. The resource may be active after a timed-out start, and is active after a timed-out stop.
     fn killed_agent(
         &mut self,
         now: Now,
@@ -95,7 +95,7 @@ impl Machines {
         vec![(limit, exited(results::verdict(&self.finder, run, Did::Late)))]
     }
 
-    /// One that waits for a disk in the kernel: it does not end when it is killed, and does its work when nobody waits for it.
+    /// Simulates an agent in uninterruptible I/O: it survives the kill and completes after its timeout.
     fn stuck_agent(
         &mut self,
         now: Now,
@@ -111,8 +111,8 @@ impl Machines {
         vec![(limit, Box::new(stuck)), (end, exited(said(OcfCode::OK, ExecStatus::Done)))]
     }
 
-    /// A resource agent begins its work, which takes so long; what it exits with. What is begun counts at once, what is
-    /// ended when it is over: a service may be there from the first moment to the last.
+    /// Begins an agent action and returns its exit code. Starts count from their beginning and stops from their end,
+    /// since the service may be active throughout.
     fn agent(&mut self, at: Instant, node: &str, resource: &str, action: &str, takes: Duration) -> OcfCode {
         let here = self.running.get(resource).and_then(|nodes| nodes.get(node)).copied();
         let job = (resource.to_owned(), node.to_owned());

@@ -7,13 +7,13 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use xml::{Element, Escaping, digest_v2};
 
-/// Nodes are not far behind each other.
+/// The cache size. Nodes lag each other by only a few changes.
 const REMEMBERED: usize = 8;
 
-/// One of so many is made again.
+/// One in this many cache hits is recomputed.
 const PROVED: u32 = 50;
 
-/// A change that was made, and what came out.
+/// A cached change and its result.
 struct Made {
     cib: Element,
     request: Request,
@@ -34,18 +34,18 @@ impl Made {
 
 thread_local! {
     static MADE: RefCell<VecDeque<Made>> = const { RefCell::new(VecDeque::new()) };
-    /// How many were given what others had found.
+    /// The number of cache hits.
     static SPARED: Cell<u32> = const { Cell::new(0) };
-    /// The last digest, and of what.
+    /// The last digest and its input.
     static DIGESTED: RefCell<Option<(Element, Escaping, String)>> = const { RefCell::new(None) };
 }
 
-/// As [`perform`], but does nothing again that it has just done.
+/// Memoized [`perform`].
 pub(super) fn perform_once(cib: &Element, request: &Request, context: &Context) -> Result<Outcome, Refusal> {
     let same = |made: &Made| {
         made.request == *request && made.cib == *cib && {
-            // Without ACLs, and nobody configures any here, these decide nothing; nor does the moment that is written into the
-            // CIB for people, and clocks differ. All get that of the first.
+            // Ignore the ACL context (no ACLs are configured) and the informational timestamp (clocks differ). All
+            // nodes get the first node's values.
             let Context { acl, last_written, .. } = made.context.clone();
             made.context == Context { acl, last_written, ..context.clone() }
         }
@@ -70,7 +70,7 @@ pub(super) fn perform_once(cib: &Element, request: &Request, context: &Context) 
     Ok(outcome)
 }
 
-/// As [`digest_v2`], but not again of the CIB that it was just given.
+/// Like [`digest_v2`], but caches the last result.
 pub(super) fn digest_once(cib: &Element, escaping: Escaping) -> String {
     DIGESTED.with_borrow_mut(|last| {
         last.take_if(|(of, by, _)| *by != escaping || of != cib);

@@ -9,15 +9,15 @@ use model::Now;
 use std::time::Duration;
 use xml::Element;
 
-/// How long a write to disk takes.
+/// The default duration of a disk write.
 pub(super) const DISK: Duration = Duration::from_millis(2);
 
-/// What a disk has of the CIB.
+/// A stored CIB.
 #[derive(Clone, Debug)]
 pub struct Disk {
     /// The configuration; the status is never on disk.
     pub cib: Element,
-    /// What is known of it besides.
+    /// The metadata stored with the CIB.
     pub notes: StoredMetadata,
 }
 
@@ -30,7 +30,7 @@ impl Machines {
         self.blank.extend(is_blank.then(|| node.to_owned()));
     }
 
-    /// How many of the blank disks have not been given the cluster's resources yet.
+    /// Counts the blank disks that have not yet received the cluster's resources.
     pub fn without_configuration(&self) -> usize {
         let has_some = |disk: &Disk| disk.cib.descendants().any(|element| element.name() == "primitive");
         self.blank.iter().filter(|node| !self.disks.get(*node).is_some_and(has_some)).count()
@@ -39,13 +39,13 @@ impl Machines {
     pub(super) fn disk(&mut self, now: Now, node: &str, effect: Effect) -> Vec<(Duration, AnyEvent)> {
         match effect {
             Effect::Persist { mut cib, notes, .. } => {
-                // One write after the other, as the daemon does it.
+                // Writes are serialized, as in the daemon.
                 let begins = self.busy_until.get(node).copied().unwrap_or(now.instant).max(now.instant);
                 let ends = begins + self.slow_disks.get(node).copied().unwrap_or(DISK);
                 self.busy_until.insert(node.to_owned(), ends);
                 let node = node.to_owned();
                 let (due, result) = if self.full_disks.contains(&node) {
-                    // The store has kept room for these.
+                    // The store reserves space for metadata.
                     (Due::Note { node, notes }, Err("No space left on device".to_owned()))
                 } else {
                     if let Some(status) = cib.child_mut("status") {
@@ -56,7 +56,7 @@ impl Machines {
                 self.later(ends, due);
                 vec![(ends.since(now.instant), Box::new(Event::Persisted(result)))]
             }
-            // Nobody is in any group here.
+            // Simulated users belong to no groups.
             Effect::LookUpGroups(names) => {
                 let groups = names.into_iter().map(|name| (name, Vec::new())).collect();
                 vec![(DISK, Box::new(Event::Groups(groups)))]

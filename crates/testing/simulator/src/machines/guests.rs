@@ -5,7 +5,7 @@ use super::Machines;
 use crate::topology::{RENAMED, REPLICA_PORT, REPLICAS};
 use std::time::Duration;
 
-/// How long a container takes until its `pacemaker-remoted` listens.
+/// The time from a container's start until its `pacemaker-remoted` listens.
 const GUEST_BOOT: Duration = Duration::from_millis(1_500);
 
 impl Machines {

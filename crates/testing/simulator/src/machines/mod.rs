@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! The physical world of a simulated cluster: what truly runs where, who has power, what is on the disks.
+//! The ground truth of a simulated cluster: active resources, power and disk contents.
 //!
-//! It sees what agents are told to do and keeps the truth of it, apart from what the cluster believes, as facts in the order
-//! in which they happened. Whether they may have happened is for `checks` to say. What agents do is in `agents`, what
-//! they return in `results`, fence devices in `power`, SBD in `sbd`, containers in `guests`, disks in `disks`, the daemons' programs in `programs`.
+//! The effects of agent actions are recorded as ordered facts, independently of the cluster's view, for `checks` to
+//! verify. Submodules simulate resource `agents` and their `results`, fence devices (`power`), `sbd`, containers
+//! (`guests`), `disks` and the daemons' `programs`.
 
 mod agents;
 mod changes;
@@ -48,19 +48,19 @@ pub enum What {
     Started(String),
     /// A resource was stopped.
     Stopped(String),
-    /// A resource has ended by itself.
+    /// A resource crashed.
     Failed(String),
-    /// An agent has said that a resource does not run, truly.
+    /// An agent correctly reported a resource as not running.
     Absent(String),
     /// A resource is promoted.
     Promoted(String),
-    /// A resource is promoted no more, but runs.
+    /// A resource was demoted, and still runs.
     Demoted(String),
-    /// The node has no power any more, for whatever reason.
+    /// The node lost power, for any reason.
     Dead,
     /// The power switch has confirmed that the node has no power.
     Confirmed,
-    /// The node has power again: nothing is left of what it did before.
+    /// The node booted; nothing from before is still running.
     Booted,
     /// The node's controller learned that it has no quorum.
     Outvoted,
@@ -88,7 +88,7 @@ impl Allowed {
     pub const ONE: Allowed = Allowed { copies: 1, promoted: 0 };
 }
 
-/// What comes to its end, or takes effect, at its time.
+/// A scheduled completion or delayed effect.
 #[derive(Clone, Debug)]
 enum Due {
     Start { node: String, resource: String },
@@ -103,7 +103,7 @@ enum Due {
 }
 
 impl Due {
-    /// The node that has to have power for it.
+    /// Returns the node that must have power for this to take effect.
     fn needs(&self) -> Option<&str> {
         match self {
             Due::Start { node, .. }
@@ -126,7 +126,7 @@ pub struct Machines {
     pub unames: BTreeMap<String, String>,
     /// Guest nodes whose container runs, with its host.
     guest_hosts: BTreeMap<String, String>,
-    /// Machines that get power, and after which time.
+    /// Machines to power on, with their delays.
     switched_on: Vec<(String, Duration)>,
     /// Outlets that are off: node and power strip.
     outlets_off: BTreeSet<(String, String)>,
@@ -140,25 +140,25 @@ pub struct Machines {
     pub poisoned: BTreeSet<String>,
     /// Nodes that cannot reach the SBD disk.
     pub without_sbd_disk: BTreeSet<String>,
-    /// Resources, the nodes they run on, and as what.
+    /// Active roles, by resource and node.
     running: BTreeMap<String, BTreeMap<String, Role>>,
     now: Instant,
     due: BTreeMap<(Instant, u64), Due>,
     sequence: u64,
-    /// Agents that run, by their processes, and when they end.
+    /// Running agents by PID, with their completion times.
     agents: BTreeMap<u32, (Instant, String, Orphan)>,
     last_pid: u32,
-    /// Where agents are said to be.
+    /// Resolves agent paths.
     finder: Finder,
     /// Each node's stored CIB.
     pub disks: BTreeMap<String, Disk>,
     /// The journal of each node's attribute manager.
     attrd_journals: BTreeMap<String, String>,
-    /// The CIB that was laid on disks that have none.
+    /// The initial CIB, installed on disks that have none.
     pub installed: Option<Element>,
-    /// Nodes on whose disk it was not.
+    /// Nodes that were given a blank disk instead.
     blank: BTreeSet<String>,
-    /// When the disk of a node has done what it was told.
+    /// The time at which each node's disk completes its queued writes.
     busy_until: BTreeMap<String, Instant>,
     /// Write latency of slow disks, by node.
     pub slow_disks: BTreeMap<String, Duration>,
@@ -166,11 +166,11 @@ pub struct Machines {
     pub full_disks: BTreeSet<String>,
     /// Durations of slow actions, by resource and action.
     pub slow: BTreeMap<(String, String), Duration>,
-    /// Resources whose start cannot be killed, and how long after it was given up it is done.
+    /// Resources whose start cannot be killed, with the time from timeout to completion.
     pub unkillable: BTreeMap<String, Duration>,
-    /// Resources whose agent says that it has started them, and has not.
+    /// Resources whose agent falsely reports a successful start.
     pub not_started: BTreeSet<String>,
-    /// Resources whose monitor fails now and then, though they serve.
+    /// Healthy resources whose monitor fails intermittently.
     pub moody: BTreeSet<String>,
     /// Scheduler inputs by file name; `None` if not recorded.
     pub inputs: Option<BTreeMap<String, String>>,
@@ -182,11 +182,11 @@ pub struct Machines {
     pub stuck: BTreeMap<String, u32>,
     /// Durations of slow fencing, by target.
     pub slow_switch: BTreeMap<String, Duration>,
-    /// Nodes of which the switch says that they are off, and does nothing.
+    /// Nodes whose switch reports success without cutting the power.
     pub lying_switch: BTreeSet<String>,
-    /// After which time a machine that was to reboot is back; if ever.
+    /// The duration of a reboot; `None` if the machine stays off.
     pub reboot_takes: Option<Duration>,
-    /// How long it takes to change the role of a resource that is not slow, if not just a moment.
+    /// The normal duration of an action that changes a role; `None` for 20 ms.
     pub agents_take: Option<Duration>,
     /// Resources whose start fails on a node.
     pub start_fails: BTreeSet<(String, String)>,
@@ -194,12 +194,12 @@ pub struct Machines {
     pub stop_fails: BTreeSet<(String, String)>,
     /// Resources that may run on more nodes than one.
     pub allowed: BTreeMap<String, Allowed>,
-    /// Nothing may be started without quorum.
+    /// Whether the quorum policy forbids starts without quorum.
     pub needs_quorum: bool,
 }
 
 impl Machines {
-    /// All that happened, in order.
+    /// Returns the ground-truth events, in order.
     pub fn facts(&self) -> &[Fact] {
         &self.facts
     }
@@ -229,8 +229,8 @@ impl Machines {
         on.filter(|(_, role)| **role == Role::Promoted).map(|(node, _)| node.as_str()).collect()
     }
 
-    /// A resource's processes end by themselves, wherever they are. Something there may start them again after a while, as
-    /// systemd does, unless an agent is asked to do something with them first.
+    /// Crashes all instances of a resource. With `back_after`, they restart outside cluster control (as under systemd),
+    /// unless an agent acts on them first.
     pub fn fail(&mut self, resource: &str, back_after: Option<Duration>) {
         let at = self.now;
         for node in self.running.remove(resource).unwrap_or_default().into_keys() {
@@ -242,7 +242,7 @@ impl Machines {
         }
     }
 
-    /// Nobody starts a resource on a node any more but its agent.
+    /// Cancels a resource's pending restart outside cluster control.
     fn leave_to_agent(&mut self, node: &str, resource: &str) {
         let is_its =
             |due: &Due| matches!(due, Due::Return { node: on, resource: of } if on == node && of == resource);
@@ -265,7 +265,7 @@ impl Machines {
         self.without_sbd_disk.clear();
     }
 
-    /// Whether agents, switches and disks do what they should, and none is still busy.
+    /// Whether agents, switches and disks are healthy and idle.
     pub fn is_mended(&self) -> bool {
         let sets = [&self.moody, &self.not_started, &self.full_disks, &self.without_sbd_disk];
         sets.iter().all(|set| set.is_empty())
@@ -289,17 +289,17 @@ impl Machines {
         !self.dead.contains(node)
     }
 
-    /// Records an administrator's word that a node runs nothing.
+    /// Records an administrator's confirmation that a node runs nothing.
     pub fn confirm(&mut self, node: &str) {
         self.fact(self.now, node, What::Confirmed);
     }
 
-    /// Records that the cluster takes a node's power.
+    /// Records that a node is fenced.
     pub(crate) fn fenced(&mut self, at: Instant, node: &str) {
         self.fact(at, node, What::Fenced);
     }
 
-    /// Time goes on: what was begun comes to its end.
+    /// Advances time and completes the actions that are due.
     fn pass_to(&mut self, now: Instant) {
         self.now = now;
         while let Some(first) = self.due.first_entry().filter(|first| first.key().0 <= now) {
@@ -336,7 +336,7 @@ impl Machines {
         self.due.insert((at, self.sequence), due);
     }
 
-    /// A node has no power any more: nothing runs there, and what was not on disk is lost.
+    /// Handles a loss of power: resources stop, and unfinished writes are lost.
     fn died(&mut self, at: Instant, node: &str) {
         for nodes in self.running.values_mut() {
             nodes.remove(node);
@@ -362,7 +362,7 @@ impl Machines {
     }
 }
 
-/// Whether an agent's action makes a resource something else.
+/// Whether an action changes a resource's role.
 pub(crate) fn changes_role(action: &str) -> bool {
     matches!(action, "start" | "stop" | "promote" | "demote" | "migrate_to" | "migrate_from")
 }

@@ -13,7 +13,7 @@ use messages::fencer::{ActionResult, Announcement};
 use model::{ExecStatus, Instant, Now};
 use std::time::Duration;
 
-/// How long the power switch takes.
+/// The default duration of a power switch action.
 const SWITCH: Duration = Duration::from_millis(500);
 
 /// `msgwait` of the SBD disk.
@@ -124,7 +124,7 @@ impl Machines {
         vec![(if is_late { limit } else { takes }, Box::new(event))]
     }
 
-    /// The switch is told to cut a node's power; whether it will. It does so in its own time, even if nobody waits any more.
+    /// Begins cutting a node's power, and returns whether that will succeed. The switch completes even after a timeout.
     fn cut_power(&mut self, now: Instant, node: &str, takes: Duration, reboots: bool) -> bool {
         if let Some(left) = self.stuck.get_mut(node).filter(|left| **left > 0) {
             *left -= 1;

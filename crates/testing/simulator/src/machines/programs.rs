@@ -13,12 +13,12 @@ use std::time::Duration;
 use xml::Element;
 
 impl Machines {
-    /// Advances to this moment, at which something is about to happen in the cluster.
+    /// Advances the machines to the time of the next cluster event.
     pub(crate) fn pass(&mut self, now: Now) {
         self.pass_to(now.instant);
     }
 
-    /// Returns the core of a daemon that starts on a node: truly `at` this moment, and `now` by the clocks there.
+    /// Creates a daemon's core. `at` is the true time, `now` the time by the node's clocks.
     pub(crate) fn program(
         &mut self,
         at: Instant,
@@ -68,7 +68,7 @@ impl Machines {
             Service::Controld => {
                 let config = controld::core::Config {
                     compat: compat.into(),
-                    // Unlike anybody else's, the same in every run, and in the form of a UUID.
+                    // Unique, deterministic, and formatted as a UUID.
                     uuid: uuid_of(node, now),
                     readable_level: None,
                     infrastructure: "corosync".to_owned(),
@@ -149,7 +149,7 @@ impl Machines {
         };
         match effect.downcast::<fenced::core::Effect>() {
             Ok(effect) => self.fence_agent(now, node, *effect),
-            // A daemon whose effects nobody carries out would wait for ever, and the run with it.
+            // An unhandled effect would block the daemon, and the run, indefinitely.
             Err(_) => unreachable!("{service:?} requested an effect that is not simulated"),
         }
     }
@@ -173,7 +173,7 @@ impl Machines {
         self.fact(now.instant, node, if is_there { What::Quorate } else { What::Outvoted });
     }
 
-    /// What the CIB manager finds on its disk.
+    /// Builds the CIB manager's configuration from the node's disk.
     fn manager(&self, compat: CompatLevel, node: &str) -> based::core::Config {
         let installed = self.installed.clone().filter(|_| !self.blank.contains(node));
         let installed = || installed.map(|cib| Disk { cib, notes: StoredMetadata::default() });

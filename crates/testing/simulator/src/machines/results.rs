@@ -7,19 +7,19 @@ use agents::{Call, End, Execution, Finder, Outcome, Standard, Verdict, systemd};
 use execd::core::Run;
 use model::OcfCode;
 
-/// What it says for a failure.
+/// The exit reason of a failed action.
 const REASON: &str = "it would not";
 
-/// What an agent of the Linux Standard Base says of a service that does not run, and of one of which it does not know.
+/// LSB status codes for a stopped service and an unknown state.
 const LSB_NOT_RUNNING: i32 = 3;
 const LSB_UNKNOWN: i32 = 4;
 
-/// How an agent came to its end.
+/// The outcome of an agent action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Did {
-    /// With what an OCF agent would say of it.
+    /// Completed with this OCF code.
     This(OcfCode),
-    /// It did not, in the time it had.
+    /// Timed out.
     Late,
 }
 
@@ -28,7 +28,7 @@ pub(super) fn is_unit(run: &Run) -> bool {
     Standard::named(&run.agent.class) == Some(Standard::Systemd)
 }
 
-/// What its executor learns from it.
+/// Returns the result as the executor interprets it.
 pub(super) fn verdict(finder: &Finder, run: &Run, did: Did) -> Verdict {
     let call = Call {
         provider: run.agent.provider.as_deref().unwrap_or_default(),
@@ -70,7 +70,7 @@ fn exit_code(standard: Standard, action: &str, rc: OcfCode) -> i32 {
 fn state(action: &str, rc: OcfCode) -> &'static str {
     let is_done = rc == OcfCode::OK;
     match action {
-        // What was not stopped runs.
+        // A unit stays active after a failed stop.
         "stop" if !is_done => "active",
         "stop" => "inactive",
         _ if is_done => "active",

@@ -20,19 +20,19 @@ use procedures::Procedure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long a machine takes to reboot.
+/// The duration of a reboot.
 const REBOOT: Duration = Duration::from_secs(20);
-/// How often it is looked whether all is well again, and how often at most.
+/// The interval between checks for a settled cluster.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
 const LOOKS_MAX: usize = 120;
-/// After so many, nodes on which pacemakerd has given a daemon up are started anew, as people do.
+/// The number of checks before rebooting nodes on which pacemakerd has stopped respawning a daemon.
 const LOOKS_BEFORE_REBOOT: usize = 12;
-/// How often it is looked whether those that are well go on without the others.
+/// The maximum number of checks for progress of the healthy majority.
 const LOOKS_AT_THE_OTHERS: usize = 90;
-/// How long it has to stay well.
+/// The time for which the cluster must stay settled.
 const REST: Duration = Duration::from_secs(120);
 
-/// How long it takes the others at most to see that a node which said nothing is gone, and to have a DC.
+/// The maximum time to detect the loss of an unresponsive node and elect a DC.
 const TO_NOTICE: Duration = Duration::from_secs(5);
 
 /// The result of a run.
@@ -44,32 +44,32 @@ pub struct Outcome {
     pub lasted: Duration,
     /// Ground-truth events.
     pub facts: Vec<Fact>,
-    /// All that was logged and done, a line each, if somebody has watched.
+    /// Log messages and actions, one per line; empty unless recorded.
     pub record: Vec<String>,
-    /// The same as data.
+    /// Structured events; `None` unless recorded.
     pub journal: Option<Journal>,
     /// Scheduler inputs by file name; empty unless requested.
     pub inputs: BTreeMap<String, String>,
 }
 
-/// A cluster that a scenario happens to.
+/// The state of a running scenario.
 struct Run {
     world: World,
     names: Vec<String>,
     workload: Workload,
     operator: Operator,
-    /// Nodes with a daemon that could not run: pacemakerd has given it up, or will have.
+    /// Nodes with a daemon that pacemakerd has stopped respawning, or soon will.
     doomed: BTreeSet<String>,
-    /// When a node was last there and said nothing.
+    /// The last time at which a member was unresponsive.
     silent_at: Option<Duration>,
-    /// When links that flap go down or come back, and whose.
+    /// Scheduled changes of flapping links, by time and node.
     flaps: BTreeMap<(Duration, String), Link>,
-    /// Changes of the node list that wait for their node to stop, or for the others to be whole.
+    /// Node list changes that wait for their node to stop, or for the others to be healthy.
     procedures: BTreeMap<String, Procedure>,
     causes: Causes,
 }
 
-/// What becomes of a link that flaps.
+/// The next state of a flapping link.
 #[derive(Clone, Copy)]
 enum Link {
     Down,
@@ -81,12 +81,12 @@ pub fn run(scenario: &Scenario) -> Outcome {
     carry_out(scenario, None, false)
 }
 
-/// The same, with a record and a journal of it.
+/// Runs a scenario, keeping a record and a journal.
 pub fn watch(scenario: &Scenario) -> Outcome {
     carry_out(scenario, Some(Journal::default()), false)
 }
 
-/// The same, and keeps what the scheduler was given.
+/// Like [`watch`], and also keeps the scheduler inputs.
 pub fn keep_inputs(scenario: &Scenario) -> Outcome {
     carry_out(scenario, Some(Journal::default()), true)
 }
@@ -118,7 +118,7 @@ fn is_whole(world: &World, node: &str, daemons: &[Service]) -> bool {
     daemons.iter().all(|service| world.runs(node, *service)) && !world.is_frozen(node)
 }
 
-/// Whether those of these nodes that are in the node list are whole, hear each other, and have their votes.
+/// Whether those of `nodes` that are in the node list are healthy, connected and have their votes.
 fn are_together(world: &World, nodes: &[String]) -> bool {
     let listed = || nodes.iter().filter(|node| world.is_listed(node));
     let first = listed().next().map_or("", String::as_str);
@@ -126,7 +126,7 @@ fn are_together(world: &World, nodes: &[String]) -> bool {
         && listed().all(|node| is_whole(world, node, &Service::ALL) && world.can_hear(first, node))
 }
 
-/// Whether a listed node's stored CIB has maintenance mode on. An order to end it is lost if it was given without quorum.
+/// Whether a listed node's stored CIB has maintenance mode on. A command to end it is lost if issued without quorum.
 fn is_in_maintenance(world: &World) -> bool {
     let disks = world.physics.disks.iter().filter(|(node, _)| world.is_listed(node));
     let options = disks.filter_map(|(_, disk)| disk.cib.descend(&["configuration", "crm_config"]));
@@ -225,7 +225,7 @@ impl Run {
         self.world.power_on(REMOTE);
     }
 
-    /// Does to links what is due.
+    /// Applies the link changes that are due.
     fn flap(&mut self) {
         let now = self.clock();
         while let Some(due) = self.flaps.first_entry().filter(|next| next.key().0 <= now) {
@@ -236,7 +236,7 @@ impl Run {
         }
     }
 
-    /// The nodes that are up and hear each other, if they are more than half of all and may act for them.
+    /// Returns the running, connected nodes, if they form a quorate majority.
     fn majority(&self) -> Vec<String> {
         if !self.world.has_votes() {
             return Vec::new();
@@ -248,15 +248,15 @@ impl Run {
         majority.into_iter().find(|side| side.len() * 2 > self.names.len()).unwrap_or_default()
     }
 
-    /// The majority, if its word can be kept: while a node is there and says nothing, be it that its controller waits for a daemon
-    /// that does not come, there may be no DC for minutes, and nodes that have just started have a CIB of their own until there is
-    /// one.
+    /// Returns the majority, if its acknowledgements are reliable. While a member is unresponsive (for example, its
+    /// controller waits for a missing daemon), there may be no DC for minutes, and newly started nodes keep their own
+    /// CIB until there is one.
     fn witnesses(&self) -> Vec<String> {
         let was_silent = self.silent_at.is_some_and(|at| self.clock() < at + TO_NOTICE);
         if was_silent || self.is_any_silent() { Vec::new() } else { self.majority() }
     }
 
-    /// Whether a node is there and says nothing.
+    /// Whether any member is unresponsive.
     fn is_any_silent(&self) -> bool {
         let needs = [Service::Based, Service::Execd];
         let waits = |node| {
@@ -275,7 +275,7 @@ impl Run {
         let world = &mut self.world;
         let is_left = |node: &String| !world.runs(node, Service::Controld) && world.physics.serves(node);
         let is_anything_left = self.names.iter().any(is_left);
-        // Where people type what is about no node.
+        // The node on which cluster-wide commands run.
         let desk = self.names.iter().find(|node| world.runs(node, Service::Based)).into_iter();
         match fault.clone() {
             Fault::Crash(node) if !world.is_off(&node) || world.runs_sbd(&node) => world.crash(&node),
@@ -313,7 +313,7 @@ impl Run {
             Fault::Kill(service, node, back_after) => world.kill(&node, service, back_after),
             Fault::Doom(service, node) => {
                 world.doom(&node, service);
-                // Without these a node joins no more.
+                // A node cannot join without these daemons.
                 if matches!(service, Service::Based | Service::Execd | Service::Controld) {
                     self.operator.discount(&node);
                 }
@@ -363,13 +363,13 @@ impl Run {
             Fault::FullDisk(node) => {
                 world.physics.full_disks.insert(node);
             }
-            // Nobody who has left services running has a node start first that cannot know of them.
+            // An administrator who left services running would not first start a node that has no record of them.
             Fault::OldDisk(node) if world.is_off(&node) && !is_anything_left => {
                 world.physics.replace_disk(&node, false);
                 self.operator.discount(&node);
             }
             Fault::BlankDisk(node) if world.is_off(&node) && !is_anything_left => {
-                // If most have lost the configuration, people need their backup.
+                // If a majority loses the configuration, it must be restored from a backup.
                 let is_bearable = (world.physics.without_configuration() + 1) * 2 < self.names.len();
                 world.physics.replace_disk(&node, is_bearable);
                 self.operator.discount(&node);
@@ -433,14 +433,13 @@ impl Run {
         }
     }
 
-    /// No more faults: all that was broken is mended, all machines are started, and after some time everything has to be
-    /// well, and to stay so.
+    /// Repairs everything, starts all machines, and checks that the cluster settles and stays settled.
     fn come_to_rest(&mut self) -> Vec<Violation> {
         self.apply(&Fault::Mend);
         self.apply(&Fault::Heal);
         self.end_procedures();
         if let Some(violation) = self.write_an_attribute().or_else(|| self.go_on_without_some()) {
-            // That may only be what came of it.
+            // A failure to settle may only be the result of an earlier violation.
             let broken = self.broken();
             return if broken.is_empty() { vec![violation] } else { broken };
         }
@@ -472,7 +471,7 @@ impl Run {
         open
     }
 
-    /// Takes back all orders, and gives those that the topology's resources need.
+    /// Reverts all commands, and issues those that the topology's resources need.
     fn take_back(&mut self) {
         self.causes.add(self.clock(), &Fault::Maintenance(false));
         self.causes.add(self.clock(), &Fault::Clear(String::new()));
@@ -493,10 +492,10 @@ impl Run {
         is_whole(&self.world, node, &Service::ALL)
     }
 
-    /// Failures are counted, and shutdowns asked for, in attributes: somebody has to write them, whoever is gone.
+    /// Checks that attributes are written whichever nodes are lost: fail counts and shutdown requests depend on it.
     fn write_an_attribute(&mut self) -> Option<Violation> {
         for _ in 0..LOOKS_AT_THE_OTHERS {
-            // A writer that stands still is not gone.
+            // A starved writer is still a member, and is not replaced.
             let is_any_starved = self.names.iter().any(|node| self.world.is_starved(node));
             let node = self.names.iter().find(|node| !is_any_starved && self.is_whole(node))?;
             if self.operator.set_attribute(&mut self.world, node, "after-the-faults") {
@@ -508,7 +507,7 @@ impl Run {
         Some(Violation { kind: Kind::Liveness, check: "attributes are written", text })
     }
 
-    /// Nodes that stand still, or have a daemon no more, must not keep the others from their work for ever.
+    /// Checks that nodes that are suspended or lack a daemon do not block the others indefinitely.
     fn go_on_without_some(&mut self) -> Option<Violation> {
         let whole = self.names.iter().filter(|node| self.world.is_off(node) || self.is_whole(node)).count();
         if whole == self.names.len() || whole * 2 <= self.names.len() {
@@ -534,7 +533,7 @@ impl Run {
         }
     }
 
-    /// What happened that must never happen: nothing makes it good.
+    /// Returns the permanent violations so far.
     fn broken(&self) -> Vec<Violation> {
         let machines = &self.world.physics;
         let mut found = checks::always(machines.facts(), &machines.allowed, machines.needs_quorum);
@@ -555,7 +554,7 @@ impl Run {
         found
     }
 
-    /// What is not well now. It may become so.
+    /// Returns the violations that may still clear as the cluster settles.
     fn unsettled(&mut self) -> Vec<Violation> {
         let node_reports = self.operator.question(&mut self.world, &self.names);
         let machines = &self.world.physics;

@@ -31,7 +31,7 @@ impl Run {
         }
     }
 
-    /// Takes the remaining steps for a node that is stopped and idle, while all others are whole.
+    /// Takes the remaining steps for a node that is stopped and idle, while all others are healthy.
     pub(super) fn continue_procedures(&mut self) {
         for (node, procedure) in self.procedures.clone() {
             let others: Vec<String> = self
@@ -82,7 +82,7 @@ impl Run {
         }
     }
 
-    /// Takes the power from all nodes, and starts these without their ring numbers.
+    /// Powers off all nodes, and starts `nodes` without their ring numbers.
     pub(super) fn lose_rings(&mut self, nodes: &[String]) {
         for node in &self.names {
             self.world.crash(node);

@@ -58,7 +58,7 @@ fn meaning(check: &str) -> &'static str {
     match check {
         "active twice" => "Something was active on more nodes than allowed. Concurrent writers can corrupt data.",
         "recovered before fencing" => {
-            "Something was started while possibly active on another node, whose fencing was not confirmed."
+            "Something was started while another node might still have it: nobody had made sure that node was off."
         }
         "unsafe plan" => {
             "The scheduler planned a start that does not wait until the resource has ended elsewhere."
