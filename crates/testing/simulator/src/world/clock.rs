@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-//! A node's clocks beside the true time: both run too fast or too slow together, and the calendar jumps.
+//! A node's monotonic and wall clocks. Both drift at the same rate, and the wall clock can also jump.
 
 use model::{Instant, Now, WallTime};
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Clock {
-    /// How many thousandths it gains.
+    /// The drift, in milliseconds per second.
     gain: i8,
-    /// The true time since which it does, and what it showed then.
+    /// The true time and the clock's reading when the drift last changed.
     since: (Duration, Duration),
-    /// The same for when the calendar was last set.
+    /// The true time and the clock's reading when the wall clock was last set.
     set: (Duration, Duration),
-    /// By how many seconds that was set wrong.
+    /// The wall clock's offset, in seconds.
     seconds_off: i64,
 }
 
@@ -21,13 +21,13 @@ impl Clock {
         1000_u32.saturating_add_signed(self.gain.into())
     }
 
-    /// What it shows at a true time.
+    /// Returns the clock's reading at a true time.
     pub fn shows(&self, truly: Duration) -> Duration {
         let passed = truly.saturating_sub(self.since.0);
         self.since.1 + if self.gain == 0 { passed } else { passed * self.pace() / 1000 }
     }
 
-    /// The true time at which it shows this, never too early.
+    /// Returns the true time at which the clock reads `shown`, rounded up.
     pub fn reaches(&self, shown: Instant) -> Duration {
         let ahead = shown.elapsed().saturating_sub(self.since.1);
         if self.gain == 0 {
@@ -36,7 +36,7 @@ impl Clock {
         self.since.0 + ahead.saturating_mul(1000) / self.pace() + Duration::from_nanos(1)
     }
 
-    /// What a daemon reads.
+    /// Returns the time as a daemon sees it.
     pub fn read(&self, epoch: WallTime, truly: Duration) -> Now {
         let shown = self.shows(truly);
         let mut wall = epoch + (self.set.0 + shown.saturating_sub(self.set.1));
@@ -44,13 +44,13 @@ impl Clock {
         Now { instant: Instant::since_origin(shown), wall, cpu: truly / 100 }
     }
 
-    /// Says whether that is news.
+    /// Sets the drift. Returns whether it changed.
     pub fn drift(&mut self, truly: Duration, gain: i8) -> bool {
         self.since = (truly, self.shows(truly));
         std::mem::replace(&mut self.gain, gain) != gain
     }
 
-    /// Says whether it was set otherwise before.
+    /// Sets the wall clock's offset. Returns whether it changed.
     pub fn set_calendar(&mut self, truly: Duration, seconds_off: i64) -> bool {
         self.set = (truly, self.shows(truly));
         std::mem::replace(&mut self.seconds_off, seconds_off) != seconds_off

@@ -10,7 +10,7 @@ use pacemakerd::core::ProcessExit;
 use std::sync::Arc;
 
 impl World {
-    /// A daemon's process begins: it joins its group, its clients reach it, it reaches those it is a client of.
+    /// Starts a daemon, joins its process group, and connects its IPC clients and servers.
     pub(super) fn spawn(&mut self, place: Place, parent: Option<(u64, EffectId)>, respawned: bool) {
         if self.processes.contains_key(&place) {
             return;
@@ -36,7 +36,7 @@ impl World {
         self.drain(place);
     }
 
-    /// A process is no more.
+    /// Handles the exit of a process.
     pub(super) fn end(&mut self, place: Place, ending: ProcessExit) {
         let Some(process) = self.processes.remove(&place) else { return };
         self.witness(place.0, || Event::Ended(place.1));

@@ -16,7 +16,7 @@ use pacemakerd::core::ProcessExit;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long a controller waits for a TCP connection, as its shell does.
+/// The controller's TCP connect timeout, as in the real daemon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// `RestartSec` of `pacemaker_remote.service`.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
@@ -25,7 +25,7 @@ const RESTART_DELAY: Duration = Duration::from_secs(1);
 pub(super) struct Links {
     all: BTreeMap<u64, Link>,
     last: u64,
-    /// Remote nodes that accept connections: the life of their executor, and its effect.
+    /// Listening remote nodes, with their executor's incarnation and listen effect.
     listeners: BTreeMap<u32, (u64, EffectId)>,
     unplugged: BTreeSet<u32>,
     /// Remote nodes whose executor is started again when it has stopped.
@@ -107,7 +107,7 @@ impl World {
         }
     }
 
-    /// Takes the network from a machine.
+    /// Disconnects a machine from the network.
     pub fn unplug(&mut self, node: &str) {
         match self.node(node).map(|node| node.id).filter(|id| self.is_remote(*id)) {
             Some(id) => _ = self.links.unplugged.insert(id),
@@ -120,7 +120,7 @@ impl World {
         !self.links.unplugged.is_empty()
     }
 
-    /// Gives all remote nodes their network back.
+    /// Reconnects all remote nodes to the network.
     pub fn plug_in(&mut self) {
         self.links.unplugged.clear();
         let held = self.links.all.iter_mut().map(|(id, link)| (*id, std::mem::take(&mut link.held)));

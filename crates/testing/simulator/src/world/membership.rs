@@ -48,7 +48,7 @@ impl World {
         }
     }
 
-    /// Tells every daemon that is in a group who else is. Goes the way of messages, so it has its place in their order.
+    /// Sends each daemon its group's membership, in order with cluster messages.
     pub(super) fn announce_membership(&mut self) {
         self.without_token.clear();
         let delays = self.corosync.as_mut().map(|corosync| corosync.form_rings(&self.network, self.clock));

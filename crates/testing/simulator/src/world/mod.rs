@@ -33,21 +33,21 @@ use std::time::Duration;
 use walks::Walks;
 use xml::Element;
 
-/// How long a message between processes of one node takes.
+/// The latency of local IPC.
 const IPC_DELAY: Duration = Duration::from_micros(50);
-/// How long a message between nodes takes.
+/// The latency of cluster messages.
 const CLUSTER_DELAY: Duration = Duration::from_micros(300);
-/// How long the cluster layer takes to see that a node is gone.
+/// The time that the cluster layer takes to detect a lost node.
 const DETECTION_DELAY: Duration = Duration::from_secs(1);
-/// More inputs to one node because of one other than any honest exchange needs in that virtual time: somebody answers somebody for
-/// ever. What one does, all are told, and a few do as much as five.
+/// The livelock threshold for inputs, per pair of nodes and time window. Traffic grows quadratically because of
+/// broadcasts; smaller clusters get the per-node allowance of five nodes.
 const INPUTS_MAX: usize = 8_000;
-/// More plans than anybody needs in that time: thirty may fail without a pause, each followed by a few that are interrupted, and as
-/// many again under the next DC.
+/// The livelock threshold for scheduler runs per time window. Thirty transitions may fail without backoff, each
+/// followed by a few aborted ones, and as many again under the next DC.
 const PLANS_MAX: usize = 350;
 const STORM_SECONDS: u64 = 20;
 
-/// How often something happens.
+/// An event counter per time window.
 #[derive(Clone, Copy, Debug, Default)]
 struct Rate {
     since: u64,
@@ -55,7 +55,7 @@ struct Rate {
 }
 
 impl Rate {
-    /// Counts one more; how many there are in the present span of time.
+    /// Counts an event, and returns the total in the current window.
     fn count(&mut self, clock: Duration) -> usize {
         let since = clock.as_secs() / STORM_SECONDS * STORM_SECONDS;
         self.count = if self.since == since { self.count + 1 } else { 1 };
@@ -64,14 +64,14 @@ impl Rate {
     }
 }
 
-/// Where a daemon is.
+/// A daemon's node ID and service.
 type Place = (u32, Service);
 
-/// Who is at the other end of an IPC connection.
+/// An IPC client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Caller {
     Daemon(Place),
-    /// Somebody with a command line.
+    /// A command-line tool.
     Outside,
     /// The Pacemaker servant of this node's SBD.
     Sbd(u32),
@@ -83,13 +83,13 @@ struct Process {
     core: Box<dyn AnyCore>,
     incarnation: u64,
     core_clock: CoreClock,
-    /// When it is to be woken, by its node's clock.
+    /// The next wake-up, by the node's clock.
     wake: Option<Instant>,
-    /// The life of pacemakerd that started it, and by which effect.
+    /// The incarnation and effect of the pacemakerd that spawned this process.
     parent: Option<(u64, EffectId)>,
-    /// It was told to end.
+    /// Whether shutdown was requested.
     called_off: bool,
-    /// What the journal says of its machines.
+    /// The states last recorded in the journal.
     states: BTreeSet<MachineState>,
 }
 
@@ -106,7 +106,7 @@ enum Delivery {
     Detected {
         node: u32,
     },
-    /// The cluster layer tells who is there.
+    /// The cluster layer announces the membership.
     Announce,
     /// A process begins.
     Spawn {
@@ -114,7 +114,7 @@ enum Delivery {
         parent: Option<(u64, EffectId)>,
         respawned: bool,
     },
-    /// This life of a node's scheduler is over.
+    /// This incarnation of a node's scheduler dies.
     WornOut {
         node: u32,
         incarnation: u64,
@@ -123,7 +123,7 @@ enum Delivery {
     PowerOn {
         node: u32,
     },
-    /// An input for this life of a node's SBD.
+    /// An input for this incarnation of a node's SBD.
     Sbd {
         node: u32,
         life: u64,
@@ -131,13 +131,13 @@ enum Delivery {
     },
 }
 
-/// Nodes, their daemons, and what is on its way.
+/// Nodes, their daemons, and messages in flight.
 pub struct World {
     /// The simulated machines.
     pub physics: Machines,
     /// Structured events; `None` if not recorded.
     pub journal: Option<Journal>,
-    /// Whether there is a [`World::record`]. Nobody reads those of thousands of runs.
+    /// Whether to keep a [`World::record`]. Disabled for bulk runs.
     pub keeps_record: bool,
     /// The hash of the cores' outputs; `None` unless it was asked for.
     pub digest: Option<Digest>,
@@ -150,29 +150,29 @@ pub struct World {
     sbds: BTreeMap<u32, sbd::Sbd>,
     /// Nodes whose partition has quorum, whatever their daemons know.
     quorate: BTreeSet<u32>,
-    /// Nodes that have lost it since the last question.
+    /// Nodes that lost quorum since the last `take_outvoted`.
     outvoted: BTreeSet<u32>,
     epoch: WallTime,
     clock: Duration,
-    /// Those of nodes, if they were ever wrong.
+    /// The clocks of nodes that have had drift or an offset.
     clocks: BTreeMap<u32, Clock>,
     queue: Queue<Delivery>,
     processes: BTreeMap<Place, Process>,
-    /// Nodes that stand still, and what they will find when they go on.
+    /// Suspended nodes, with their queued deliveries.
     frozen: BTreeMap<u32, Vec<Delivery>>,
-    /// Partitions in which the token is lost, and nobody has been told yet.
+    /// Partitions with an undetected token loss.
     without_token: BTreeSet<u32>,
     /// Messages that wait for a new ring: sender, its incarnation, recipient.
     unsent: Vec<(Place, u64, Option<Arc<str>>, Element)>,
-    /// Those of them whose cluster layer goes on.
+    /// Suspended nodes whose cluster layer still runs.
     starved: BTreeSet<u32>,
     /// Daemons that end as soon as they are started.
     doomed: BTreeSet<Place>,
     /// Nodes whose scheduler dies whenever it has made a plan.
     short_lived: BTreeSet<u32>,
-    /// Nodes that the cluster layer reaches late.
+    /// The extra latency of cluster traffic, by receiving node.
     lag: BTreeMap<u32, Duration>,
-    /// When the last thing arrives that the cluster layer has on its way to a node: nothing overtakes.
+    /// The arrival time of the last cluster delivery to each node, which preserves ordering.
     line: BTreeMap<u32, Duration>,
     /// Daemons that take longer than usual to come up next time.
     late: BTreeMap<Place, Duration>,
@@ -183,7 +183,7 @@ pub struct World {
     /// Requests from outside that have no answer yet.
     asked: BTreeSet<i32>,
     answers: BTreeMap<i32, Element>,
-    /// What daemons have said to those outside without waiting for a request's answer, and on which node.
+    /// Notifications to external clients, each with its node.
     heard: Vec<(String, Element)>,
     next_call: i32,
     record: Vec<String>,
@@ -192,15 +192,15 @@ pub struct World {
     storm: Option<String>,
     ended_uncalled: Vec<String>,
     unsafe_plans: Vec<String>,
-    /// Only the first: a core that is corrupt stays so.
+    /// The first failed invariant only, since a corrupt core stays corrupt.
     broken_invariant: Option<String>,
-    /// What each node's controller knows of quorum.
+    /// Quorum as last reported to each node's controller.
     quorum: BTreeMap<u32, bool>,
     walks: Walks,
 }
 
 impl World {
-    /// A world of nodes without power, at a moment of the calendar.
+    /// Creates a world of powered-off nodes, with wall clocks starting at `epoch`.
     pub fn new<N: AsRef<str>>(nodes: &[N], epoch: WallTime, physics: Machines) -> World {
         let names = nodes.iter().map(AsRef::as_ref).chain(physics.topology.remote_nodes());
         let machines: Vec<_> =
@@ -252,7 +252,7 @@ impl World {
         }
     }
 
-    /// The present moment, as a node with a good clock would read it.
+    /// Returns the current time, without drift or offset.
     pub fn now(&self) -> Now {
         Clock::default().read(self.epoch, self.clock)
     }
@@ -265,7 +265,7 @@ impl World {
         self.clocks.get(&node).copied().unwrap_or_default()
     }
 
-    /// All that was logged and done, a line each, with its virtual time.
+    /// Returns log messages and actions, one per line, with their virtual times.
     pub fn record(&self) -> &[String] {
         &self.record
     }
@@ -300,14 +300,14 @@ impl World {
         &self.walks.ambiguous
     }
 
-    /// Lets time pass.
+    /// Advances virtual time by `span`.
     pub fn run_for(&mut self, span: Duration) {
         let end = self.clock + span;
         while self.step_until(end) {}
         self.clock = end;
     }
 
-    /// Lets time pass, no further than to the next answer to somebody outside.
+    /// Advances by `span`, or until an external client gets a reply.
     pub fn run_to_answer(&mut self, span: Duration) {
         let (end, known) = (self.clock + span, self.answers.len());
         while self.answers.len() == known && self.step_until(end) {}
@@ -328,7 +328,7 @@ impl World {
         so(self)
     }
 
-    /// Delivers what comes next, if it comes before `end`.
+    /// Performs the next delivery, if it is due by `end`.
     fn step_until(&mut self, end: Duration) -> bool {
         let Some((at, delivery)) = self.queue.take_until(end) else { return false };
         self.clock = at;
@@ -366,7 +366,7 @@ impl World {
                 let shown = self.clock_of(to.0).shows(self.clock);
                 let Some(process) = self.processes.get_mut(&to) else { return };
                 if process.alarm().is_some_and(|due| due.elapsed() <= shown) {
-                    // One that wants the same again at once would never let its processor rest.
+                    // A daemon that requested the same wake-up again would busy-loop.
                     process.wake = None;
                     self.feed(to, incarnation, Input::Tick);
                 }
@@ -383,7 +383,7 @@ impl World {
         }
     }
 
-    /// Counts what is delivered; says whether it is more than can be.
+    /// Counts a delivery. Returns whether a livelock was detected.
     fn count_traffic(&mut self) -> bool {
         let nodes = self.network.nodes().len();
         let count = self.inputs.count(self.clock);
@@ -427,7 +427,7 @@ impl World {
         }
     }
 
-    /// By the cluster layer, in the one order that all nodes see, though perhaps not at the same time.
+    /// Delivers through the cluster layer: in the same order on all nodes, but possibly at different times.
     fn deliver_in_order(&mut self, to: Place, input: Input<AnyEvent>) {
         let delay = CLUSTER_DELAY + self.lag.get(&to.0).copied().unwrap_or(Duration::ZERO);
         let last = self.line.get(&to.0).copied().unwrap_or(Duration::ZERO);
@@ -461,7 +461,7 @@ impl World {
         }
     }
 
-    /// Writes into the journal, if there is one, that a daemon's machines are in other states than before.
+    /// Records a daemon's state changes in the journal, if there is one.
     fn witness_states(&mut self, place: Place) {
         let Some(process) = self.processes.get_mut(&place).filter(|_| self.journal.is_some()) else { return };
         let states: BTreeSet<_> = process.core.states().into_iter().collect();
@@ -487,21 +487,21 @@ impl Process {
         Process { core, incarnation, core_clock, wake: None, parent, called_off: false, states }
     }
 
-    /// When its next timeout is due, by its node's clock.
+    /// Returns the next deadline, by the node's clock.
     fn alarm(&self) -> Option<Instant> {
         self.core_clock.alarm(self.core.next_timeout()?)
     }
 }
 
 impl Delivery {
-    /// The node whose processors it needs.
+    /// Returns the node whose CPU time this delivery needs.
     fn node(&self) -> Option<u32> {
         match self {
             Delivery::Input { to, .. } | Delivery::Wake { to, .. } => Some(to.0),
             Delivery::Spawn { place, .. } => Some(place.0),
             Delivery::WornOut { node, .. } => Some(*node),
             Delivery::Detected { .. } | Delivery::Announce | Delivery::PowerOn { .. } => None,
-            // It runs in real time, also on a node whose daemons starve.
+            // SBD has real-time priority, so it also runs on a starved node.
             Delivery::Sbd { .. } => None,
         }
     }

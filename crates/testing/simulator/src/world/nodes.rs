@@ -7,13 +7,13 @@ use messages::core::{Input, Service};
 use std::time::Duration;
 use xml::Element;
 
-/// The partition of one node. No other has this number: people give them small ones.
+/// Returns a partition number unique to a node, above the small numbers that callers use.
 const fn alone(node: u32) -> u32 {
     u32::MAX - node
 }
 
 impl World {
-    /// A node gets power, if it has none, and starts its cluster software.
+    /// Powers a node on if necessary, and starts its cluster software.
     pub fn power_on(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.is_remote(id) {
@@ -28,7 +28,8 @@ impl World {
             return;
         }
         if self.is_off(node) && !has_corosync {
-            // Back before anybody saw it go: the cluster layer never takes a new process for the old one.
+            // The node is back before its loss was detected. The cluster layer still distinguishes new processes from
+            // old ones.
             self.network.lose(id);
             self.announce_membership();
         }
@@ -36,8 +37,7 @@ impl World {
         self.spawn((id, Service::Pacemakerd), None, false);
     }
 
-    /// A node loses its power: its daemons are gone in the middle of whatever they did, and after a while the others see
-    /// it.
+    /// Cuts a node's power. Its daemons die at once, and its peers detect the loss after a delay.
     pub fn crash(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.note(node, "power lost");
@@ -48,7 +48,7 @@ impl World {
         self.processes.retain(|place, _| place.0 != id);
         self.connections.retain(|_, (_, server)| server.0 != id);
         self.clients.retain(|(_, server), _| server.0 != id);
-        // What was about to begin there does not.
+        // Drop the node's pending deliveries.
         self.queue.retain(|delivery| delivery.node() != Some(id));
         self.sbds.remove(&id);
         if !self.is_remote(id) {
@@ -66,15 +66,15 @@ impl World {
         }
     }
 
-    /// Puts a node into a partition; nodes of one number hear each other.
+    /// Moves a node to a partition. Nodes in the same partition can communicate.
     pub fn cut(&mut self, node: &str, partition: u32) {
         self.split(&[(node, partition)]);
     }
 
-    /// The same for several at once: all are told what came of it together.
+    /// Moves several nodes to partitions, in one membership change.
     pub fn split(&mut self, places: &[(&str, u32)]) {
         if !self.without_token.is_empty() {
-            // Who has lost the token is not back before all have agreed that it was away.
+            // A node that lost the token must leave the membership before it can rejoin.
             self.announce_membership();
         }
         let mut is_changed = false;
@@ -98,8 +98,8 @@ impl World {
         self.cut(node, alone(id));
     }
 
-    /// A node hears the others no more, and does not pass the token on. Until that is given up all are members, and nobody can speak:
-    /// whoever does not have the token has to wait for it (corosync_overview(8), "totem").
+    /// Stops a node from receiving, and so from forwarding the token. Until the token times out, the membership is
+    /// unchanged and no node can send (corosync_overview(8), "totem").
     pub fn deafen(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if !self.is_off(node) && !self.is_remote(id) {
@@ -117,13 +117,13 @@ impl World {
         if self.is_off(node) || self.frozen.contains_key(&id) {
             return;
         }
-        self.note(node, "stands still");
+        self.note(node, "is suspended");
         self.witness(id, || Event::Frozen);
         self.frozen.insert(id, Vec::new());
         self.schedule(DETECTION_DELAY, Delivery::Detected { node: id });
     }
 
-    /// A node's daemons stand still, and the cluster layer goes on: the others see nothing of it.
+    /// Suspends a node's daemons but not its cluster layer, so that it remains a member.
     pub fn starve(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if !self.is_off(node) && !self.frozen.contains_key(&id) {
@@ -133,24 +133,24 @@ impl World {
         }
     }
 
-    /// Whether a node's daemons stand still.
+    /// Whether a node's daemons are suspended.
     pub fn is_frozen(&self, node: &str) -> bool {
         self.node(node).is_some_and(|node| self.frozen.contains_key(&node.id))
     }
 
-    /// Whether the cluster layer sees a node whose daemons stand still.
+    /// Whether a node's daemons are suspended while its cluster layer runs.
     pub fn is_starved(&self, node: &str) -> bool {
         self.node(node).is_some_and(|node| self.starved.contains(&node.id))
     }
 
-    /// Whether there are votes enough for a quorum; more than half of the nodes are needed in any case.
+    /// Sets whether there are enough votes for quorum. A majority of the nodes is required in any case.
     pub fn set_votes(&mut self, enough: bool) {
         if self.network.set_votes(enough) {
             self.announce_membership();
         }
     }
 
-    /// Whether there are votes enough for those who are more than half.
+    /// Whether a majority of the nodes has enough votes for quorum.
     pub fn has_votes(&self) -> bool {
         self.network.has_votes()
     }
@@ -183,21 +183,21 @@ impl World {
         *last = (self.clock + span).max(*last);
     }
 
-    /// A node's clocks gain so many thousandths from now on.
+    /// Sets a node's clock drift, in milliseconds per second.
     pub fn set_drift(&mut self, node: &str, gain: i8) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if !self.clocks.entry(id).or_default().drift(self.clock, gain) {
             return;
         }
         self.note(node, format_args!("clocks gain {gain} ms a second"));
-        // Its timers run out at other moments now.
+        // Reschedule the node's timers.
         for place in Service::ALL.map(|service| (id, service)) {
             self.processes.entry(place).and_modify(|process| process.wake = None);
             self.drain(place);
         }
     }
 
-    /// A node's calendar jumps.
+    /// Sets the offset of a node's wall clock.
     pub fn set_calendar(&mut self, node: &str, seconds_off: i64) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.clocks.entry(id).or_default().set_calendar(self.clock, seconds_off) {
@@ -205,7 +205,7 @@ impl World {
         }
     }
 
-    /// The cluster layer has had its time to see that a node does not answer.
+    /// Handles the cluster layer's detection of an unresponsive node.
     pub(super) fn detected(&mut self, node: u32) {
         if self.frozen.contains_key(&node) && !self.starved.contains(&node) {
             self.network.lose_sight(node);
@@ -227,13 +227,13 @@ impl World {
         self.node(node).is_none_or(|node| !self.processes.keys().any(|place| place.0 == node.id))
     }
 
-    /// Whether nodes hear each other.
+    /// Whether two nodes can communicate.
     pub fn can_hear(&self, from: &str, to: &str) -> bool {
         let (Some(from), Some(to)) = (self.node(from), self.node(to)) else { return false };
         self.network.can_hear(from.id, to.id)
     }
 
-    /// Sends a message to a daemon, as a tool of root does; the number by which its answer is fetched.
+    /// Sends a request to a daemon as a root client. Returns the ID for [`World::take_answer`].
     pub fn tell(&mut self, node: &str, service: Service, message: Element) -> Option<i32> {
         let server = (self.node(node)?.id, service);
         let client = self.connect(Caller::Outside, server)?;
@@ -258,7 +258,7 @@ impl World {
         std::mem::take(&mut self.heard)
     }
 
-    /// Asks a daemon, as a tool of root does; runs the world until it answers or `patience` is over.
+    /// Sends a request to a daemon as a root client, and runs until the reply or the timeout.
     pub fn ask(
         &mut self,
         node: &str,
@@ -273,7 +273,7 @@ impl World {
         self.take_answer(request)
     }
 
-    /// Tells a node's cluster software to end in good order, as its service manager does.
+    /// Requests a clean shutdown of a node's cluster software, as the service manager does.
     pub fn shut_down(&mut self, node: &str) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         self.note(node, "is shut down");

@@ -10,11 +10,11 @@ use model::{ExitCode, Instant};
 use pacemakerd::core::ProcessExit;
 use xml::Element;
 
-/// More than any daemon has to say at once.
+/// The livelock threshold for consecutive outputs of one daemon.
 const OUTPUTS: usize = 20_000;
 
 impl World {
-    /// Takes from a daemon what it wants done now, and sees to it that it is woken when it wants to be.
+    /// Executes a daemon's pending outputs and schedules its next wake-up.
     pub(super) fn drain(&mut self, place: Place) {
         self.witness_states(place);
         for round in 0.. {
@@ -125,7 +125,7 @@ impl World {
         }
     }
 
-    /// Has the machines carry an effect out, and delivers its outcomes as `wrap` makes them.
+    /// Executes an effect on the machines, and delivers its outcomes converted by `wrap`.
     pub(super) fn physical_effect(
         &mut self,
         place: Place,
@@ -144,7 +144,7 @@ impl World {
         }
     }
 
-    /// Notes what an executor is told to do, or says that it has done.
+    /// Records an executor's requests and results.
     pub(super) fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
             return;

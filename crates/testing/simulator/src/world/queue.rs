@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 pub(super) struct Queue<T> {
-    /// Each moment with all that arrives then, the next one last: nearly everything is sent to arrive soon, and with others.
+    /// Deliveries grouped by arrival time, earliest last: most arrive soon, and in batches.
     moments: Vec<(Duration, VecDeque<T>)>,
 }
 
@@ -24,7 +24,7 @@ impl<T> Queue<T> {
         }
     }
 
-    /// The next, unless it arrives after `end`.
+    /// Removes the next delivery, unless it arrives after `end`.
     pub fn take_until(&mut self, end: Duration) -> Option<(Duration, T)> {
         loop {
             let (at, items) = self.moments.last_mut().filter(|(at, _)| *at <= end)?;

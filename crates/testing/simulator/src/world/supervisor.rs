@@ -8,9 +8,9 @@ use model::ExitCode;
 use pacemakerd::core::{CheckResult, Effect, Endpoint, Event, ProcessExit, StopSignal};
 use std::time::Duration;
 
-/// How long a daemon takes to come up.
+/// A daemon's start-up time.
 const SPAWN: Duration = Duration::from_millis(5);
-/// After which time the service manager starts pacemakerd again.
+/// The service manager's delay before it restarts pacemakerd.
 const RESTART: Duration = Duration::from_millis(100);
 
 impl World {
@@ -56,8 +56,8 @@ impl World {
         }
     }
 
-    /// A daemon dies alone, and takes so long to come up when it is started again. At once, it is another process that
-    /// nobody has seen take the place of the first.
+    /// Kills a daemon, whose next start takes `comes_back_after`. With no delay, it is replaced before its peers
+    /// notice.
     pub fn kill(&mut self, node: &str, service: Service, comes_back_after: Duration) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if self.processes.contains_key(&(id, service)) {
@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    /// A daemon dies, and does so whenever it is started.
+    /// Kills a daemon, and again whenever it is started.
     pub fn doom(&mut self, node: &str, service: Service) {
         let Some(id) = self.node(node).map(|node| node.id) else { return };
         if service != Service::Pacemakerd {
@@ -78,13 +78,13 @@ impl World {
         }
     }
 
-    /// A node's scheduler dies whenever it has made a plan.
+    /// Makes a node's scheduler die after each transition it calculates.
     pub fn shorten_life_of_scheduler(&mut self, node: &str) {
         let id = self.node(node).map(|node| node.id);
         self.short_lived.extend(id);
     }
 
-    /// It has made one, which is on its way.
+    /// Schedules the exit of a short-lived scheduler that has sent a graph.
     pub(super) fn scheduler_has_planned(&mut self, node: u32) {
         let process = self.processes.get(&(node, Service::Schedulerd));
         if let Some(process) = process.filter(|_| self.short_lived.contains(&node)) {
@@ -100,7 +100,7 @@ impl World {
         }
     }
 
-    /// Daemons run again when they are started.
+    /// Clears the faults that kill daemons repeatedly.
     pub fn bless(&mut self) {
         self.doomed.clear();
         self.short_lived.clear();
@@ -111,7 +111,7 @@ impl World {
         self.doomed.is_empty() && self.short_lived.is_empty() && self.lag.values().all(Duration::is_zero)
     }
 
-    /// A process runs: its parent is told.
+    /// Notifies the parent that a process has started.
     pub(super) fn was_started(&mut self, place: Place, incarnation: u64) {
         let event = Event::Started { pid: pid_of(incarnation), uid: 0, gid: 0 };
         let parent = self.processes.get(&place).and_then(|process| process.parent);
@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    /// A process has ended: its parent is told. Pacemakerd's is the service manager.
+    /// Notifies the parent that a process has exited. Pacemakerd's parent is the service manager.
     pub(super) fn has_ended(&mut self, place: Place, parent: Option<(u64, EffectId)>, ending: ProcessExit) {
         if self.is_remote(place.0) {
             return self.remoted_has_ended(place.0, ending);
@@ -135,12 +135,12 @@ impl World {
         }
     }
 
-    /// A process begins only if who wanted it to is still there.
+    /// Whether a process may start, which requires its parent to be running.
     pub(super) fn may_begin(&self, place: Place, parent: Option<(u64, EffectId)>) -> bool {
         place.1 == Service::Pacemakerd || self.is_alive(place.0, parent)
     }
 
-    /// Whether this life of pacemakerd goes on. One that was started anew is nobody's parent.
+    /// Whether this incarnation of pacemakerd still runs. A restarted one inherits no children.
     fn is_alive(&self, node: u32, parent: Option<(u64, EffectId)>) -> bool {
         let supervisor = self.processes.get(&(node, Service::Pacemakerd));
         supervisor.is_some_and(|process| parent.is_some_and(|(life, _)| life == process.incarnation))
@@ -159,7 +159,7 @@ impl World {
     }
 }
 
-/// Each process that was ever started has a number of its own.
+/// Returns a PID unique to an incarnation.
 pub(super) fn pid_of(incarnation: u64) -> u32 {
     u32::try_from(incarnation).unwrap_or(u32::MAX)
 }

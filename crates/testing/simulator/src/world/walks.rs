@@ -7,25 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use xml::Element;
 
-/// What changes a resource, and has to be waited for. Everything else in a graph only passes the order on.
+/// Actions whose completion is tracked. All others only propagate ordering.
 const WORK: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from"];
 
-/// Its number and UUID. Every scheduler counts from one, and again when it is started anew.
+/// A transition's number and UUID. Each scheduler process counts from one.
 type Transition = (i32, String);
 
-/// All graphs that are walked.
+/// The tracked transition graphs.
 #[derive(Debug, Default)]
 pub(super) struct Walks {
-    /// Those of which nothing was asked yet, by the node of their scheduler and their number.
+    /// Graphs with no action requested yet, by scheduler node and transition number.
     planned: BTreeMap<(u32, i32), Graph>,
-    /// The others, by what their DC calls them. None is forgotten: what an old graph has asked for may begin at any time, on a node
-    /// that has stood still.
+    /// Started graphs, by transition. Never pruned: a suspended node may begin an old graph's action at any time.
     graphs: BTreeMap<Transition, Graph>,
     /// The action that each transition key was first given to.
     keys: BTreeMap<String, String>,
-    /// Keys that were given to another as well: a late result of the one would pass for the other's.
+    /// Reused transition keys: a late result of one action would confirm the other.
     pub ambiguous: Vec<String>,
-    /// What was done too early.
+    /// Ordering violations.
     pub wrong: Vec<String>,
 }
 
@@ -37,14 +36,14 @@ struct Graph {
 
 #[derive(Debug, Default)]
 struct Action {
-    /// As executors know it. None if it is nothing for them.
+    /// The operation key; `None` if no executor runs this action.
     key: Option<String>,
     is_work: bool,
     after: Vec<i32>,
 }
 
 impl Graph {
-    /// Work that an action has to wait for, and that has not ended.
+    /// Returns an incomplete action that this one must wait for.
     fn in_the_way_of(&self, id: i32) -> Option<&str> {
         let (mut open, mut seen) = (self.actions.get(&id)?.after.clone(), BTreeSet::new());
         while let Some(earlier) = open.pop() {
@@ -59,7 +58,7 @@ impl Graph {
     }
 }
 
-/// An action's place in a transition: `ACTION:TRANSITION:RC:UUID`.
+/// Parses a transition key: `ACTION:TRANSITION:RC:UUID`.
 fn place(key: &str) -> Option<(i32, Transition)> {
     let mut parts = key.split(':');
     Some((parts.next()?.parse().ok()?, (parts.next()?.parse().ok()?, parts.nth(1)?.to_owned())))
@@ -70,7 +69,7 @@ fn number(element: &Element, name: &str) -> Option<i32> {
 }
 
 impl Walks {
-    /// A scheduler answers the controller of its node.
+    /// Records the graph in a scheduler's reply.
     pub fn planned(&mut self, node: u32, answer: &Element) {
         let Some(graph) = answer.descend(&["crm_xml", "transition_graph"]) else { return };
         let Some(id) = number(graph, "transition_id") else { return };
@@ -94,7 +93,7 @@ impl Walks {
         self.planned.insert((node, id), Graph { actions: actions.collect(), ..Graph::default() });
     }
 
-    /// A controller asks for an action. The first to name a transition is its DC.
+    /// Records a controller's request for an action. The first controller to name a transition is its DC.
     pub fn asks(&mut self, node: u32, key: &str) {
         let Some((_, transition)) = place(key) else { return };
         if let Entry::Vacant(unknown) = self.graphs.entry(transition)
@@ -104,14 +103,14 @@ impl Walks {
         }
     }
 
-    /// An executor is told to do something.
+    /// Checks an action that an executor is asked to run.
     pub fn begins(&mut self, key: &str, action_key: &str, when: Duration) {
         let Some((id, transition)) = place(key) else { return };
         let first = self.keys.entry(key.to_owned()).or_insert_with(|| action_key.to_owned());
         if first != action_key {
             self.ambiguous.push(format!("{action_key} has the key {key} of {first}, after {when:.3?}"));
         }
-        // Else this check would pass for ever if graphs came to go another way than the one that is watched.
+        // Without this, the check would pass silently if graphs were no longer intercepted.
         let Some(graph) = self.graphs.get(&transition).filter(|graph| graph.actions.contains_key(&id)) else {
             return self
                 .wrong
@@ -122,7 +121,7 @@ impl Walks {
         }
     }
 
-    /// An executor says that something is done.
+    /// Records an action's completion.
     pub fn ended(&mut self, key: &str) {
         let Some((id, transition)) = place(key) else { return };
         if let Some(graph) = self.graphs.get_mut(&transition) {
