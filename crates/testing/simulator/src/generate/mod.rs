@@ -124,7 +124,7 @@ pub fn scenario(seed: u64, nodes: usize, faults: usize) -> Scenario {
     scenario_in(&Choice::Default, seed, nodes, faults)
 }
 
-/// Like [`scenario`], with a choice of topologies.
+/// Generates a seed's plan with the given choice of topologies.
 pub fn scenario_in(choice: &Choice, seed: u64, nodes: usize, faults: usize) -> Scenario {
     // A separate RNG keeps plain plans independent of the choice.
     let mut rng = Rng::new(seed ^ 0x7090_1061);

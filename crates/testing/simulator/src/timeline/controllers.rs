@@ -7,7 +7,7 @@ use messages::core::Service;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The states of a controller that leads.
+/// The controller states of a DC.
 const LEADS: [&str; 5] =
     ["S_INTEGRATION", "S_FINALIZE_JOIN", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE", "S_IDLE"];
 
@@ -48,7 +48,7 @@ pub(super) fn stays<'a>(run: &Run<'a>) -> Vec<Stay<'a>> {
     stays
 }
 
-/// When a node was DC.
+/// Returns a node's terms as DC.
 pub(super) fn leads(run: &Run<'_>, stays: &[Stay<'_>], node: u32) -> Vec<Item> {
     let mut terms: Vec<(Duration, Duration)> = Vec::new();
     for stay in stays.iter().filter(|stay| stay.node == node && LEADS.contains(&stay.state)) {
@@ -68,7 +68,7 @@ pub(super) fn leads(run: &Run<'_>, stays: &[Stay<'_>], node: u32) -> Vec<Item> {
     terms.into_iter().map(term).collect()
 }
 
-/// Elections. Those that go on at the same time are one, though nodes that do not hear each other may each win.
+/// Returns the elections. Overlapping ones are merged, although each partition may have its own winner.
 pub(super) fn elections(run: &Run<'_>, stays: &[Stay<'_>]) -> Vec<Item> {
     let mut votes: Vec<&Stay<'_>> = stays.iter().filter(|stay| stay.state == "S_ELECTION").collect();
     votes.sort_by_key(|stay| stay.from);

@@ -5,7 +5,7 @@ use super::lane::{Item, Run};
 use crate::Scenario;
 use crate::scenario::Moment;
 
-/// All of it, and the moment from which nothing is done any more.
+/// Returns an item per fault, and one for the final repair.
 pub(super) fn items(run: &Run<'_>, scenario: &Scenario) -> Vec<Item> {
     let item = |Moment { at, fault }: &Moment| {
         let text = words(&fault.to_string());
@@ -19,7 +19,7 @@ pub(super) fn items(run: &Run<'_>, scenario: &Scenario) -> Vec<Item> {
     items
 }
 
-/// A line of a plan, as somebody would say it. What is not known here is readable as it is.
+/// Describes a scenario line in prose. Unknown faults are returned unchanged.
 fn words(fault: &str) -> String {
     match fault.split(' ').collect::<Vec<_>>().as_slice() {
         ["crash", node] => format!("{node} loses its power"),

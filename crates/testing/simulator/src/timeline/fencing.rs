@@ -14,7 +14,7 @@ struct Asked<'a> {
     at: Duration,
 }
 
-/// What DCs asked for, and what they were told.
+/// Returns the DCs' fencing requests and their results.
 pub(super) fn requests(run: &Run<'_>) -> Vec<Item> {
     let mut open: Vec<Asked<'_>> = Vec::new();
     let mut items = Vec::new();
@@ -26,7 +26,7 @@ pub(super) fn requests(run: &Run<'_>) -> Vec<Item> {
                     open.push(Asked { by: node, target, at });
                 }
             }
-            // All fencers are told how it ended. The one of who asked counts. What an agent returned is told with its process.
+            // All fencers log the result; use the requester's. Messages about an agent's own result name its process.
             Event::Log(Service::Fenced, _, text)
                 if text.starts_with("Operation '") && !text.contains("' [") =>
             {
@@ -63,7 +63,7 @@ fn answered(run: &Run<'_>, asked: &Asked<'_>, at: Duration, is_done: bool, said:
     Item { from: asked.at, to: at, kind, label: format!("{target} {how}, requested by {by}"), text }
 }
 
-/// What fence agents did with the power switch, and whether it did what it said.
+/// Returns the fence agents' actions, with their reported and actual effects.
 pub(super) fn switching(run: &Run<'_>) -> Vec<Item> {
     let mut items = Vec::new();
     for entry in &run.journal.entries {

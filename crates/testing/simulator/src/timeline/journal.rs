@@ -12,59 +12,58 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use xml::Element;
 
-/// All that happened, in order.
+/// The events of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
-    /// Each with its moment.
+    /// Entries in chronological order.
     pub entries: Vec<Entry>,
 }
 
-/// Something that happened to a node, or on it.
+/// A timestamped event on a node.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Since the beginning.
+    /// The time since the start of the run.
     pub at: Duration,
-    /// The node's number.
+    /// The node ID.
     pub node: u32,
-    /// What.
     pub event: Event,
 }
 
-/// Kinds of them.
+/// Kinds of journal events.
 #[derive(Clone, Debug)]
 pub enum Event {
-    /// A daemon's process begins.
+    /// A daemon started.
     Began(Service),
-    /// It is no more.
+    /// A daemon exited.
     Ended(Service),
-    /// The node has no power any more.
+    /// The node lost power.
     PowerLost,
-    /// It stands still.
+    /// The node was suspended.
     Frozen,
-    /// It goes on.
+    /// The node resumed.
     Thawed,
-    /// It is in this partition now; nodes of one hear each other.
+    /// The node moved to this network partition.
     Partition(u32),
-    /// A daemon has something to say.
+    /// A daemon logged a message.
     Log(Service, Level, String),
     /// A resource agent begins.
     Agent(Work),
     /// A fence agent begins, to cut a node's power.
     Switch(Work),
-    /// A daemon says something to its like.
+    /// A daemon sent a message to its peers.
     Sent(Message),
-    /// A daemon's machines are in these states now, and no others.
+    /// The complete set of a daemon's states after a change.
     States(Service, BTreeSet<MachineState>),
 }
 
 /// A message between nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Which daemon it is from, and for.
+    /// The sending and receiving service.
     pub service: Service,
-    /// As it is called on the wire.
+    /// The operation's name on the wire.
     pub task: String,
-    /// The nodes that it is for, and that the network lets it reach.
+    /// The reachable recipients.
     pub reaches: Vec<u32>,
 }
 
@@ -82,20 +81,20 @@ pub struct Work {
     pub on: String,
     /// `start`, `stop`, `reboot`, …
     pub action: String,
-    /// How long it takes.
+    /// The action's duration.
     pub takes: Duration,
-    /// Why it failed, if it did.
+    /// The failure reason; `None` on success.
     pub failure: Option<String>,
 }
 
-/// What a daemon wants of an agent, as long as nothing has come of it.
+/// An agent request whose outcome is not known yet.
 pub(crate) enum Order {
     Agent { resource: String, action: String, recurs: bool },
     Switch { target: String, action: String },
 }
 
 impl Order {
-    /// The order in an effect, if it is one.
+    /// Extracts the agent request from an effect, if it has one.
     pub fn read(effect: &dyn Any) -> Option<Order> {
         if let Some(executor::Effect::Run(run)) = effect.downcast_ref() {
             let recurs = run.parameters.get("CRM_meta_interval").is_some_and(|interval| interval != "0");
@@ -109,7 +108,7 @@ impl Order {
         }
     }
 
-    /// What has come of it. That all is well is not worth a word, where somebody only looks.
+    /// Returns the event for the request's outcome. Monitors that find no failure are omitted.
     pub fn fulfilled(self, outcomes: &[(Duration, AnyEvent)]) -> Option<Event> {
         let (takes, outcome) = outcomes.first()?;
         match self {

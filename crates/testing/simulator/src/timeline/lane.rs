@@ -7,7 +7,7 @@ use messages::core::Service;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// All that is known of a run.
+/// The recorded data of a run.
 pub(super) struct Run<'a> {
     pub names: &'a [String],
     pub end: Duration,
@@ -15,23 +15,23 @@ pub(super) struct Run<'a> {
     pub facts: &'a [Fact],
 }
 
-/// Something with a place in the picture. The page knows how each kind looks (`page/kinds.js`).
+/// An element of the timeline. `page/kinds.js` defines the appearance of each kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Item {
     pub from: Duration,
-    /// The same moment, if it takes no time.
+    /// Equal to `from` for an instantaneous event.
     pub to: Duration,
     pub kind: &'static str,
-    /// What is written on it, if there is room.
+    /// The caption, shown if it fits.
     pub label: String,
-    /// What it is, in a sentence or a few lines.
+    /// The full description.
     pub text: String,
 }
 
 /// Items of one sort.
 pub(super) struct Row {
     pub name: String,
-    /// So many lines of text it may have, where its items would cover each other.
+    /// The maximum number of lines for stacking overlapping items.
     pub lines: usize,
     pub items: Vec<Item>,
 }
@@ -43,18 +43,18 @@ pub(super) struct Lane {
 }
 
 impl<'a> Run<'a> {
-    /// A node's name. They are numbered from one.
+    /// Returns a node's name. IDs start at one.
     pub fn name(&self, node: u32) -> &'a str {
         let index = usize::try_from(node).unwrap_or(0).wrapping_sub(1);
         self.names.get(index).map_or("?", String::as_str)
     }
 
-    /// All nodes' numbers.
+    /// Returns all node IDs.
     pub fn nodes(&self) -> std::ops::RangeInclusive<u32> {
         1..=u32::try_from(self.names.len()).unwrap_or(u32::MAX)
     }
 
-    /// What a daemon has logged, on all nodes.
+    /// Returns a daemon's log messages from all nodes.
     pub fn logged(&self, by: Service) -> impl Iterator<Item = (&'a Entry, &'a str)> {
         self.journal.entries.iter().filter_map(move |entry| match &entry.event {
             Event::Log(service, _, text) if *service == by => Some((entry, text.as_str())),
@@ -62,7 +62,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// When a node loses its power next, if it does before `end`.
+    /// Returns the time of a node's next power loss before `end`, if any.
     pub fn dies(&self, node: u32, from: Duration, end: Duration) -> Option<Duration> {
         let entries = &self.journal.entries;
         let first = entries.partition_point(|entry| entry.at < from);
@@ -73,13 +73,13 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Microseconds since the beginning, as all moments are given to the page.
+/// Converts to microseconds, the page's unit of time.
 pub(super) fn micros(at: Duration) -> u64 {
     u64::try_from(at.as_micros()).unwrap_or(u64::MAX)
 }
 
 impl Item {
-    /// Something that happens in a moment.
+    /// Creates an item without duration.
     pub fn moment(
         at: Duration,
         kind: &'static str,
@@ -104,7 +104,7 @@ impl Lane {
     }
 }
 
-/// Names as people list them.
+/// Joins names as in "a, b and c".
 pub(super) fn list(names: &[&str]) -> String {
     match names {
         [] => "nobody".to_owned(),
@@ -113,7 +113,7 @@ pub(super) fn list(names: &[&str]) -> String {
     }
 }
 
-/// A span in the unit that suits it.
+/// Formats a duration in a suitable unit.
 pub(super) fn span(span: Duration) -> String {
     match span.as_millis() {
         0..1_000 => format!("{} ms", span.as_millis()),

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// How much text the page bears and still opens at once.
+/// The log size, in bytes, up to which the page opens quickly.
 const SIZE_MAX: usize = 4_000_000;
-/// What is so near before and after a violation is never left out.
+/// The window around a violation in which all lines are kept.
 const BEFORE: Duration = Duration::from_secs(20);
 const AFTER: Duration = Duration::from_secs(5);
 
@@ -19,7 +19,7 @@ const LEVELS: [Level; 6] =
 
 struct Line<'a> {
     entry: &'a Entry,
-    /// None if nobody says it, and it just happens.
+    /// The daemon that logged the line; `None` for a simulator event.
     by: Option<Service>,
     level: Level,
     text: Cow<'a, str>,
@@ -59,7 +59,7 @@ pub(super) fn to_json(run: &Run<'_>, violations: &[Duration]) -> Value {
         "around": [BEFORE.as_secs(), AFTER.as_secs()],
         "daemons": Service::ALL.iter().map(program).collect::<Vec<_>>(),
         "levels": LEVELS.map(level_name),
-        // Each since the one before.
+        // Delta-encoded.
         "moments": moments,
         "origins": origins,
         "texts": texts,
@@ -77,13 +77,13 @@ impl<'a> Line<'a> {
             Event::Log(by, level, text) => {
                 Some(Line { entry, by: Some(*by), level: *level, text: Cow::Borrowed(text) })
             }
-            Event::Began(service) => happens(format!("{} begins", service.program()).into()),
+            Event::Began(service) => happens(format!("{} started", service.program()).into()),
             Event::Ended(service) => happens(format!("{} exited", service.program()).into()),
             Event::PowerLost => happens("power lost".into()),
-            Event::Frozen => happens("stands still".into()),
-            Event::Thawed => happens("goes on".into()),
+            Event::Frozen => happens("is suspended".into()),
+            Event::Thawed => happens("resumes".into()),
             Event::Partition(number) => happens(format!("is in network partition {number}").into()),
-            // Daemons say it, too.
+            // The daemons log these themselves.
             Event::Agent(_) | Event::Switch(_) | Event::Sent(_) | Event::States(..) => None,
         }
     }

@@ -15,7 +15,7 @@ struct State {
 }
 
 impl State {
-    /// Says whether it is news.
+    /// Applies an entry. Returns whether it affects the state.
     fn take(&mut self, entry: &Entry) -> bool {
         let before = *self;
         match entry.event {
@@ -36,7 +36,7 @@ pub(super) fn rows(run: &Run<'_>) -> Vec<Vec<Item>> {
     let mut states = vec![State::default(); run.names.len()];
     let mut rows: Vec<Vec<Item>> = run.names.iter().map(|_| Vec::new()).collect();
     show(run, &states, Duration::ZERO, &mut rows);
-    // What happens in one moment is one change: a split has two sides.
+    // Simultaneous events are one change: a split has two sides.
     for moment in run.journal.entries.chunk_by(|one, next| one.at == next.at) {
         let mut is_news = false;
         for entry in moment {
@@ -56,7 +56,7 @@ pub(super) fn rows(run: &Run<'_>) -> Vec<Vec<Item>> {
     rows
 }
 
-/// Ends what is no longer so, and begins what is now.
+/// Closes the items whose state has changed, and opens new ones.
 fn show(run: &Run<'_>, states: &[State], at: Duration, rows: &mut [Vec<Item>]) {
     for ((state, name), row) in states.iter().zip(run.names).zip(rows) {
         let (kind, label) = describe(run, states, state);
@@ -76,10 +76,10 @@ fn describe(run: &Run<'_>, states: &[State], state: &State) -> (&'static str, St
     let unheard: Vec<&str> = others.map(|(_, name)| name.as_str()).collect();
     match state {
         State { has_power: false, .. } => ("off", "no power".to_owned()),
-        State { stands_still: true, .. } => ("still", "stands still".to_owned()),
+        State { stands_still: true, .. } => ("still", "suspended".to_owned()),
         State { runs: false, .. } => ("idle", "cluster software is stopped".to_owned()),
         _ if unheard.is_empty() => ("up", "up".to_owned()),
-        // The larger part goes on without the others; who is in the smaller one is cut off.
+        // Only the smaller partition is shown as cut off.
         _ if unheard.len() * 2 < states.len() => ("up", format!("up, cannot reach {}", list(&unheard))),
         _ => ("cut", format!("cut off from {}", list(&unheard))),
     }

@@ -23,10 +23,10 @@ use crate::{Outcome, Scenario};
 use lane::{Item, Lane, Row, Run};
 use serde_json::{Value, json};
 
-/// The page, with places for what follows.
+/// The page template.
 const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
-/// In this order: each may use what is in those before it.
+/// Scripts in dependency order.
 const SCRIPTS: [&str; 7] = [
     include_str!("page/kinds.js"),
     include_str!("page/view.js"),
@@ -37,9 +37,9 @@ const SCRIPTS: [&str; 7] = [
     include_str!("page/start.js"),
 ];
 
-/// The page of a run that somebody has watched. Without a journal there is little on it.
+/// Renders a run as HTML. The page is mostly empty if the run has no journal.
 pub fn page(scenario: &Scenario, outcome: &Outcome) -> String {
-    // No text can end the script it is in, or begin anything else.
+    // Escape `<` so that data cannot close the script element or open a tag.
     let data = data(scenario, outcome).to_string().replace('<', "\\u003c");
     let mut page = PAGE.replace("/*STYLE*/", STYLE).replace("/*SCRIPT*/", &SCRIPTS.concat());
     if let Some(place) = page.find("/*DATA*/") {

@@ -7,7 +7,7 @@ use messages::core::Service;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What is known of a node's plan.
+/// A node's current transition.
 #[derive(Default)]
 struct Plan {
     begun: Option<Duration>,
@@ -15,7 +15,7 @@ struct Plan {
     aborted: Option<String>,
 }
 
-/// All plans of all DCs.
+/// Returns the transitions of all DCs.
 pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
     let mut drafts: BTreeMap<u32, Vec<String>> = BTreeMap::new();
     let mut plans: BTreeMap<u32, Plan> = BTreeMap::new();
@@ -60,7 +60,7 @@ pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
 }
 
 impl Plan {
-    /// That nothing is to be done is found out all the time, and is not worth a place.
+    /// Returns the item for a finished transition; `None` for the frequent empty ones.
     fn end(self, run: &Run<'_>, node: u32, at: Duration, how: &str) -> Option<Item> {
         let from = self.begun.filter(|_| !self.steps.is_empty())?;
         let name = run.name(node);
@@ -75,7 +75,7 @@ impl Plan {
     }
 }
 
-/// What the controller says of the end, for people.
+/// Describes the completion status that the controller logged.
 fn ending(said: &str) -> &str {
     match said {
         "Complete" => "it completed",

@@ -5,10 +5,10 @@ use super::lane::{Item, Run, list};
 use messages::core::Service;
 use std::time::Duration;
 
-/// So long after the first, others mean the same event.
+/// Reports within this time of the first count as the same event.
 const TOGETHER: Duration = Duration::from_secs(2);
 
-/// What is told of a node or of the quorum, and by whom.
+/// A membership or quorum change, and the nodes that reported it.
 struct Sighting<'a> {
     at: Duration,
     what: What<'a>,
@@ -35,7 +35,7 @@ impl<'a> What<'a> {
     }
 }
 
-/// All of them, each once.
+/// Returns one item per change.
 pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
     let mut sightings: Vec<Sighting<'_>> = Vec::new();
     for (entry, text) in run.logged(Service::Controld) {

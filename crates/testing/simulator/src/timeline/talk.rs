@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const TOGETHER: Duration = Duration::from_secs(1);
 
-/// All that a node has sent.
+/// Returns the items for the messages that a node sent.
 pub(super) fn items(run: &Run<'_>, node: u32) -> Vec<Item> {
     let own = run.journal.entries.iter().filter(|entry| entry.node == node);
     let sent = own.filter_map(|entry| match &entry.event {

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// So many are looked for in the run; the others are shown without their moment. They come in crowds.
+/// The maximum number of violations to locate in time. They come in bursts; the rest are shown without a time.
 const LOCATED_MAX: usize = 40;
 
-/// What the page shows of each, with its moment, in their order.
+/// Returns the violations' page data and times, in order.
 pub(super) fn find(
     run: &Run<'_>,
     violations: &[Violation],
@@ -20,7 +20,7 @@ pub(super) fn find(
     let mut found = Vec::new();
     for (number, violation) in violations.iter().enumerate() {
         let cause = (number < LOCATED_MAX).then(|| cause(violation, run.facts, allowed)).flatten();
-        // What is not well in the end has no other moment.
+        // Violations of the settled state are placed at the end of the run.
         let at = cause.map_or(run.end, |fact| fact.at.elapsed());
         let value = json!({
             "at": micros(at),
@@ -35,7 +35,7 @@ pub(super) fn find(
     found
 }
 
-/// The fact that made it so: without it, the same checkers find nothing yet.
+/// Returns the first fact with which the checks report the violation.
 fn cause<'a>(
     violation: &Violation,
     facts: &'a [Fact],
@@ -53,7 +53,7 @@ fn cause<'a>(
     facts.get(without)
 }
 
-/// What a checker's complaint means for who runs a cluster.
+/// Explains a failed check to an administrator.
 fn meaning(check: &str) -> &'static str {
     match check {
         "active twice" => "Something was active on more nodes than allowed. Concurrent writers can corrupt data.",
@@ -87,7 +87,7 @@ fn meaning(check: &str) -> &'static str {
     }
 }
 
-/// Lists of names without the marks of a program, and the moment not twice.
+/// Strips `Debug` punctuation and the redundant time from a message.
 fn plain(text: &str) -> String {
     let (what, _) = text.rsplit_once(", after ").unwrap_or((text, ""));
     what.replace(['[', ']', '{', '}', '"'], "")
