@@ -122,7 +122,8 @@ impl Scenario {
                 self.nodes = nodes.ok_or(format!("a cluster has 2 to {NODES_MAX} nodes, not '{rest}'"))?;
             }
             "seed" => {
-                self.seed = rest.trim().parse().map_err(|_| format!("invalid seed '{rest}': expected a number"))?;
+                self.seed =
+                    rest.trim().parse().map_err(|_| format!("invalid seed '{rest}': expected a number"))?;
             }
             "level" => self.level = rest.trim().parse().map_err(|unknown| format!("{unknown}"))?,
             "topology" => self.topology = rest.parse()?,

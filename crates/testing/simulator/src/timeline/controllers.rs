@@ -91,8 +91,7 @@ pub(super) fn elections(run: &Run<'_>, stays: &[Stay<'_>]) -> Vec<Item> {
         };
         let stood = names(&mut who.iter());
         let won = names(&mut who.iter().filter(|stay| stay.next == "S_INTEGRATION"));
-        let text =
-            format!("DC election among {stood}: {won} won after {}", span(to.saturating_sub(from)));
+        let text = format!("DC election among {stood}: {won} won after {}", span(to.saturating_sub(from)));
         Item { from, to, kind: "election", label: format!("election: {won} won"), text }
     };
     elections.into_iter().map(election).collect()

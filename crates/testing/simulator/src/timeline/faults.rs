@@ -12,8 +12,8 @@ pub(super) fn items(run: &Run<'_>, scenario: &Scenario) -> Vec<Item> {
         Item::moment((*at).min(run.end), "fault", text.clone(), format!("Injected: {text}"))
     };
     let mut items: Vec<Item> = scenario.faults.iter().map(item).collect();
-    let text = "No more is done to the cluster. All that was broken is mended, all machines are started: now it has to come \
-                to rest, with everything running.";
+    let text = "No more faults are injected. Everything is repaired and all machines are started: the cluster must \
+                settle with all resources running.";
     let over = items.last().map(|last| last.from).unwrap_or_default();
     items.push(Item::moment(over, "mended", "all repaired", text));
     items
@@ -41,9 +41,7 @@ fn words(fault: &str) -> String {
         ["kill", daemon, node, back] => format!("{daemon} on {node} is killed, and is back after {back} s"),
         ["fail", resource] => format!("{resource} crashes"),
         ["moody", resource] => {
-            format!(
-                "the monitor of healthy {resource} fails intermittently, and failures are ignored"
-            )
+            format!("the monitor of healthy {resource} fails intermittently, and failures are ignored")
         }
         ["no-start", resource, node] => format!("{resource} will not start on {node}"),
         ["no-stop", resource, node] => format!("{resource} will not stop on {node}"),
@@ -62,9 +60,7 @@ fn words(fault: &str) -> String {
         }
         ["maintenance"] => "the cluster is put into maintenance".to_owned(),
         ["no-maintenance"] => "maintenance is over".to_owned(),
-        ["shutdown-lock"] => {
-            "shutdown-lock is enabled, with a limit of three minutes".to_owned()
-        }
+        ["shutdown-lock"] => "shutdown-lock is enabled, with a limit of three minutes".to_owned(),
         ["stuck-switch", node, times] => format!("the power switch of {node} fails {times} times"),
         ["slow-switch", node, takes] => format!("the power switch of {node} takes {takes} s"),
         ["false-switch", node] => format!("the power switch of {node} falsely reports success"),

@@ -81,7 +81,7 @@ pub(super) fn switching(run: &Run<'_>) -> Vec<Item> {
             None => (
                 "lie",
                 format!("false success: {on} is not off"),
-                format!("The switch reports that {on} is off, but {on} still has power."),
+                format!("The switch says that {on} is off. That is not true: {on} has kept its power."),
             ),
         };
         let text =

@@ -56,7 +56,9 @@ fn cause<'a>(
 /// Explains a failed check to an administrator.
 fn meaning(check: &str) -> &'static str {
     match check {
-        "active twice" => "Something was active on more nodes than allowed. Concurrent writers can corrupt data.",
+        "active twice" => {
+            "Something was active on more nodes than allowed. Concurrent writers can corrupt data."
+        }
         "recovered before fencing" => {
             "Something was started while another node might still have it: nobody had made sure that node was off."
         }
@@ -79,9 +81,7 @@ fn meaning(check: &str) -> &'static str {
             "After all faults were repaired, the nodes did not agree on one DC, or it did not become idle."
         }
         "one CIB" => "After all faults were repaired, connected nodes had different CIBs.",
-        "acknowledged changes" => {
-            "An acknowledged configuration change was lost."
-        }
+        "acknowledged changes" => "An acknowledged configuration change was lost.",
         "no storm" => "The daemons exchanged messages endlessly.",
         _ => "",
     }

@@ -49,8 +49,10 @@ impl World {
                 if place.1 == Service::Schedulerd {
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
-                        self.storm =
-                            Some(format!("livelock: {count} scheduler runs since second {}", self.plans.since));
+                        self.storm = Some(format!(
+                            "livelock: {count} scheduler runs since second {}",
+                            self.plans.since
+                        ));
                     }
                     self.scheduler_has_planned(place.0);
                 }
