@@ -5,7 +5,7 @@
 use super::{Check, Evidence, Kind};
 use xml::Element;
 
-/// What each node writes down by itself.
+/// CIB attributes that each node sets locally.
 const OWN: [&str; 4] = ["cib-last-written", "update-origin", "update-client", "update-user"];
 
 fn agreed(cib: &Element) -> String {
@@ -42,7 +42,7 @@ impl Check for Agreement {
                 };
                 Some(format!("{first} has '{}', {node} '{}'", around(text), around(other)))
             }
-            _ => Some(format!("{first} or {node} does not show its CIB")),
+            _ => Some(format!("{first} or {node} did not return its CIB")),
         };
         texts.iter().filter_map(differs).collect()
     }

@@ -7,7 +7,7 @@ use messages::core::Service;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What is known of a node's plan.
+/// A node's current transition.
 #[derive(Default)]
 struct Plan {
     begun: Option<Duration>,
@@ -15,7 +15,7 @@ struct Plan {
     aborted: Option<String>,
 }
 
-/// All plans of all DCs.
+/// Returns the transitions of all DCs.
 pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
     let mut drafts: BTreeMap<u32, Vec<String>> = BTreeMap::new();
     let mut plans: BTreeMap<u32, Plan> = BTreeMap::new();
@@ -47,7 +47,7 @@ pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
                 }
             }
             Event::PowerLost | Event::Ended(Service::Controld) => {
-                end(plans.remove(&node), "its DC was gone before the end");
+                end(plans.remove(&node), "its DC was lost before completion");
             }
             _ => {}
         }
@@ -60,13 +60,13 @@ pub(super) fn items(run: &Run<'_>) -> Vec<Item> {
 }
 
 impl Plan {
-    /// That nothing is to be done is found out all the time, and is not worth a place.
+    /// Returns the item for a finished transition; `None` for the frequent empty ones.
     fn end(self, run: &Run<'_>, node: u32, at: Duration, how: &str) -> Option<Item> {
         let from = self.begun.filter(|_| !self.steps.is_empty())?;
         let name = run.name(node);
-        let aborted = self.aborted.map(|why| format!(" It was interrupted: {why}.")).unwrap_or_default();
+        let aborted = self.aborted.map(|why| format!(" It was aborted: {why}.")).unwrap_or_default();
         let text = format!(
-            "{name}, as DC, set out to:\n{}\nAfter {}: {how}.{aborted}",
+            "DC {name} scheduled:\n{}\nAfter {}: {how}.{aborted}",
             self.steps.join("\n"),
             span(at.saturating_sub(from))
         );
@@ -75,11 +75,11 @@ impl Plan {
     }
 }
 
-/// What the controller says of the end, for people.
+/// Describes the completion status that the controller logged.
 fn ending(said: &str) -> &str {
     match said {
-        "Complete" => "all of it was done",
-        "Stopped" => "it was stopped before its end",
+        "Complete" => "it completed",
+        "Stopped" => "it was stopped before completion",
         other => other,
     }
 }

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// So many are looked for in the run; the others are shown without their moment. They come in crowds.
+/// The maximum number of violations to locate in time. They come in bursts; the rest are shown without a time.
 const LOCATED_MAX: usize = 40;
 
-/// What the page shows of each, with its moment, in their order.
+/// Returns the violations' page data and times, in order.
 pub(super) fn find(
     run: &Run<'_>,
     violations: &[Violation],
@@ -20,7 +20,7 @@ pub(super) fn find(
     let mut found = Vec::new();
     for (number, violation) in violations.iter().enumerate() {
         let cause = (number < LOCATED_MAX).then(|| cause(violation, run.facts, allowed)).flatten();
-        // What is not well in the end has no other moment.
+        // Violations of the settled state are placed at the end of the run.
         let at = cause.map_or(run.end, |fact| fact.at.elapsed());
         let value = json!({
             "at": micros(at),
@@ -35,7 +35,7 @@ pub(super) fn find(
     found
 }
 
-/// The fact that made it so: without it, the same checkers find nothing yet.
+/// Returns the first fact with which the checks report the violation.
 fn cause<'a>(
     violation: &Violation,
     facts: &'a [Fact],
@@ -53,10 +53,12 @@ fn cause<'a>(
     facts.get(without)
 }
 
-/// What a checker's complaint means for who runs a cluster.
+/// Explains a failed check to an administrator.
 fn meaning(check: &str) -> &'static str {
     match check {
-        "active twice" => "Something ran in more places than it may. Two that write the same data damage it.",
+        "active twice" => {
+            "Something was active on more nodes than allowed. Concurrent writers can corrupt data."
+        }
         "recovered before fencing" => {
             "Something was started while another node might still have it: nobody had made sure that node was off."
         }
@@ -64,30 +66,28 @@ fn meaning(check: &str) -> &'static str {
             "The scheduler planned a start that does not wait until the resource has ended elsewhere."
         }
         "started without quorum" => {
-            "Something was started where there was no quorum: those who had it may have started it, too."
+            "Something was started without quorum: the quorate partition may also have started it."
         }
-        "order of a graph" => "The DC did not keep to the order of its own plan.",
+        "order of a graph" => "The DC violated the ordering of its transition graph.",
         "one key, one action" => {
-            "Two actions had the same name: the result of one could pass for that of the other."
+            "Two actions had the same transition key: the result of one could confirm the other."
         }
-        "everything runs" => "When all faults were over, the cluster did not get everything to run again.",
+        "everything runs" => "Some resources were not running after all faults were repaired.",
         "goes on without some" => {
-            "Most nodes were well, and did nothing, because of others that stood still or had lost a daemon."
+            "A healthy majority was blocked by nodes that were suspended or had lost a daemon."
         }
-        "attributes are written" => "Nobody wrote node attributes into the CIB: failures were not counted.",
+        "attributes are written" => "Node attributes were not written to the CIB: failures were not counted.",
         "one DC" => {
-            "When all faults were over, the nodes did not agree on one DC, or it did not come to rest."
+            "After all faults were repaired, the nodes did not agree on one DC, or it did not become idle."
         }
-        "one CIB" => "When all faults were over, nodes that hear each other had different configurations.",
-        "acknowledged changes" => {
-            "A change of the configuration is lost, though somebody was told that it is in."
-        }
-        "no storm" => "The daemons talked to each other without an end.",
+        "one CIB" => "After all faults were repaired, connected nodes had different CIBs.",
+        "acknowledged changes" => "An acknowledged configuration change was lost.",
+        "no storm" => "The daemons exchanged messages endlessly.",
         _ => "",
     }
 }
 
-/// Lists of names without the marks of a program, and the moment not twice.
+/// Strips `Debug` punctuation and the redundant time from a message.
 fn plain(text: &str) -> String {
     let (what, _) = text.rsplit_once(", after ").unwrap_or((text, ""));
     what.replace(['[', ']', '{', '}', '"'], "")

@@ -10,16 +10,16 @@ use model::{ExitCode, Instant};
 use pacemakerd::core::ProcessExit;
 use xml::Element;
 
-/// More than any daemon has to say at once.
+/// The livelock threshold for consecutive outputs of one daemon.
 const OUTPUTS: usize = 20_000;
 
 impl World {
-    /// Takes from a daemon what it wants done now, and sees to it that it is woken when it wants to be.
+    /// Executes a daemon's pending outputs and schedules its next wake-up.
     pub(super) fn drain(&mut self, place: Place) {
         self.witness_states(place);
         for round in 0.. {
             if round > OUTPUTS {
-                self.storm = Some(format!("{place:?} never has nothing to do"));
+                self.storm = Some(format!("livelock: {place:?} produces outputs endlessly"));
                 return;
             }
             let Some(process) = self.processes.get_mut(&place) else { return };
@@ -49,8 +49,10 @@ impl World {
                 if place.1 == Service::Schedulerd {
                     let count = self.plans.count(self.clock);
                     if count > PLANS_MAX {
-                        self.storm =
-                            Some(format!("{count} plans since second {}, and no end", self.plans.since));
+                        self.storm = Some(format!(
+                            "livelock: {count} scheduler runs since second {}",
+                            self.plans.since
+                        ));
                     }
                     self.scheduler_has_planned(place.0);
                 }
@@ -125,7 +127,7 @@ impl World {
         }
     }
 
-    /// Has the machines carry an effect out, and delivers its outcomes as `wrap` makes them.
+    /// Executes an effect on the machines, and delivers its outcomes converted by `wrap`.
     pub(super) fn physical_effect(
         &mut self,
         place: Place,
@@ -144,7 +146,7 @@ impl World {
         }
     }
 
-    /// Notes what an executor is told to do, or says that it has done.
+    /// Records an executor's requests and results.
     pub(super) fn overhear(&mut self, node: u32, message: &Element, service: Service) {
         if service != Service::Execd {
             return;
